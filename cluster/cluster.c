@@ -276,9 +276,13 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
     }
     if (cluster->incarnation == 0) {
         cluster->incarnation = registered->incarnation;
-        cluster->schema_version_min = registered->dictionary_version;
+        cluster->schema_version_min = UINT32_MAX;
     }
-    cluster->register_at_us = UINT64_MAX;
+    /* Until the controller has loaded the dictionary and names its version, the daemon plans
+     * nothing and keeps asking (V5). */
+    if (cluster->schema_version_min == UINT32_MAX && registered->dictionary_version != 0)
+        cluster->schema_version_min = registered->dictionary_version;
+    if (cluster->schema_version_min != UINT32_MAX) cluster->register_at_us = UINT64_MAX;
     cluster_report_schema(cluster);
     if (cluster->needs_dictionary) cluster_request_dictionary(cluster);
     snapshot_on_configuration(cluster);

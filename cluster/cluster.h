@@ -239,6 +239,9 @@ struct ddl_quota {
 
 struct ddl_change {
     enum ddl_kind kind;
+    /* The text for the dictionary's history, or empty if the change gets no row there, and
+     * the default database with which that text was run. */
+    struct slice statement, current_database;
     struct slice database, name;
     /* For DDL_LIST, the changes, which are made atomically. */
     const struct pack_change *parts;

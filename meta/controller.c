@@ -1,7 +1,8 @@
-/* controller.c: the controller's main state machine, which makes one decision at a time.
+/* controller.c: the controller's events, and the state machine that decides the placement.
  *
- * A decision is one compare-and-set on the configuration store. The controller tells other nodes
- * about a decision only after the store has committed it.
+ * A placement decision is one compare-and-set on the configuration store. The controller tells
+ * other nodes about it only after the store has committed it. Decisions about the dictionary have a
+ * state machine of their own (dictionary_store.c), for which this one never waits (V7).
  *
  *     loading -> leading <-> deciding         a lost or refused write: back to loading
  *
@@ -51,6 +52,7 @@ struct controller *controller_open(const struct controller_options *options, uin
     list_open(&controller->inbox);
     list_open(&controller->free_pending_requests);
     dictionary_open(controller);
+    dictionary_store_open(controller);
     machine_open(&controller->machine, states, LOADING);
     controller_read(controller);
     return controller;
@@ -59,6 +61,7 @@ struct controller *controller_open(const struct controller_options *options, uin
 void controller_close(struct controller *controller) {
     list_append(&controller->free_pending_requests, &controller->inbox);
     dictionary_close(controller);
+    dictionary_store_close(controller);
     LIST_EACH(link, &controller->free_pending_requests)
     arena_close(&CONTAINER_OF(link, struct pending_request, link)->pending_request_arena);
     state_close(&controller->state);
@@ -127,25 +130,22 @@ static void on_loaded(struct controller *controller, const struct config_store_d
         controller->retry_at_us = controller->now_us + RETRY_US;
         return;
     }
-    state_close(&controller->state);
-    state_open(&controller->state, controller->options.source);
+    dictionary_store_keep_old(controller, done);
+    state_clear_placement(&controller->state);
     for (uint32_t i = 0; i < done->pair_count; i++) {
+        if (!state_key_is_placement(done->pairs[i].key)) continue;
         if (state_apply(&controller->state, &done->pairs[i]) == STATUS_OK) continue;
         effects_stop(controller->out,
                      "the configuration store meta.sqlite is damaged, or a newer release wrote it. "
                      "Run that release, or restore the cluster from a backup.");
         return;
     }
-    if (controller->options.forgets_owners) {
-        owner_ledger_close(&controller->state);
-        owner_ledger_open(&controller->state);
-    }
     machine_move(&controller->machine, LEADING);
     controller->is_decision_wanted = true;
     controller->placement_changed_us = controller->now_us;
     controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
     members_on_load(controller);
-    dictionary_on_load(controller);
+    if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     controller_push_all(controller);
 }
 
@@ -280,6 +280,28 @@ static void registration_log_refusal(struct controller *controller, struct membe
     effects_log(controller->out, LOG_LEVEL_ERROR, slice_of_text(text));
 }
 
+/* Returns the dictionary version for a REGISTERED message. */
+static uint32_t registration_version(const struct controller *controller) {
+    return dictionary_store_is_loaded(controller) ? controller->state.dictionary.version : 0;
+}
+
+void controller_confirm_registrations(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        const struct member *member = member_of(controller, node->node);
+        if (node->role != ROLE_SQL || !node->is_live || member == NULL || !member->is_registered)
+            continue;
+        controller_message(controller, MESSAGE_REGISTERED, node->node)->registered =
+            (struct registered){.status = STATUS_OK,
+                                .nonce = node->nonce,
+                                .node = node->node,
+                                .incarnation = node->incarnation,
+                                .revision = placement->revision,
+                                .dictionary_version = registration_version(controller)};
+    }
+}
+
 static void registration_answer(struct controller *controller,
                                 const struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
@@ -294,7 +316,7 @@ static void registration_answer(struct controller *controller,
         .node = request->node,
         .incarnation = is_current ? node->incarnation : 0,
         .revision = placement->revision,
-        .dictionary_version = controller->state.dictionary.version,
+        .dictionary_version = registration_version(controller),
     };
     struct member *member = member_of(controller, request->node);
     if (member == NULL || pending_request->status == STATUS_DENIED) return;
@@ -424,9 +446,16 @@ static void controller_register(struct controller *controller, struct decision *
     CHECK(status != STATUS_DENIED);
 }
 
-static void controller_decide(struct controller *controller) {
-    if (controller->machine.state != LEADING || !controller->is_decision_wanted) return;
+void controller_take_decision_wish(struct controller *controller) {
+    controller->is_placement_due |= controller->is_decision_wanted;
+    controller->dictionary_store.is_decision_due |= controller->is_decision_wanted;
     controller->is_decision_wanted = false;
+}
+
+static void controller_decide(struct controller *controller) {
+    controller_take_decision_wish(controller);
+    if (controller->machine.state != LEADING || !controller->is_placement_due) return;
+    controller->is_placement_due = false;
     struct decision *decision = &controller->decision;
     arena_reset(&controller->load_arena);
     decision_open(decision, &controller->state, &controller->load_arena);
@@ -436,7 +465,7 @@ static void controller_decide(struct controller *controller) {
     members_decide(controller, decision);
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
-    dictionary_decide(controller, decision);
+    dictionary_store_decide_placement(controller, decision);
     if (!decision_finish(decision)) {
         inbox_answer(controller);
         return;
@@ -453,8 +482,8 @@ static void log_store_full(struct controller *controller, enum status status) {
     bool was_full = controller->full_since_us != 0, is_full = status == STATUS_FULL;
     if (was_full == is_full || (was_full && status != STATUS_OK)) return;
     controller->full_since_us = is_full ? controller->now_us : 0;
-    const char *text = is_full ? "the disk of the configuration store is full, so failovers and "
-                                 "schema changes are blocked. Free space on that disk."
+    const char *text = is_full ? "the disk of the configuration store is full, so failovers are "
+                                 "blocked. Free space on that disk."
                                : "the configuration store is writable again";
     effects_log(controller->out, is_full ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, slice_of_text(text));
 }
@@ -471,24 +500,20 @@ static void on_changed(struct controller *controller, const struct config_store_
         return;
     }
     decision_log(controller, decision);
-    bool is_pushed = !decision->is_dictionary_changed || dictionary_push(controller, decision);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
         struct config_store_pair pair = decision->pairs[i];
+        if (!state_key_is_placement(pair.key)) continue; /* An old dictionary pair is deleted. */
         pair.revision = done->revision;
         enum status status = state_apply(&controller->state, &pair);
         CHECK(status == STATUS_OK); /* The controller encoded this pair itself. */
     }
-    if (!is_pushed) dictionary_push_to_all(controller);
     machine_move(&controller->machine, LEADING);
     controller->is_decision_wanted = true;
-    if (decision->is_placement_changed) {
-        controller->placement_changed_us = controller->now_us;
-        controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
-        controller_push_all(controller);
-    }
+    controller->placement_changed_us = controller->now_us;
+    controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
+    controller_push_all(controller);
     if (decision->has_ended_daemon) dictionary_on_daemon_ended(controller);
     inbox_answer(controller);
-    if (decision->is_dictionary_changed) dictionary_on_decided(controller);
 }
 
 /* ---- events ---- */
@@ -533,7 +558,7 @@ static void on_status_request(struct controller *controller, const struct messag
 static void on_dictionary_use(struct controller *controller, const struct message *message) {
     struct message *answer = effects_answer(controller->out, message, MESSAGE_DICTIONARY_USED);
     struct buffer list = buffer_of(controller->out->arena);
-    bool is_loaded = controller->machine.state == LEADING || controller->machine.state == DECIDING;
+    bool is_loaded = dictionary_store_is_loaded(controller);
     if (is_loaded) owner_list(&controller->state, &list);
     answer->dictionary_used =
         (struct dictionary_used){is_loaded ? STATUS_OK : STATUS_UNAVAILABLE, buffer_slice(&list)};
@@ -554,6 +579,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_PEER:
         members_on_peer(controller, &message->peer);
         dictionary_on_peer(controller, &message->peer);
+        dictionary_store_on_peer(controller, &message->peer);
         return;
     case MESSAGE_REGISTER:
     case MESSAGE_PROPOSE: inbox_add(controller, message); return;
@@ -562,7 +588,11 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_DICTIONARY_USE: on_dictionary_use(controller, message); return;
     case MESSAGE_LEARNED: on_learned(controller, message); return;
     case MESSAGE_DICTIONARY_NEXT: dictionary_on_next(controller, message); return;
-    case MESSAGE_DONE: dictionary_on_done(controller, message); return;
+    case MESSAGE_DONE:
+        if (!dictionary_store_on_reply(controller, message))
+            dictionary_on_done(controller, message);
+        return;
+    case MESSAGE_DICTIONARY_ROWS: (void)dictionary_store_on_reply(controller, message); return;
     case MESSAGE_BEAT: on_beat(controller, message); return;
     case MESSAGE_STATUS_REQUEST: on_status_request(controller, message); return;
     }
@@ -580,13 +610,15 @@ static void on_deadline(struct controller *controller) {
 
 static void controller_set_deadline(struct controller *controller) {
     uint64_t at_us = MIN(controller->retry_at_us, members_deadline(controller));
-    /* While the controller loads the configuration store or writes to it, it can decide nothing, so
-     * these deadlines apply only in the state LEADING. */
+    controller_take_decision_wish(controller);
+    at_us = MIN(at_us, dictionary_store_deadline(controller));
+    /* While the controller loads the configuration store or writes to it, it cannot decide the
+     * placement, so these deadlines apply only in the state LEADING. */
     if (controller->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
-        at_us = MIN(at_us, dictionary_deadline(controller));
-        if (controller->is_decision_wanted) at_us = controller->now_us;
+        if (controller->is_placement_due) at_us = controller->now_us;
     }
+    at_us = MAX(at_us, controller->now_us);
     controller->expected_us = at_us;
     effects_deadline(controller->out, at_us);
 }
@@ -607,10 +639,8 @@ void controller_step(struct controller *controller, const struct event *event,
     case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
     on_deadline(controller);
-    if (controller->machine.state == LEADING) dictionary_work(controller);
+    dictionary_store_work(controller);
     controller_decide(controller);
-    /* A decision that wrote nothing to the store may still have left messages to send. */
-    if (controller->machine.state == LEADING) dictionary_work(controller);
     controller_set_deadline(controller);
 }
 
@@ -654,5 +684,7 @@ void controller_describe(const struct controller *controller, struct json_builde
     json_add(json, "nodes", &nodes.value);
     json_add_bool(json, "config_store_is_full", controller->full_since_us != 0);
     json_add(json, "shards", &shards.value);
+    json_add_text(json, "dictionary_state",
+                  machine_state_name(&controller->dictionary_store.machine));
     dictionary_describe(controller, json);
 }

@@ -1,14 +1,15 @@
 /* meta/controller_private.h: the controller's internal structures and functions.
  *
  * Requests wait in lists until the controller includes them in a decision, which is one
- * compare-and-set on the configuration store. When the store has committed it, the controller
- * updates its in-memory state and notifies the affected nodes.
+ * compare-and-set on the configuration store or one transaction of the system shard. When that has
+ * committed, the controller updates its in-memory state and notifies the affected nodes.
  */
 #ifndef META_CONTROLLER_PRIVATE_H
 #define META_CONTROLLER_PRIVATE_H
 
 #include "base/list.h"
 #include "base/machine.h"
+#include "meta/dictionary_store.h"
 #include "meta/state.h"
 
 struct controller;
@@ -107,7 +108,7 @@ struct pending_request {
     struct list_link link;
     struct arena pending_request_arena;
     struct message *message; /* A copy of the REGISTER, PROPOSE or DDL message. */
-    /* The request's decision is part of the write to the configuration store that is in flight. */
+    /* The request's decision is part of the write that is in flight. */
     bool is_decided;
     enum status status;   /* The status for the reply to a REGISTER or PROPOSE. */
     struct ddl_done done; /* The reply to a DDL request. */
@@ -177,6 +178,12 @@ uint64_t dictionary_deadline(const struct controller *controller);
 void dictionary_decide(struct controller *controller, struct decision *decision);
 /* Called after a decision that changed the dictionary has been applied to the in-memory state. */
 void dictionary_on_decided(struct controller *controller);
+/* Fails the requests of a decision that the system shard could not store. Returns whether there
+ * were any. */
+bool dictionary_on_refused(struct controller *controller, enum status status);
+/* Called while the system shard does not answer. Ends the waits of the running jobs' requesters,
+ * and of the requests that arrived before `since_us`. */
+void dictionary_on_stalled(struct controller *controller, uint64_t since_us);
 void dictionary_describe(const struct controller *controller, struct json_builder *json);
 void dictionary_answer(struct controller *controller, const struct message_header *request,
                        const struct ddl_done *done);
@@ -248,9 +255,13 @@ struct controller {
     uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
     uint64_t operation_tag; /* The tag of the store operation in flight, or 0. */
     uint64_t tag_last;
-    struct arena load_arena; /* The memory of the current decision. */
+    struct arena load_arena; /* The memory of the current placement decision. */
     struct decision decision;
+    /* Something has happened that may need a decision of either kind. The wish is moved to
+     * is_placement_due and to dictionary_store, which decide when their last write has ended. */
     bool is_decision_wanted;
+    bool is_placement_due;
+    struct dictionary_store dictionary_store;
     /* The primaries were unevenly spread after the last change of the placement. */
     bool is_unbalanced;
     struct list inbox; /* The waiting REGISTER and PROPOSE requests (struct pending_request). */
@@ -269,5 +280,9 @@ struct pending_request *pending_request_take(struct controller *controller,
                                              const struct message *message);
 void pending_request_give(struct controller *controller, struct pending_request *pending_request);
 void controller_push_configuration(struct controller *controller, uint16_t node);
+/* Makes both kinds of decision due if is_decision_wanted is set, and clears it. */
+void controller_take_decision_wish(struct controller *controller);
+/* Tells the registered SQL daemons the version of the dictionary that has just been loaded (V5). */
+void controller_confirm_registrations(struct controller *controller);
 
 #endif

@@ -1,11 +1,11 @@
-/* decision.c: builds one compare-and-set for the configuration store.
+/* decision.c: builds one atomic change of the placement or of the dictionary.
  *
  * A decision collects all changes that are due as key-value pairs. Nodes and shards are first
  * changed in a copy of the placement (`proposed`), and the caller then adds a pair for each change.
  * Dictionary entries become pairs directly. If a key is written twice, the later value wins.
  *
- * Nothing in this file changes the controller's state. The pairs are applied to it only after the
- * store has committed them (STATE-2).
+ * Nothing in this file changes the controller's state. The pairs are applied to it only after they
+ * are committed (STATE-2).
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,6 +17,7 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
     *decision = (struct decision){.state = state,
                                   .arena = arena,
                                   .proposed = *from,
+                                  .history = buffer_of(arena),
                                   .dictionary_version = state->dictionary.version,
                                   .next_table_id = state->dictionary.next_table_id};
     slice_map_open(&decision->by_key, state->source, 0);
@@ -259,7 +260,41 @@ void decision_end_drop(struct decision *decision, uint32_t table_id) {
     decision->is_dictionary_changed = true;
 }
 
+static struct slice statement_key(struct decision *decision, uint64_t nonce) {
+    uint8_t bytes[sizeof nonce];
+    store_le64(bytes, nonce);
+    return key_named(decision, "statement/", slice_of(bytes, sizeof bytes));
+}
+
+void decision_put_statement(struct decision *decision, const struct ddl *ddl) {
+    if (ddl->statement.size == 0) return;
+    struct buffer value = buffer_of(decision->arena);
+    put_text(&value, ddl->current_database);
+    buffer_append(&value, ddl->statement);
+    decision_put(decision, statement_key(decision, ddl->nonce), buffer_slice(&value));
+}
+
+/* Deletes the stored text of a request that ends, and moves it into the history if it succeeded. */
+static void statement_end(struct decision *decision, const struct meta_done *done) {
+    struct slice key = statement_key(decision, done->nonce);
+    const struct config_store_pair *put = slice_map_find(&decision->by_key, key);
+    const struct meta_object *stored =
+        map_find(&decision->state->dictionary.statements, done->nonce);
+    if (put == NULL && stored == NULL) return;
+    struct reader value = reader_of(put != NULL ? put->value : stored->bytes);
+    struct pack_history entry = {.version = done->version, .database = reader_slice(&value)};
+    entry.statement = reader_take(&value, reader_left(&value));
+    if (done->status == STATUS_OK && entry.statement.size > 0)
+        pack_history(&decision->history, &entry);
+    decision_put(decision, key, SLICE_EMPTY);
+}
+
+void decision_drop_old_pair(struct decision *decision, struct slice key) {
+    decision_put(decision, key, SLICE_EMPTY);
+}
+
 void decision_put_done(struct decision *decision, const struct meta_done *done) {
+    statement_end(decision, done);
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
     struct buffer value = buffer_of(decision->arena);
     uint32_t skip = dictionary->done_count == META_DONE_MAX ? 1 : 0;
@@ -288,13 +323,15 @@ static void put_cluster(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     struct buffer value = buffer_of(decision->arena);
     proposed->revision++;
-    put_u8(&value, 1);
+    put_u8(&value, CLUSTER_FORMAT);
     put_u8(&value, proposed->durability);
     put_u8(&value, proposed->replicas_wanted);
     pack_u16(&value, proposed->storage_nodes);
     pack_u16(&value, 0); /* The stored format has two unused bytes here. */
     pack_u32(&value, proposed->incarnation_last);
     pack_u64(&value, proposed->revision);
+    pack_u64(&value, proposed->dictionary_id);
+    put_u8(&value, proposed->has_dictionary);
     decision_put(decision, SLICE_LITERAL("cluster"), buffer_slice(&value))->revision =
         decision->state->cluster_revision;
 }
@@ -303,8 +340,7 @@ static void put_dictionary(struct decision *decision) {
     struct buffer value = buffer_of(decision->arena);
     pack_u32(&value, decision->dictionary_version);
     pack_u32(&value, decision->next_table_id);
-    decision_put(decision, SLICE_LITERAL("dictionary"), buffer_slice(&value))->revision =
-        decision->state->dictionary_revision;
+    decision_put(decision, STATE_KEY_DICTIONARY, buffer_slice(&value));
 }
 
 bool decision_finish(struct decision *decision) {

@@ -276,6 +276,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
         return true;
     }
     pending_request->is_decided = true;
+    decision_put_statement(decision, ddl);
     if (kind_is_job(ddl->ddl_kind)) return true;
     struct meta_done done = {ddl->nonce, STATUS_OK, decision->dictionary_version, 0};
     decision_put_done(decision, &done);
@@ -392,6 +393,15 @@ void dictionary_on_load(struct controller *controller) {
     dictionary_push_to_all(controller);
 }
 
+static void answers_work(struct controller *controller) {
+    LIST_EACH(link, &controller->changes.answers) {
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (!members_have_learned(controller, pending_request->done.version)) continue;
+        dictionary_answer(controller, &pending_request->message->header, &pending_request->done);
+        pending_request_give(controller, pending_request);
+    }
+}
+
 void dictionary_work(struct controller *controller) {
     struct changes *changes = &controller->changes;
     LIST_EACH(link, &changes->queue) {
@@ -404,12 +414,7 @@ void dictionary_work(struct controller *controller) {
         else if (controller->now_us >= pending_request_yields_at(changes, pending_request))
             pending_request_end(controller, pending_request, STATUS_LOCK_NOWAIT);
     }
-    LIST_EACH(link, &changes->answers) {
-        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
-        if (!members_have_learned(controller, pending_request->done.version)) continue;
-        dictionary_answer(controller, &pending_request->message->header, &pending_request->done);
-        pending_request_give(controller, pending_request);
-    }
+    answers_work(controller);
     fence_work(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         job_work(controller, &changes->jobs[slot]);
@@ -462,6 +467,39 @@ void dictionary_on_decided(struct controller *controller) {
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         job_settle(controller, &changes->jobs[slot]);
     queue_settle(controller);
+}
+
+bool dictionary_on_refused(struct controller *controller, enum status status) {
+    bool has_some = false;
+    LIST_EACH(link, &controller->changes.queue) {
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (!pending_request->is_decided) continue;
+        pending_request->is_decided = false;
+        pending_request_end(controller, pending_request, status);
+        has_some = true;
+    }
+    return has_some;
+}
+
+void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
+    struct changes *changes = &controller->changes;
+    LIST_EACH(link, &changes->queue) {
+        struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
+        if (pending_request->since_us > since_us) continue;
+        /* Without the dictionary, a new request looks like the repetition of a finished one. */
+        bool is_in_doubt = pending_request->is_decided || !dictionary_store_is_loaded(controller);
+        pending_request->is_decided = false;
+        pending_request_end(controller, pending_request,
+                            is_in_doubt ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE);
+    }
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        struct running_job *running = &changes->jobs[slot];
+        if (running->job.kind == 0 || running->request.request_id == 0) continue;
+        struct ddl_done done = {.status = STATUS_UNKNOWN_OUTCOME, .nonce = running->job.nonce};
+        dictionary_answer(controller, &running->request, &done);
+        running->request.request_id = 0;
+    }
+    answers_work(controller);
 }
 
 void dictionary_describe(const struct controller *controller, struct json_builder *json) {

@@ -223,6 +223,8 @@ static void transfer_send_part(struct controller *controller, struct member *mem
 }
 
 void dictionary_push_whole(struct controller *controller, uint16_t node) {
+    /* The end of the load begins a transfer to every daemon. */
+    if (!dictionary_store_is_loaded(controller)) return;
     struct member *member = member_of(controller, node);
     struct transfer *transfer = &member->transfer;
     transfer_end(transfer);

@@ -7,6 +7,7 @@ meta_sources = files(
     'decision.c',
     'dictionary.c',
     'dictionary_push.c',
+    'dictionary_store.c',
     'exchange.c',
     'job.c',
     'job_begin.c',

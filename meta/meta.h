@@ -1,9 +1,9 @@
 /* meta/meta.h: the cluster controller, which manages membership, primaries and the data dictionary.
  *
- * The controller is a state machine (wire/step.h) on top of a key-value configuration store. Each
- * decision is one compare-and-set on that store, and other nodes hear of it only after it has
- * committed. If the outcome of a write is unknown, the controller reads the store again. Rows and
- * transactions never pass through the controller. meta/README.md describes the design.
+ * The controller is a state machine (wire/step.h). It keeps the placement of shards in a key-value
+ * configuration store, and the dictionary in a table of the system shard. Each decision is one
+ * atomic write to one of them, and other nodes hear of it only after it has committed. The rows and
+ * transactions of clients never pass through the controller. meta/README.md describes the design.
  */
 #ifndef META_META_H
 #define META_META_H
@@ -29,8 +29,8 @@ struct controller_options {
      * are spread over the nodes of the group. */
     uint16_t shards_per_group;
     enum durability durability;
-    /* Enables a deliberate bug that the simulator must detect: after loading the configuration
-     * store, the controller forgets which account owns each dictionary entry (meta/owner.h). */
+    /* Enables a deliberate bug that the simulator must detect: after loading the dictionary,
+     * the controller forgets which account owns each dictionary entry (meta/owner.h). */
     bool forgets_owners;
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
      * long. 0 selects the default of 200 ms. */

@@ -253,8 +253,9 @@ void owner_charge(struct decision *decision, const struct ddl *ddl) {
     struct ddl part;
     while (ddl_parts_next(&parts, &part)) {
         struct growth growth = {0};
-        if (growth_of(decision, &part, &growth))
-            record_put(decision, growth.kind, growth.key, ddl->owner);
+        if (!growth_of(decision, &part, &growth)) continue;
+        record_put(decision, growth.kind, growth.key, ddl->owner);
+        decision->is_growth = true;
     }
     sweep_vacant(decision);
 }

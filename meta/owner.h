@@ -42,7 +42,7 @@ struct owner_ledger {
 
 void owner_ledger_open(struct meta_state *state);
 void owner_ledger_close(struct meta_state *state);
-/* Applies an owner record from the configuration store. `key` is the part after "owner/". Returns
+/* Applies an owner record from the dictionary. `key` is the part after "owner/". Returns
  * STATUS_OK or STATUS_CORRUPT. */
 MUST_USE enum status owner_apply(struct meta_state *state, struct slice key, struct slice owner);
 /* Updates the ledger after the entry with this key has appeared, changed or gone. The key is a

@@ -173,11 +173,6 @@ static bool store_is_higher(const struct member_store *a, const struct member_st
     return a->term != b->term ? a->term > b->term : a->position > b->position;
 }
 
-/* Returns whether no table was ever created. A replica without a log has then lost no rows. */
-static bool cluster_never_had_tables(const struct decision *decision) {
-    return decision->state->dictionary.next_table_id == 1;
-}
-
 /* Chooses a primary from the in-sync replicas that have restarted, if enough of them are back. */
 static void shard_restart(struct controller *controller, struct decision *decision,
                           struct configuration_shard *shard) {
@@ -194,7 +189,8 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         const struct member_store *store = member_store_find(member, shard->shard);
         /* A replica with an empty log has no data. */
         if (store != NULL && store->position == 0) store = NULL;
-        if (store == NULL && cluster_never_had_tables(decision)) store = &nothing;
+        if (store == NULL && dictionary_store_knows_empty(controller, shard->shard))
+            store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
         back++;
         if (best != NULL && !store_is_higher(store, best_store)) continue;

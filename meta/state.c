@@ -1,12 +1,10 @@
-/* state.c: decodes the key-value pairs of the configuration store into the controller's state.
+/* state.c: decodes the key-value pairs of the placement and the dictionary.
  *
  * state.h lists the keys and values. Names in keys are raw bytes, which are compared but never
  * parsed. A value that cannot be decoded gives STATUS_CORRUPT. The controller then stops, because
  * it would otherwise decide on an incomplete state.
  */
 #include "meta/state.h"
-
-#define CLUSTER_FORMAT 1
 
 static void placement_open(struct placement *placement, struct arena *arena) {
     *placement = (struct placement){.shard_capacity = SHARDS_TOTAL_MAX};
@@ -15,11 +13,11 @@ static void placement_open(struct placement *placement, struct arena *arena) {
     placement->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
 }
 
-void state_open(struct meta_state *state, struct chunk_source *source) {
-    *state = (struct meta_state){.source = source};
-    arena_open(&state->state_arena, source, 0);
-    placement_open(&state->placement, &state->state_arena);
+static void dictionary_half_open(struct meta_state *state) {
+    struct chunk_source *source = state->source;
     struct meta_dictionary *dictionary = &state->dictionary;
+    *dictionary = (struct meta_dictionary){0};
+    state->ledger = (struct owner_ledger){0};
     dictionary->version = 1;
     dictionary->next_table_id = 1;
     slice_map_open(&dictionary->databases, source, 0);
@@ -27,7 +25,15 @@ void state_open(struct meta_state *state, struct chunk_source *source) {
     slice_map_open(&dictionary->by_name, source, 0);
     map_open(&dictionary->tables, source);
     map_open(&dictionary->drops, source);
+    map_open(&dictionary->statements, source);
     owner_ledger_open(state);
+}
+
+void state_open(struct meta_state *state, struct chunk_source *source) {
+    *state = (struct meta_state){.source = source};
+    arena_open(&state->state_arena, source, 0);
+    placement_open(&state->placement, &state->state_arena);
+    dictionary_half_open(state);
 }
 
 static void database_give(struct meta_state *state, struct meta_database *database) {
@@ -48,7 +54,7 @@ static void job_forget(struct meta_state *state, uint64_t slot) {
     state->dictionary.job_count--;
 }
 
-void state_close(struct meta_state *state) {
+static void dictionary_half_close(struct meta_state *state) {
     struct meta_dictionary *dictionary = &state->dictionary;
     uint64_t cursor = 0;
     owner_ledger_close(state);
@@ -60,6 +66,10 @@ void state_close(struct meta_state *state) {
     for (struct meta_drop *drop; (drop = map_next(&dictionary->drops, &cursor, NULL)) != NULL;)
         state->source->give(state->source, drop, sizeof *drop);
     map_close(&dictionary->drops);
+    cursor = 0;
+    for (void *statement; (statement = map_next(&dictionary->statements, &cursor, NULL)) != NULL;)
+        object_give(state, statement);
+    map_close(&dictionary->statements);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) job_forget(state, slot);
     uint32_t at = 0;
     for (void *database; (database = slice_map_next(&dictionary->databases, &at, NULL)) != NULL;)
@@ -69,7 +79,22 @@ void state_close(struct meta_state *state) {
         object_give(state, object);
     slice_map_close(&dictionary->databases);
     slice_map_close(&dictionary->objects);
+}
+
+void state_close(struct meta_state *state) {
+    dictionary_half_close(state);
     arena_close(&state->state_arena);
+}
+
+void state_clear_placement(struct meta_state *state) {
+    arena_reset(&state->state_arena);
+    placement_open(&state->placement, &state->state_arena);
+    state->cluster_revision = 0;
+}
+
+void state_clear_dictionary(struct meta_state *state) {
+    dictionary_half_close(state);
+    dictionary_half_open(state);
 }
 
 /* ---- applying one pair ---- */
@@ -80,7 +105,8 @@ static enum status read_end(const struct reader *reader) {
 
 static enum status apply_cluster(struct meta_state *state, struct reader *reader) {
     struct placement *placement = &state->placement;
-    if (reader_u8(reader) != CLUSTER_FORMAT) return STATUS_CORRUPT;
+    uint8_t format = reader_u8(reader);
+    if (format == 0 || format > CLUSTER_FORMAT) return STATUS_CORRUPT;
     placement->is_formed = true;
     placement->durability = reader_u8(reader);
     placement->replicas_wanted = reader_u8(reader);
@@ -88,6 +114,9 @@ static enum status apply_cluster(struct meta_state *state, struct reader *reader
     reader_u16(reader); /* The stored format has two unused bytes here. */
     placement->incarnation_last = reader_u32(reader);
     placement->revision = reader_u64(reader);
+    if (format == 1) return read_end(reader);
+    placement->dictionary_id = reader_u64(reader);
+    placement->has_dictionary = reader_u8(reader) != 0;
     return read_end(reader);
 }
 
@@ -233,6 +262,19 @@ static enum status apply_object(struct meta_state *state, struct slice key, stru
     return read_end(reader);
 }
 
+static enum status apply_statement(struct meta_state *state, struct slice nonce,
+                                   struct slice value) {
+    if (nonce.size != sizeof(uint64_t)) return STATUS_CORRUPT;
+    struct map *statements = &state->dictionary.statements;
+    struct meta_object *statement = map_remove(statements, load_le64(nonce.data));
+    if (statement != NULL) object_give(state, statement);
+    if (value.size == 0) return STATUS_OK;
+    statement = entry_take(state, sizeof *statement, &nonce, &value);
+    *statement = (struct meta_object){.key = nonce, .bytes = value};
+    map_put(statements, load_le64(nonce.data), statement);
+    return STATUS_OK;
+}
+
 /* Allocates a table in one block: | struct | database, 0, name | definition | */
 static struct meta_table *table_make(struct chunk_source *source, const struct table_head *head,
                                      struct slice definition) {
@@ -337,6 +379,13 @@ static uint64_t key_number(struct slice digits) {
     return number;
 }
 
+bool state_key_is_placement(struct slice key) {
+    struct slice rest;
+    return slice_equal(key, SLICE_LITERAL("cluster")) || slice_equal(key, SLICE_LITERAL("ended")) ||
+           key_after(key, "node/", &rest) || key_after(key, "shard/", &rest) ||
+           key_after(key, "map/", &rest);
+}
+
 enum status state_apply(struct meta_state *state, const struct config_store_pair *pair) {
     struct reader reader = reader_of(pair->value);
     struct meta_dictionary *dictionary = &state->dictionary;
@@ -345,8 +394,7 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
         state->cluster_revision = pair->revision;
         return apply_cluster(state, &reader);
     }
-    if (slice_equal(pair->key, SLICE_LITERAL("dictionary"))) {
-        state->dictionary_revision = pair->revision;
+    if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
         dictionary->version = reader_u32(&reader);
         dictionary->next_table_id = reader_u32(&reader);
         return read_end(&reader);
@@ -361,6 +409,7 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (key_after(pair->key, "database/", &rest)) return apply_database(state, rest, &reader);
     if (key_after(pair->key, "table/", &rest)) return apply_table(state, key_number(rest), &reader);
     if (key_after(pair->key, "object/", &rest)) return apply_object(state, rest, &reader);
+    if (key_after(pair->key, "statement/", &rest)) return apply_statement(state, rest, pair->value);
     if (key_after(pair->key, "owner/", &rest)) return owner_apply(state, rest, pair->value);
     if (key_after(pair->key, "drop/", &rest)) return apply_drop(state, key_number(rest), &reader);
     return STATUS_OK; /* Ignore unknown keys, which a later release may have written. */

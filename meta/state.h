@@ -1,14 +1,22 @@
-/* meta/state.h: the contents of the configuration store, as key-value pairs and as structs.
+/* meta/state.h: the controller's durable state, as key-value pairs and as structs.
+ *
+ * The placement is in the configuration store:
  *
  *     key                 value (little endian; a string has a varint length)
  *     cluster             u8 format, u8 durability, u8 replicas per shard, u16 storage nodes,
- *                         u16 unused, u32 last incarnation, u64 revision
+ *                         u16 unused, u32 last incarnation, u64 revision, and from format 2 on
+ *                         u64 dictionary id, u8 whether the system shard has the dictionary
  *     node/00011          u8 role, u8 live, u32 incarnation, u16 group, u64 nonce, name,
  *                         address, host
  *     shard/00001         u16 group, u32 term, u32 version, u16 primary, u32 its incarnation,
  *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..
  *     map/00000           u32 version, u16 runs, (u16 buckets, u16 shard) ..
  *     ended               u32 ended incarnation of a SQL daemon ..
+ *
+ * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
+ *
+ *     epoch               written by the shard (storage/txn/dictionary.c)
+ *     statement/NONCE     the database and text of a running job's statement, for the history
  *     dictionary          u32 version, u32 next table id
  *     database/NAME       u32 version, bytes
  *     table/0000000017    u32 version, u32 next index id, definition (row/table/table.h)
@@ -18,10 +26,10 @@
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
  *     done                recent DDL results: (u64 nonce, u8 status, u32 version, u32 table) ..
  *
- *   (STATE-1) Every change of nodes, shards, maps or ended incarnations compares the revision of
- *       the key `cluster`. Every other change compares that of `dictionary`. So two controllers can
- *       never both commit a decision that is based on the same state.
- *   (STATE-2) The in-memory state changes only through pairs that the store has committed. The same
+ *   (STATE-1) A decision changes either the placement or the dictionary. The former compares the
+ *       revision of the key `cluster`, and the latter the dictionary's epoch and revision. So two
+ *       controllers can never both commit a decision that is based on the same state.
+ *   (STATE-2) The in-memory state changes only through pairs that are committed. The same
  *       function, state_apply, handles pairs that were loaded and pairs that were just written.
  */
 #ifndef META_STATE_H
@@ -39,6 +47,8 @@
 #define META_DONE_MAX         32
 #define META_JOBS_MAX         64
 #define META_MAPS             2
+#define CLUSTER_FORMAT        2
+#define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
 
 struct meta_node {
     uint16_t node;
@@ -61,6 +71,9 @@ struct placement {
     uint16_t storage_nodes;
     uint32_t incarnation_last;
     uint64_t revision;
+    /* A random number that ties this placement to its dictionary in the system shard, or 0. */
+    uint64_t dictionary_id;
+    bool has_dictionary; /* The system shard has the whole dictionary. */
     uint32_t node_count, shard_count, ended_count;
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
     struct configuration_shard *shards; /* Sorted by shard number, with capacity shard_capacity. */
@@ -110,7 +123,9 @@ struct meta_dictionary {
     struct map tables;          /* Maps a table id to its struct meta_table. */
     struct slice_map by_name;   /* Maps meta_table.key to its struct meta_table. */
     struct slice_map objects;   /* Maps meta_object.key to its struct meta_object. */
-    struct map drops;           /* Maps a table id to its struct meta_drop. */
+    /* Maps the nonce of a running job to a struct meta_object with the value of its statement. */
+    struct map statements;
+    struct map drops; /* Maps a table id to its struct meta_drop. */
     /* The encoded schema change jobs. A free slot has an empty slice. */
     struct slice jobs[META_JOBS_MAX];
     uint32_t job_count;
@@ -120,22 +135,26 @@ struct meta_dictionary {
 
 struct meta_state {
     struct chunk_source *source;
-    struct arena state_arena; /* Freed when the state is reloaded from the store. */
+    struct arena state_arena; /* Holds the placement, and is freed when that is reloaded. */
     struct placement placement;
     struct meta_dictionary dictionary;
     struct owner_ledger ledger;
-    /* The configuration store's revisions of the keys `cluster` and `dictionary`. Every write is a
-     * compare-and-set against one or both of them (STATE-1). */
-    uint64_t cluster_revision, dictionary_revision;
+    /* The configuration store's revision of the key `cluster` (STATE-1). */
+    uint64_t cluster_revision;
 };
 
 void state_open(struct meta_state *state, struct chunk_source *source);
 void state_close(struct meta_state *state);
+/* These empty one half of the state, before it is loaded. */
+void state_clear_placement(struct meta_state *state);
+void state_clear_dictionary(struct meta_state *state);
+/* Returns whether the key belongs to the placement and not to the dictionary. */
+bool state_key_is_placement(struct slice key);
 /* Applies a committed key-value pair to the in-memory state (STATE-2). An empty value deletes the
  * key. Returns STATUS_CORRUPT if the value cannot be decoded. */
 MUST_USE enum status state_apply(struct meta_state *state, const struct config_store_pair *pair);
 
-/* One atomic compare-and-set on the configuration store, under construction. It has the key-value
+/* One atomic change of the placement or of the dictionary, under construction. It has the key-value
  * pairs to write, and the state of nodes and shards (`proposed`) that will result from them. */
 struct decision {
     struct meta_state *state;
@@ -144,6 +163,8 @@ struct decision {
     bool is_placement_changed, is_dictionary_changed;
     /* The decision declares a SQL daemon dead, or replaces its registration by a new one. */
     bool has_ended_daemon;
+    bool is_growth;        /* An account enlarges the dictionary (TXN-DICTIONARY-3). */
+    struct buffer history; /* The statements that end with this decision (struct pack_history). */
     uint32_t dictionary_version, next_table_id; /* The values after this decision. */
     /* Maps a key to its struct config_store_pair, until decision_finish. */
     struct slice_map by_key;
@@ -176,7 +197,7 @@ void decision_drop_table(struct decision *decision, const struct meta_table *tab
 void decision_put_object(struct decision *decision, struct slice key, struct slice bytes);
 void decision_drop_object(struct decision *decision, struct slice key);
 /* Writes the record of which account is charged for a dictionary entry. `key` is the complete key
- * in the configuration store, and an empty `owner` deletes the record. */
+ * in the dictionary, and an empty `owner` deletes the record. */
 void decision_put_owner(struct decision *decision, struct slice key, struct slice owner);
 void decision_put_job(struct decision *decision, uint16_t slot, struct slice job);
 /* Schedules a table and the internal tables of its unique indexes (`index_tables`) to be dropped in
@@ -188,10 +209,14 @@ void decision_put_drop(struct decision *decision, uint32_t table_id, const uint3
 void stored_drop(struct decision *decision, const struct table_definition *before,
                  const struct table_definition *after);
 void decision_end_drop(struct decision *decision, uint32_t table_id);
+/* Remembers the text of an accepted request until decision_put_done ends that request. If it ends
+ * with STATUS_OK, the text becomes a row of the dictionary's history. */
+void decision_put_statement(struct decision *decision, const struct ddl *ddl);
 void decision_put_done(struct decision *decision, const struct meta_done *done);
-/* Adds the keys whose revisions the compare-and-set checks, and fills in `pairs`. Call it exactly
- * once, before the decision is sent to the configuration store. Returns false if there is nothing
- * to write. */
+/* Deletes a dictionary pair of format 1 from the configuration store. */
+void decision_drop_old_pair(struct decision *decision, struct slice key);
+/* Adds the pair `cluster` or `dictionary`, and fills in `pairs`. Call it exactly once, before the
+ * decision is written. Returns false if there is nothing to write. */
 bool decision_finish(struct decision *decision);
 struct slice object_key(struct arena *arena, struct slice database, struct slice name);
 

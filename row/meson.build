@@ -19,6 +19,7 @@ row_sources = files(
     'program/run.c',
     'format/row.c',
     'format/stub.c',
+    'table/dictionary_table.c',
     'table/table.c',
     'table/table_codec.c',
     'table/table_constraint.c',

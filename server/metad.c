@@ -5,7 +5,7 @@ static const char usage[] =
     "tessera-metad --data DIR [options]\n"
     "\n"
     "Runs the controller of a cluster. It tracks which daemons are alive, chooses the primary of\n"
-    "each shard, and stores the data dictionary in DIR/meta.sqlite. It handles no rows or\n"
+    "each shard, records both in DIR/meta.sqlite, and runs schema changes. It handles no rows or\n"
     "transactions. The first four options apply only when DIR holds no cluster yet.";
 
 enum { OWN_SETTING_COUNT = 4 };

@@ -32,3 +32,21 @@ void dictionary_checker_compare(struct dictionary_checker *checker, struct histo
                           digest.version);
     *known = digest;
 }
+
+void dictionary_checker_observe(struct dictionary_checker *checker, struct history *history,
+                                const struct effects *effects) {
+    for (uint32_t i = 0; i < effects->count; i++) {
+        if (effects->list[i].kind != EFFECT_SEND) continue;
+        const struct message *sent = effects->list[i].message;
+        if (sent->header.kind == MESSAGE_DICTIONARY_WRITE) {
+            checker->write_count++;
+            checker->written_to = sent->header.to_node;
+        }
+        if (sent->header.kind != MESSAGE_DICTIONARY) continue;
+        if (sent->dictionary.version < checker->published)
+            history_violation(history, FOUND_DICTIONARY,
+                              "the dictionary went back from version %u to %u", checker->published,
+                              sent->dictionary.version);
+        checker->published = MAX(checker->published, sent->dictionary.version);
+    }
+}

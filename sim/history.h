@@ -54,7 +54,7 @@ enum history_outcome {
     F(SHARED_LOCK, "shared lock") /* a row changed under a shared lock */                          \
     F(OWNER, "owner")             /* an account is not charged for what it owns */                 \
     F(REFUSAL, "refusal")         /* a statement got an impossible error */                        \
-    F(DICTIONARY, "dictionary")   /* two copies of the dictionary differ */                        \
+    F(DICTIONARY, "dictionary")   /* the dictionary differs or went back */                        \
     F(TERM, "term")               /* an old term was served (CHECKER-1) */                         \
     F(LEADER, "leader")           /* a term has two primaries (CHECKER-2) */                       \
     F(ENDED, "ended")             /* a node stopped by itself (CHECKER-3) */                       \

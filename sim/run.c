@@ -6,13 +6,15 @@
  *   4. Some seeds run a scripted recovery check (sim/outage.c).
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
+ *   7. Some seeds cut all power just after a change of the dictionary, which must survive.
  *
  * The seed determines the cluster's configuration, the fault rates and the time of each fault.
  *
  *   (RUN-1) The cluster must make progress again after the faults have stopped. A run that does not
  *       finish its audit in time is a violation.
  *   (RUN-2) With `replicated` durability, processes are killed but never lose power. That mode may
- *       lose commits if all replicas lose power (D5), and the checkers accept no loss.
+ *       lose commits if all replicas lose power (D5), and the checkers accept no loss. Phase 7 is
+ *       the exception, and checks only the dictionary.
  */
 #include "sim/run.h"
 
@@ -210,6 +212,21 @@ static void controller_down_in_change(struct run *run) {
     process_down(run, 0);
 }
 
+/* Ends the controller, the system shard's primary or both, a few events after the controller has
+ * sent a write of the dictionary (V7). */
+static void down_in_dictionary_write(struct run *run) {
+    const struct dictionary_checker *dictionary = sim_cluster_dictionary(run->sim_cluster);
+    uint64_t count = dictionary->write_count, end_us = sim_now(run->sim) + TRIGGER_WAIT_US;
+    while (dictionary->write_count == count)
+        if (!sim_step(run->sim, end_us)) return;
+    uint32_t store = dictionary->written_to - NODE_STORAGE_FIRST;
+    for (uint64_t steps = random_below(&run->random, 40); steps > 0; steps--)
+        (void)sim_step(run->sim, end_us);
+    uint64_t victims = random_range(&run->random, 1, 3);
+    if (victims & 1) process_down(run, 0);
+    if (victims & 2) process_down(run, sim_cluster_process_of_store(run->sim_cluster, store));
+}
+
 /* Ends a SQL daemon during two-phase commit, shortly after a shard has sent it a PREPARED reply. */
 static void sql_node_down_in_commit(struct run *run) {
     const struct checker *checker = sim_cluster_checker(run->sim_cluster);
@@ -243,7 +260,7 @@ static void one_fault(struct run *run) {
     uint64_t us = random_range(&run->random, 1000, 400000);
     /* Make the fault long enough to cause a failover. */
     if (random_chance(&run->random, 0.4)) us += SILENCE_US;
-    switch (random_below(&run->random, 18)) {
+    switch (random_below(&run->random, 20)) {
     case 0:
     case 1:
     case 2:
@@ -267,6 +284,8 @@ static void one_fault(struct run *run) {
     case 14: sql_node_down_in_commit(run); break;
     case 16:
     case 17: host_down(run); break;
+    case 18:
+    case 19: down_in_dictionary_write(run); break;
     default: break;
     }
 }
@@ -323,6 +342,27 @@ static void wait_for_audit(struct run *run) {
                           "the audit has not finished %d us after the last fault",
                           AUDIT_TIMEOUT_US);
     }
+}
+
+/* Lets the clients work again, and cuts the power of all processes when the controller publishes a
+ * change. The restarted cluster must have that change even with `replicated` durability (V7). Rows
+ * may be lost, so the other checkers no longer count (RUN-2). */
+static void lose_power_after_change(struct run *run) {
+    const struct sim_cluster_options *options = sim_cluster_options(run->sim_cluster);
+    const struct dictionary_checker *dictionary = sim_cluster_dictionary(run->sim_cluster);
+    struct history *history = sim_cluster_history(run->sim_cluster);
+    if (!options->has_ddl_clients || options->durability != DURABILITY_REPLICATED) return;
+    if (history->only != FOUND_NOTHING && history->only != FOUND_DICTIONARY) return;
+    history->only = FOUND_DICTIONARY;
+    for (uint32_t i = 0; i < options->sql_node_count; i++) sim_cluster_work(run->sim_cluster, i);
+    uint64_t end_us = sim_now(run->sim) + TRIGGER_WAIT_US;
+    uint32_t version = dictionary->published + (uint32_t)random_range(&run->random, 1, 4);
+    while (dictionary->published < version && sim_step(run->sim, end_us)) {}
+    for (uint32_t process = 0; process < sim_cluster_process_count(run->sim_cluster); process++)
+        if (sim_state(run->sim, process) == SIM_UP) sim_crash(run->sim, process);
+    sim_cluster_quiet(run->sim_cluster);
+    all_up(run);
+    run_until(run, sim_now(run->sim) + REST_US);
 }
 
 static void collect_result(const struct run *run, const struct outage_counts *outages,
@@ -410,6 +450,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     outage_check_resync(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);
     sim_cluster_check_idle(run.sim_cluster);
+    lose_power_after_change(&run);
     if (options->prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);
     sim_cluster_close(run.sim_cluster);

@@ -13,7 +13,6 @@
 #include <stdlib.h>
 
 #include "row/json/json_build.h"
-#include "sim/dictionary_checker.h"
 #include "sim/workload.h"
 
 struct sim_cluster_node {
@@ -388,7 +387,11 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
                                 const struct effects *effects) {
     struct sim_cluster *sim_cluster = context;
     checker_observe(&sim_cluster->checker, node, message, effects);
-    if (node == NODE_META_FIRST) count_deaths(sim_cluster, effects);
+    if (node == NODE_META_FIRST) {
+        count_deaths(sim_cluster, effects);
+        dictionary_checker_observe(&sim_cluster->dictionary_checker, &sim_cluster->history,
+                                   effects);
+    }
     if (node >= NODE_SQL_FIRST && message != NULL && message->header.kind == MESSAGE_DICTIONARY)
         dictionary_checker_compare(&sim_cluster->dictionary_checker, &sim_cluster->history,
                                    sim_cluster_cluster(sim_cluster, node - NODE_SQL_FIRST));
@@ -480,6 +483,10 @@ struct history *sim_cluster_history(struct sim_cluster *sim_cluster) {
 }
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->checker;
+}
+
+const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->dictionary_checker;
 }
 
 enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store) {

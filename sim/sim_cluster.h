@@ -13,6 +13,7 @@
 #include "sim/bulk_client.h"
 #include "sim/checker.h"
 #include "sim/ddl_client.h"
+#include "sim/dictionary_checker.h"
 #include "sim/history.h"
 #include "sim/lock_client.h"
 #include "sim/oltp_client.h"
@@ -77,6 +78,7 @@ const struct order_history *sim_cluster_order_history(const struct sim_cluster *
 /* Returns the checker that observes every step of the storage nodes. Its counters tell what the
  * nodes have done so far. */
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
+const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster);
 /* Returns the stage of the shard copy that a storage node is receiving, or INSPECT_NONE if it
  * receives none or is down. */
 enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store);

@@ -354,3 +354,13 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
     shard_out->digest = shard_digest(&shard->schema);
     return true;
 }
+
+const struct fragment *inspect_fragment_of(const struct store *store, uint16_t shard,
+                                           uint32_t table_id) {
+    for (uint32_t i = 0; store->common.is_recovered && i < store->shard_count; i++) {
+        if (store->shards[i]->id != shard) continue;
+        const struct shard_table *table = schema_find(&store->shards[i]->schema, table_id);
+        return table == NULL ? NULL : table->fragment;
+    }
+    return NULL;
+}

@@ -88,5 +88,8 @@ enum inspect_copy inspect_copy_of(const struct store *store);
  * there is no such replica. */
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,
                       struct inspect_shard *shard_out);
+/* Returns the store's fragment of a table in a shard, or NULL if it has none. */
+const struct fragment *inspect_fragment_of(const struct store *store, uint16_t shard,
+                                           uint32_t table_id);
 
 #endif

@@ -16,6 +16,7 @@
 #include "storage/txn/backup_read.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/dictionary.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_list.h"
@@ -186,6 +187,8 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
+    case MESSAGE_DICTIONARY_WRITE: shard_dictionary_on_write(shard, message, out); return;
+    case MESSAGE_DICTIONARY_READ: shard_dictionary_on_read(shard, message, out); return;
     case MESSAGE_SCHEMA: shard_on_schema(shard, message, out); return;
     }
     UNREACHABLE();
@@ -267,6 +270,8 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_FENCE:
     case MESSAGE_LOW_WATERMARK:
     case MESSAGE_STATISTICS:
+    case MESSAGE_DICTIONARY_WRITE:
+    case MESSAGE_DICTIONARY_READ:
     case MESSAGE_SCHEMA: shard_on_request(shard, message, out); return;
     default: return; /* a shard serves no other kind of message */
     }

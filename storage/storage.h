@@ -63,6 +63,8 @@ enum planted_fault {
      * protects those rows (X12). */
     FAULT_FORGET_ESCALATION,
     FAULT_SKIP_CHANGES, /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
+    /* In the `replicated` mode, a dictionary change counts as stored before its sync (V7). */
+    FAULT_UNSYNCED_DICTIONARY,
     FAULT_COUNT
 };
 

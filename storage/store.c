@@ -75,7 +75,9 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     struct redo_options redo = {.segment_bytes = options->log_segment_bytes,
                                 .held_bytes = options->log_held_bytes,
                                 .source = options->source,
-                                .skip_sync = store_has_fault(&store->common, FAULT_SKIP_SYNC)};
+                                .skip_sync = store_has_fault(&store->common, FAULT_SKIP_SYNC),
+                                .skip_dictionary_sync =
+                                    store_has_fault(&store->common, FAULT_UNSYNCED_DICTIONARY)};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
     struct checkpoint_options checkpoint = {store->common.redo, options->source,
                                             options->part_bytes, options->checkpoint_log_bytes};

@@ -33,7 +33,8 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
  * u32 term, u64 position.
  *
  * The reply is REGISTERED. A SQL daemon must not plan a statement with a dictionary that is older
- * than the reply's dictionary_version (V5).
+ * than the reply's dictionary_version (V5). That is 0 while the controller has not loaded the
+ * dictionary, and the controller repeats the reply once it has.
  */
 #define REGISTER_FIELDS(F)                                                                         \
     F(u16, node)                                                                                   \

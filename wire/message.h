@@ -94,6 +94,9 @@
     M(101, DDL_DONE, ddl_done, DDL_DONE_FIELDS)                                                    \
     M(107, DICTIONARY_USE, dictionary_use, DICTIONARY_USE_FIELDS)                                  \
     M(108, DICTIONARY_USED, dictionary_used, DICTIONARY_USED_FIELDS)                               \
+    M(120, DICTIONARY_WRITE, dictionary_write, DICTIONARY_WRITE_FIELDS)                            \
+    M(121, DICTIONARY_READ, dictionary_read, DICTIONARY_READ_FIELDS)                               \
+    M(122, DICTIONARY_ROWS, dictionary_rows, DICTIONARY_ROWS_FIELDS)                               \
     M(102, SCHEMA, put_schema, SCHEMA_FIELDS)                                                      \
     M(103, DICTIONARY, dictionary, DICTIONARY_FIELDS)                                              \
     M(104, LEARNED, learned, LEARNED_FIELDS)                                                       \

@@ -52,6 +52,8 @@ enum ddl_kind {
 /* DDL: SQL daemon -> controller. It requests a schema change.
  *
  *     definition   A table definition (row/table/table.h), or the bytes of another object.
+ *     statement    The text for the dictionary's history, or empty if the change gets no row.
+ *     current_database   The session's default database, in which that text names its objects.
  *     based_on     The schema version that the daemon planned with. The reply is OLD_SCHEMA if
  *                  the object has changed since.
  *     wait_s       How long to wait for other changes and transactions. 0 means no limit.
@@ -76,21 +78,54 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(u8, ddl_kind)                                                                                \
     F(u64, nonce)                                                                                  \
     F(u32, based_on)                                                                               \
-    F(bytes, database)                                                                             \
-    F(bytes, name)                                                                                 \
-    F(bytes, definition)                                                                           \
-    F(bytes, rename)                                                                               \
-    F(u8, confirms)                                                                                \
-    F(u32, wait_s) F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max) F(u64, all_bytes_max)
+    F(bytes, statement)                                                                            \
+    F(bytes, current_database) F(bytes, database) F(bytes, name) F(bytes, definition)              \
+        F(bytes, rename) F(u8, confirms) F(u32, wait_s) F(u8, holds_lock) F(bytes, owner)          \
+            F(u64, owner_bytes_max) F(u64, all_bytes_max)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 
 /* DICTIONARY_USE: SQL daemon -> controller. It asks how many bytes each account has in the
  * dictionary. Each entry in the reply, DICTIONARY_USED, is a u64 byte count followed by the u16
- * size and the bytes of the account's name. The status is UNAVAILABLE until the controller has read
- * the configuration store. */
+ * size and the bytes of the account's name. The status is UNAVAILABLE until the controller has
+ * loaded the dictionary. */
 #define DICTIONARY_USE_FIELDS(F)  F(u16, node)
 #define DICTIONARY_USED_FIELDS(F) F(u8, status) F(bytes, list)
+
+/* DICTIONARY_WRITE: controller -> the system shard's primary. It is one part of a transaction that
+ * changes the data dictionary (V7). The controller sends each part after the reply to the previous
+ * one, and may start again with part 0 at any time.
+ *
+ *     dictionary_id  Identifies the cluster's dictionary. The first write stores it.
+ *     epoch          The controller's incarnation.
+ *     revision       Rises with each write of an epoch.
+ *     based_on       The revision that the dictionary must have in this epoch. 0 accepts any lower
+ *                    revision and any earlier epoch.
+ *     is_growth      The change enlarges the dictionary, so it gets little of the memory reserve.
+ *     pieces         The changed pairs, as a list of struct pack_piece.
+ *     history        In the last part, the new history rows, as a list of struct pack_history.
+ *
+ * The reply is DONE. Other statuses than these ask the controller to start again:
+ *
+ *     OK             The transaction is committed and synced, by this request or by an earlier one.
+ *     END            The part is stored, and the next one may follow.
+ *     OLD_SCHEMA     The dictionary has another revision.
+ *     OUT_OF_RANGE   The dictionary has a later epoch.
+ *     DENIED         The dictionary has another id.
+ *     FULL, TOO_LARGE, CORRUPT   The shard cannot store the change.
+ *
+ * DICTIONARY_READ: controller -> the system shard's primary. It reads the next rows of the
+ * dictionary in key order. `resume` comes from the previous reply, and is empty at first. The reply
+ * is DICTIONARY_ROWS, or DONE with OLD_SCHEMA if the dictionary has another epoch or revision.
+ */
+#define DICTIONARY_WRITE_FIELDS(F)                                                                 \
+    F(u64, dictionary_id)                                                                          \
+    F(u32, epoch)                                                                                  \
+    F(u64, revision)                                                                               \
+    F(u64, based_on)                                                                               \
+    F(u32, part) F(u8, has_more) F(u8, is_growth) F(bytes, pieces) F(bytes, history)
+#define DICTIONARY_READ_FIELDS(F) F(u32, epoch) F(u64, revision) F(bytes, resume)
+#define DICTIONARY_ROWS_FIELDS(F) F(u8, has_more) F(bytes, pieces) F(bytes, resume)
 
 /* SCHEMA: controller -> a shard's primary. It delivers a new version of a table definition, which
  * the shard appends to its log (V3). The reply is DONE. */
@@ -153,6 +188,9 @@ MESSAGE_STRUCT(ddl, DDL_FIELDS)
 MESSAGE_STRUCT(ddl_done, DDL_DONE_FIELDS)
 MESSAGE_STRUCT(dictionary_use, DICTIONARY_USE_FIELDS)
 MESSAGE_STRUCT(dictionary_used, DICTIONARY_USED_FIELDS)
+MESSAGE_STRUCT(dictionary_write, DICTIONARY_WRITE_FIELDS)
+MESSAGE_STRUCT(dictionary_read, DICTIONARY_READ_FIELDS)
+MESSAGE_STRUCT(dictionary_rows, DICTIONARY_ROWS_FIELDS)
 MESSAGE_STRUCT(put_schema, SCHEMA_FIELDS)
 MESSAGE_STRUCT(dictionary, DICTIONARY_FIELDS)
 MESSAGE_STRUCT(dictionary_next, DICTIONARY_NEXT_FIELDS)

@@ -33,6 +33,34 @@ void pack_op(struct buffer *buffer, const struct pack_op *op) {
     pack_slice(buffer, op->row);
 }
 
+void pack_piece(struct buffer *buffer, const struct pack_piece *piece) {
+    pack_slice(buffer, piece->name);
+    pack_u32(buffer, piece->number);
+    pack_slice(buffer, piece->bytes);
+}
+
+bool unpack_piece(struct reader *reader, struct pack_piece *piece_out) {
+    if (reader_left(reader) == 0) return false;
+    piece_out->name = reader_slice(reader);
+    piece_out->number = reader_u32(reader);
+    piece_out->bytes = reader_slice(reader);
+    return !reader->failed;
+}
+
+void pack_history(struct buffer *buffer, const struct pack_history *history) {
+    pack_u32(buffer, history->version);
+    pack_slice(buffer, history->database);
+    pack_slice(buffer, history->statement);
+}
+
+bool unpack_history(struct reader *reader, struct pack_history *history_out) {
+    if (reader_left(reader) == 0) return false;
+    history_out->version = reader_u32(reader);
+    history_out->database = reader_slice(reader);
+    history_out->statement = reader_slice(reader);
+    return !reader->failed;
+}
+
 void pack_rename(struct buffer *buffer, const struct pack_rename *rename) {
     pack_slice(buffer, rename->database);
     pack_slice(buffer, rename->name);

@@ -41,6 +41,19 @@ struct pack_change {
     struct slice database, name, object;
 };
 
+/* One piece of a value in the data dictionary (row/table/dictionary_table.h). In a write, a piece
+ * that is not full ends its value, and an empty piece 0 deletes the pair. */
+struct pack_piece {
+    struct slice name;
+    uint32_t number;
+    struct slice bytes;
+};
+/* A statement that has changed the data dictionary, and the version that it has produced. */
+struct pack_history {
+    uint32_t version;
+    struct slice database, statement;
+};
+
 void pack_point(struct buffer *buffer, struct slice key);
 void pack_range(struct buffer *buffer, const struct pack_range *range);
 void pack_op(struct buffer *buffer, const struct pack_op *op);
@@ -73,6 +86,10 @@ void pack_rename(struct buffer *buffer, const struct pack_rename *rename);
 bool unpack_rename(struct reader *reader, struct pack_rename *rename_out);
 void pack_change(struct buffer *buffer, const struct pack_change *change);
 bool unpack_change(struct reader *reader, struct pack_change *change_out);
+void pack_piece(struct buffer *buffer, const struct pack_piece *piece);
+bool unpack_piece(struct reader *reader, struct pack_piece *piece_out);
+void pack_history(struct buffer *buffer, const struct pack_history *history);
+bool unpack_history(struct reader *reader, struct pack_history *history_out);
 /* Reads the next write operation. An unknown kind of operation makes the reader fail. */
 bool unpack_op(struct reader *reader, struct pack_op *op_out);
 static inline bool unpack_row(struct reader *reader, struct pack_row *row_out) {

@@ -54,6 +54,8 @@ static void ddl_send(struct cluster *cluster, struct rpc *rpc, const struct ddl 
     struct arena *arena = cluster->out->arena;
     struct message *message = rpc_to_controller(cluster, rpc, MESSAGE_DDL);
     message->ddl = *ddl;
+    message->ddl.statement = arena_copy(arena, ddl->statement);
+    message->ddl.current_database = arena_copy(arena, ddl->current_database);
     message->ddl.database = arena_copy(arena, ddl->database);
     message->ddl.name = arena_copy(arena, ddl->name);
     message->ddl.owner = arena_copy(arena, ddl->owner);
@@ -198,6 +200,8 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .ddl_kind = (uint8_t)change->kind,
         .nonce = random_u64(&cluster->random),
         .based_on = change->based_on,
+        .statement = arena_copy(arena, change->statement),
+        .current_database = arena_copy(arena, change->current_database),
         .database = arena_copy(arena, change->database),
         .name = arena_copy(arena, change->name),
         .definition = ddl_definition(change, arena),

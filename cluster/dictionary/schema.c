@@ -8,6 +8,7 @@
 
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
+#include "row/table/dictionary_table.h"
 #include "wire/meta.h"
 
 #define TABLES_OPENED_MAX 4096 /* The limit of the cache of decoded tables (DICTIONARY-SCHEMA-3). */
@@ -408,6 +409,21 @@ static enum status take_change_in_transfer(struct schemas *schemas,
     return status == STATUS_OK ? STATUS_END : status;
 }
 
+/* Adds the two tables that store the dictionary, so that statements can read them (V7). */
+static void push_dictionary_tables(struct schema *schema) {
+    struct arena arena;
+    arena_open(&arena, schema->schemas->source, 0);
+    for (uint32_t id = DICTIONARY_TABLE_ID; id <= DICTIONARY_HISTORY_TABLE_ID; id++) {
+        const struct table_definition *table = dictionary_table_definition(id, &arena);
+        struct schema_entry key = {.database = table->database,
+                                   .name = table->name,
+                                   .bytes = dictionary_table_encoded(id, &arena)};
+        enum status status = push_table(schema, &key);
+        CHECK(status == STATUS_OK);
+    }
+    arena_close(&arena);
+}
+
 static enum status take_part(struct schemas *schemas, const struct dictionary *dictionary,
                              uint64_t transfer_id) {
     bool is_known = schemas->partial != NULL && schemas->transfer_id == transfer_id;
@@ -425,6 +441,7 @@ static enum status take_part(struct schemas *schemas, const struct dictionary *d
     if (status != STATUS_OK) return status;
     schemas->partial_next++;
     if (dictionary->has_more) return STATUS_BUSY;
+    push_dictionary_tables(schemas->partial);
     schemas_set_newest(schemas, schemas->partial);
     schemas->partial = NULL;
     return STATUS_OK;

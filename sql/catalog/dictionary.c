@@ -6,9 +6,11 @@
 #include "sql/catalog/catalog.h"
 
 #include "base/grow.h"
+#include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/quota.h"
 #include "sql/catalog/system_table.h"
+#include "sql/common/redact.h"
 #include "sql/session/stage.h"
 
 #define DATABASE_FORMAT 1
@@ -42,6 +44,23 @@ static enum status note_outcome(struct session *session, enum status status) {
     return status;
 }
 
+/* Returns the running statement as the dictionary's history shows it: without passwords, in
+ * utf8mb4, and not longer than the history allows. */
+static struct slice history_text(struct session *session) {
+    struct arena *arena = session->frame->arena;
+    struct slice text = slice_part(session->frame->source, 0, DICTIONARY_STATEMENT_BYTES_MAX);
+    text = redact_passwords(text, arena);
+    /* Bytes that are no characters, as in a binary literal, become question marks. */
+    struct buffer shown = buffer_of(arena);
+    while (text.size > 0) {
+        size_t size = charset_check(CHARSET_UTF8MB4, text);
+        buffer_append(&shown, slice_part(text, 0, size));
+        if (size < text.size) buffer_append_byte(&shown, '?');
+        text = slice_part(text, MIN(size + 1, text.size), text.size);
+    }
+    return buffer_slice(&shown);
+}
+
 enum status dictionary_change(struct session *session, struct ddl_change *change) {
     enum status allowed = system_table_check_change(session, change);
     if (allowed != STATUS_OK) return allowed;
@@ -49,6 +68,8 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     if (!is_object && change->based_on == 0) change->based_on = schema_version(session->schema);
     if (change->kind == DDL_ALTER_TABLE) session_stage_begin_alter(session, change->definition);
     change->backfilled_rows = &session->stage->rows_done;
+    change->statement = history_text(session);
+    change->current_database = session->frame->database;
     change->held = session->schema;
     change->wait_s = session->settings->table_lock_wait_s;
     enum ddl_excess excess = DDL_EXCEEDS_NOTHING;

@@ -5,6 +5,7 @@
  */
 #include "sql/catalog/system_table.h"
 
+#include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/routine.h"
 
@@ -35,6 +36,9 @@ struct slice system_table_name(enum system_table which) {
 
 bool system_table_is_named(struct slice database, struct slice name) {
     if (!slice_equal(database, SYSTEM_DATABASE)) return false;
+    if (slice_equal(name, DICTIONARY_TABLE_NAME) ||
+        slice_equal(name, DICTIONARY_HISTORY_TABLE_NAME))
+        return true;
     for (enum system_table which = 0; which < SYSTEM_TABLE_COUNT; which++)
         if (slice_equal(name, system_table_name(which))) return true;
     return false;

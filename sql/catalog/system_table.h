@@ -16,7 +16,8 @@ enum { RUN_EVENT, RUN_DUE, RUN_STARTED, RUN_DAEMON, RUN_TOKEN, RUN_COLUMN_COUNT 
 enum { ATTEMPT_EVENT, ATTEMPT_TOKEN, ATTEMPT_DAEMON, ATTEMPT_DIED, ATTEMPT_COLUMN_COUNT };
 
 struct slice system_table_name(enum system_table which);
-/* Returns whether the name is that of a system table, whether or not the table exists yet. */
+/* Returns whether the name is that of a system table, whether or not the table exists yet.
+ * The two tables of the data dictionary (row/table/dictionary_table.h) count as system tables. */
 bool system_table_is_named(struct slice database, struct slice name);
 /* Returns a system table, or NULL if it is missing or was altered, which earlier releases allowed.
  */

@@ -69,6 +69,9 @@ struct frame {
     struct recall *recall;
     struct result_sink *sink;
     struct slice database; /* The database of unqualified names, or empty. */
+    /* The text of the running statement, for the history of the dictionary. It is set only while a
+     * statement runs that is not a query or DML. */
+    struct slice source;
     struct slice selected; /* The value of DATABASE(). */
     /* The account on whose authority the statement runs. Read it with session_principal
      * (PRINCIPAL-1). */

@@ -389,7 +389,9 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
+    session->frame->source = statement->source;
     status = rule->run(session, statement);
+    session->frame->source = SLICE_EMPTY;
     if (rule->flags & RULE_COMMITS) {
         session_stage_end(session);
         table_lock_follow(session, statement);

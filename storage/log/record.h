@@ -41,6 +41,9 @@
     F(u64, txn_number)                                                                             \
     F(u64, timestamp)                                                                              \
     F(u32, matched) F(u32, changed) F(u32, schema_version) F(u32, op_count) F(bytes, ops)
+/* The COMMIT of a change of the data dictionary has this incarnation, which no SQL daemon gets, and
+ * the txn_number 0. */
+#define RECORD_DICTIONARY_INCARNATION UINT32_MAX
 /* PREPARE holds this shard's part of a transaction that spans several shards. timestamp is this
  * shard's proposal for the commit timestamp (T3). In the first shard's record, participants lists
  * all shards as ascending u16 values. It is empty in the others. A shard in which the transaction

@@ -25,7 +25,7 @@
  *       disk therefore lie in earlier batches.
  *   (REDO-5) A SCHEMA record counts as stored only once it is synced, in every durability mode. The
  *       dictionary refers to the change from then on, and a shard that lost it could not serve the
- *       table.
+ *       table. The same holds for a COMMIT that changes the dictionary (V7).
  *   (REDO-6) At most REDO_SYNC_US worth of records are written but not synced (D5). A background
  *       sync begins shortly before that limit. If it has not completed at the limit, the next batch
  *       waits for it.
@@ -227,7 +227,14 @@ bool redo_has_room(const struct redo *redo) {
     return redo->fills[redo->filling].size < fill_limit(redo);
 }
 
-/* Marks a SCHEMA record's position as one that counts as stored only once it is synced (REDO-5). */
+/* Returns whether a record counts as stored only once it is synced (REDO-5). */
+static bool record_must_sync(const struct redo *redo, uint8_t kind, struct slice record) {
+    if (kind != RECORD_COMMIT) return kind == RECORD_SCHEMA;
+    struct reader body = reader_of(slice_part(record, RECORD_HEADER_BYTES, sizeof(uint32_t)));
+    return reader_u32(&body) == RECORD_DICTIONARY_INCARNATION &&
+           !redo->options.skip_dictionary_sync;
+}
+
 static void slot_must_sync(struct redo_slot *slot, uint64_t position) {
     if (slot->synced >= slot->strict_last) slot->strict_first = position;
     slot->strict_last = position;
@@ -254,8 +261,9 @@ enum status redo_append(struct redo *redo, struct slice record) {
     /* No commit waits for a PART record, which holds early changes of a long transaction. It is
      * therefore synced with a later record, or within REDO_SYNC_US. */
     bool is_waited_for = slot->durability == DURABILITY_SYNC && kind != RECORD_PART;
-    if (is_waited_for || kind == RECORD_COUNTER || kind == RECORD_SCHEMA) fill->must_sync = true;
-    if (kind == RECORD_SCHEMA) slot_must_sync(slot, position);
+    bool must_sync = record_must_sync(redo, kind, record);
+    if (is_waited_for || kind == RECORD_COUNTER || must_sync) fill->must_sync = true;
+    if (must_sync) slot_must_sync(slot, position);
     slot->appended = position;
     slot->term = term;
     /* Shard 0 holds the store's own records. They are not replicated, so they count as applied at
@@ -665,7 +673,7 @@ uint64_t redo_kept_position(const struct redo *redo, uint16_t shard) {
     CHECK(slot->synced <= slot->written && slot->written <= slot->appended);
     if (slot->durability == DURABILITY_SYNC) return slot->synced;
     /* In the `replicated` mode, a written record counts as stored. The exception is an unsynced
-     * SCHEMA record, before which the result must stop (REDO-5). */
+     * change of the schema, before which the result must stop (REDO-5). */
     if (slot->synced >= slot->strict_last) return slot->written;
     return MAX(slot->synced, MIN(slot->written, slot->strict_first - 1));
 }

@@ -57,6 +57,7 @@ struct redo_options {
     uint64_t held_bytes;         /* 0: REDO_HELD_BYTES */
     struct chunk_source *source; /* supplies the memory for buffers */
     bool skip_sync;              /* planted fault: reports writes as synced (FAULT_SKIP_SYNC) */
+    bool skip_dictionary_sync;   /* a deliberate bug for the simulator, which breaks V7 */
 };
 
 /* Creates the log in `arena`. Records may be appended only after recovery has started the log. */

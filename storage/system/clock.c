@@ -92,6 +92,15 @@ uint64_t clock_floor(struct shard *shard, struct effects *out) {
     return clock->counter;
 }
 
+uint64_t clock_fresh(struct shard *shard, struct effects *out) {
+    struct system_clock *clock = &shard->system->clock;
+    clock_reserve_ahead(shard, out);
+    if (!clock_has_range(clock)) return 0;
+    uint64_t fresh = clock->counter++;
+    horizon_on_time(shard);
+    return fresh;
+}
+
 void clock_take_over(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(!clock->is_serving);

@@ -143,6 +143,8 @@ void clock_step_down(struct shard *shard, struct effects *out);
 void clock_on_request(struct shard *shard, const struct message *message, struct effects *out);
 /* Returns the snapshot counter, for use as a lower bound (floor) of a commit timestamp (T4). */
 uint64_t clock_floor(struct shard *shard, struct effects *out);
+/* Takes the current value of the snapshot counter for one commit, or returns 0. */
+uint64_t clock_fresh(struct shard *shard, struct effects *out);
 /* Starts to hand out snapshots, once this primary's first reservation of counter values is
  * confirmed by the replicas. */
 void clock_begin(struct shard *shard);

@@ -66,6 +66,10 @@ void system_forget(struct shard *shard) {
 
 uint64_t system_floor(struct shard *shard, struct effects *out) { return clock_floor(shard, out); }
 
+uint64_t system_fresh_timestamp(struct shard *shard, struct effects *out) {
+    return clock_fresh(shard, out);
+}
+
 bool system_is_serving(const struct shard *shard) { return shard->system->clock.is_serving; }
 
 void system_take_over(struct shard *shard, struct effects *out) {

@@ -67,5 +67,8 @@ uint64_t system_deadline(const struct shard *shard);
 /* Returns the snapshot counter as the lower bound (floor) for the timestamp of a commit in the
  * system shard itself (T4). */
 uint64_t system_floor(struct shard *shard, struct effects *out);
+/* Returns a value of the snapshot counter that no snapshot has, and that is below the floor of
+ * every later commit (V7). Returns 0 while the next range of values is being reserved. */
+uint64_t system_fresh_timestamp(struct shard *shard, struct effects *out);
 
 #endif

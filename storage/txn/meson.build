@@ -2,6 +2,7 @@ sources = files(
     'backup_read.c',
     'branch.c',
     'chain.c',
+    'dictionary.c',
     'orphan_resolver.c',
     'participant.c',
     'participant_commit.c',

@@ -514,7 +514,8 @@ void orphan_resolver_on_prepared(struct shard *shard, const struct shard_txn *tx
 }
 
 void orphan_resolver_on_outcome(struct shard *shard, struct writer_id id, struct effects *out) {
-    if (list_is_empty(&shard->orphan_resolver->waiting)) return;
+    /* A change of the dictionary has the number 0, and no shard inquires about it. */
+    if (list_is_empty(&shard->orphan_resolver->waiting) || id.txn_number == 0) return;
     requesters_answer(shard, id, out);
 }
 

@@ -49,7 +49,7 @@ uint32_t txn_statement_first(const struct shard_txn *txn, uint32_t statement_num
     return index < txn->statement_count ? txn->statements[index].first_request : UINT32_MAX;
 }
 
-static enum status txn_begin(struct run *run, struct writer_id id) {
+enum status txn_begin(struct run *run, struct writer_id id) {
     CHECK(run->txn == NULL);
     struct shard *shard = run->shard;
     struct shard_txn *txn = txn_new(shard, id);

@@ -139,6 +139,8 @@ struct shard_txn {
     bool is_awaited;
     /* the state of the inquiries about its outcome (orphan_resolver.c), or NULL */
     struct orphan *orphan;
+    /* the state of the controller's change of the data dictionary (dictionary.c), or NULL */
+    struct dictionary_txn *dictionary;
     struct arena transaction_arena;
 };
 
@@ -194,6 +196,8 @@ struct participants {
     /* when the outstanding request for the snapshot counter (FETCH) was sent, or 0 */
     uint64_t floor_requested_us;
     uint64_t floor_request_id;
+    /* The log position at which this primary has created the dictionary's tables, or 0. */
+    uint64_t dictionary_created_at;
     struct wait_report report;
     bool is_daemon_over; /* set when a transaction of a dead or disconnected daemon is freed */
     uint64_t commit_count, abort_count, wait_count; /* statistics for store_describe */

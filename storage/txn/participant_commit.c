@@ -29,6 +29,7 @@
 #include "storage/system/system_shard.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/dictionary.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
@@ -227,6 +228,20 @@ static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn)
            shard->log.tail.bytes > AHEAD_BYTES_MAX;
 }
 
+/* Adds the history rows to a change of the dictionary whose other writes are collected. They hold
+ * the commit timestamp, so they and the COMMIT record are all appended in this step (T7). */
+static enum status txn_add_history(struct shard *shard, struct shard_txn *txn, struct part_ops *ops,
+                                   struct effects *out) {
+    enum status status = shard_dictionary_seal(shard, txn, out);
+    if (status != STATUS_OK) return status;
+    while ((status = txn_ops(shard, txn, ops)) == STATUS_END) {
+        struct record_part part = {.op_count = ops->count, .ops = buffer_slice(&ops->ops)};
+        txn_append_part(shard, txn, part, out);
+        *ops = part_ops_open(shard, out->arena);
+    }
+    return status;
+}
+
 /* Appends the next record of a commit whose lower bound for the timestamp (txn->floor) is known, or
  * queues the commit if it must wait. With the final record, it also chooses the timestamp. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
@@ -241,7 +256,9 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     }
     struct part_ops ops = part_ops_open(shard, out->arena);
     enum status status = txn_ops(shard, txn, &ops);
-    if (status == STATUS_TOO_LARGE) {
+    if (status == STATUS_OK && txn->dictionary != NULL)
+        status = txn_add_history(shard, txn, &ops, out);
+    if (status != STATUS_OK && status != STATUS_END) {
         txn_reply(shard, txn, status, out);
         participant_end(shard, txn, STATUS_ABORTED, out);
         return;

@@ -95,7 +95,8 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
 void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,
                       uint64_t timestamp) {
     CHECK(kind != OUTCOME_KIND_COMMITTED || timestamp > 0);
-    if (outcome_is_over(&shard->outcomes, txn->id)) return;
+    /* The outcome of a change of the dictionary is in its own rows (TXN-DICTIONARY-1). */
+    if (txn->dictionary != NULL || outcome_is_over(&shard->outcomes, txn->id)) return;
     if (store_has_fault(shard->store, FAULT_FORGET_OUTCOME)) return;
     struct outcome_entry outcome = {
         .id = txn->id, .kind = kind, .timestamp = timestamp, .position = shard->log.applied};

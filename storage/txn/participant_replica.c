@@ -190,7 +190,7 @@ void participant_step_down(struct shard *shard, struct effects *out) {
     }
     LIST_EACH(link, &participants->transactions)
     txn_step_down(shard, CONTAINER_OF(link, struct shard_txn, link));
-    participants->floor_requested_us = 0;
+    participants->floor_requested_us = participants->dictionary_created_at = 0;
     participants->report.at_us = UINT64_MAX;
     outcome_forget_ended(&shard->outcomes);
     participant_leave(shard);

@@ -20,6 +20,7 @@
  *       writes the rows itself.
  */
 #include "row/format/stub.h"
+#include "row/table/dictionary_table.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
@@ -246,6 +247,7 @@ static enum status write_apply_ops(struct run *run, struct shard_table *table, u
 static enum status write_use_table(struct run *run, uint32_t table_id,
                                    struct shard_table **table_out) {
     CHECK(run->txn != NULL);
+    if (table_id_is_dictionary(table_id)) return STATUS_DENIED; /* TXN-DICTIONARY-2 */
     enum status status =
         schema_use(&run->shard->schema, table_id, run->message->header.schema_version, table_out);
     if (status != STATUS_OK) return status;

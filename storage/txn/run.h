@@ -75,6 +75,8 @@ struct txn_request {
  * (PARTICIPANT-1). Returns END if the request must wait for an earlier one (PARTICIPANT-2). After
  * INVALID, ABORTED, WRONG_ORDER or BUSY, the caller refuses the request. */
 MUST_USE enum status txn_enter(struct run *run, const struct txn_request *request);
+/* Starts a transaction and stores it in run->txn. Returns BUSY if there are too many. */
+MUST_USE enum status txn_begin(struct run *run, struct writer_id id);
 /* Returns the number of the statement's first request, or UINT32_MAX if it has made none
  * (PARTICIPANT-4). */
 uint32_t txn_statement_first(const struct shard_txn *txn, uint32_t statement_number);

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "row/table/dictionary_table.h"
+#include "storage/inspect.h"
 #include "tests/base/row_memory.h"
 
 struct test_cluster_node *test_cluster_node(struct test_cluster *test_cluster, uint16_t node) {
@@ -13,7 +15,7 @@ struct test_cluster_node *test_cluster_node(struct test_cluster *test_cluster, u
 
 /* ---- messages ---- */
 
-static void test_cluster_post(struct test_cluster *test_cluster, const struct message *message) {
+void test_cluster_post(struct test_cluster *test_cluster, const struct message *message) {
     const struct test_cluster_node *from =
         test_cluster_node(test_cluster, message->header.from_node);
     const struct test_cluster_node *to = test_cluster_node(test_cluster, message->header.to_node);
@@ -229,6 +231,43 @@ static void test_cluster_add(struct test_cluster *test_cluster, uint16_t number,
     if (kind != TEST_CLUSTER_STORE) return;
     node->memory = row_memory_open(TEST_CLUSTER_MEMORY);
     node->disk = fake_disk_open(number);
+}
+
+/* ---- the stored dictionary ---- */
+
+const struct fragment *test_cluster_system_fragment(struct test_cluster *test_cluster,
+                                                    uint32_t table_id) {
+    const struct store *primary = NULL;
+    uint32_t term = 0;
+    struct arena arena;
+    arena_open(&arena, &test_cluster->chunks.source, 0);
+    for (uint32_t i = 0; i < test_cluster->node_count; i++) {
+        const struct store *store = test_cluster->nodes[i].store;
+        struct inspect_shard seen;
+        for (uint32_t at = 0; store != NULL && inspect_shard_at(store, at, &arena, &seen); at++) {
+            if (seen.shard != SHARD_SYSTEM || !seen.is_primary || seen.term < term) continue;
+            primary = store;
+            term = seen.term;
+        }
+    }
+    arena_close(&arena);
+    CHECK(primary != NULL);
+    return inspect_fragment_of(primary, SHARD_SYSTEM, table_id);
+}
+
+uint32_t test_cluster_dictionary_count(struct test_cluster *test_cluster, const char *prefix) {
+    const struct fragment *pairs = test_cluster_system_fragment(test_cluster, DICTIONARY_TABLE_ID);
+    const struct slice wanted = slice_of_text(prefix);
+    struct inspect_row row;
+    uint32_t count = 0;
+    for (struct slice after = SLICE_EMPTY; inspect_row_next(pairs, after, &row); after = row.key) {
+        struct value values[PAIR_COLUMN_COUNT];
+        if (row.versions[0].is_tombstone) continue;
+        row_values(fragment_schema_of(pairs)->row, row.versions[0].row, NULL, values);
+        struct slice name = slice_part(value_slice(&values[PAIR_NAME]), 0, wanted.size);
+        count += values[PAIR_PIECE].u == 0 && slice_equal(name, wanted);
+    }
+    return count;
 }
 
 /* ---- running ---- */

@@ -100,6 +100,13 @@ void test_cluster_kill(struct test_cluster *test_cluster, uint16_t node);
 void test_cluster_start(struct test_cluster *test_cluster, uint16_t node);
 /* Closes and reopens the connection between two live nodes, and loses the messages in flight. */
 void test_cluster_reconnect(struct test_cluster *test_cluster, uint16_t one, uint16_t other);
+/* Sends a message as if its from_node had sent it. */
+void test_cluster_post(struct test_cluster *test_cluster, const struct message *message);
+/* Returns the fragment of a table on the system shard's primary, or NULL if there is none. */
+const struct fragment *test_cluster_system_fragment(struct test_cluster *test_cluster,
+                                                    uint32_t table_id);
+/* Returns how many keys of the stored dictionary (meta/state.h) begin with `prefix`. */
+uint32_t test_cluster_dictionary_count(struct test_cluster *test_cluster, const char *prefix);
 /* Starts `run` as a fiber on that SQL daemon. It executes while the cluster is being run. */
 struct test_cluster_fiber *test_cluster_spawn(struct test_cluster *test_cluster, uint16_t sql_node,
                                               void (*run)(struct test_cluster_fiber *fiber),

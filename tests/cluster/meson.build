@@ -16,6 +16,7 @@ cluster_tests = [
     'rpc/refusal',
     'restart',
     'dictionary/schema',
+    'dictionary/store',
     'txn/sequence',
     'txn/snapshot',
     'rpc/backup_read',

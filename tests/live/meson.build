@@ -32,6 +32,7 @@ live_tests = {
     'limits/yielding': ['extended'],
     'schema/alter_table': [],
     'schema/alter_under_load': ['extended'],
+    'schema/dictionary': [],
     'schema/exchange_partition': [],
     'schema/foreign_keys': ['extended'],
     'schema/metadata_locks': [],

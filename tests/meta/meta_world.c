@@ -36,9 +36,36 @@ static void world_step(struct meta_world *world, struct event *event) {
     world_carry_out(world);
 }
 
+/* Answers the controller's newest request to the system shard. Returns false if there is none. */
+static bool world_answer_dictionary(struct meta_world *world) {
+    const struct message_header *write = &world->last[MESSAGE_DICTIONARY_WRITE].header,
+                                *read = &world->last[MESSAGE_DICTIONARY_READ].header;
+    const struct message_header *request = read->request_id > write->request_id ? read : write;
+    if (!world->serves_dictionary || request->request_id <= world->answered_id) return false;
+    world->answered_id = request->request_id;
+    struct message reply = {.header = {.kind = MESSAGE_DONE,
+                                       .from_node = request->to_node,
+                                       .request_id = request->request_id}};
+    if (request == read) {
+        struct buffer pieces = buffer_of(&world->kept);
+        pack_piece(&pieces, &(struct pack_piece){SLICE_LITERAL("dictionary"), 0,
+                                                 SLICE_LITERAL("\1\0\0\0\1\0\0\0")});
+        reply.header.kind = MESSAGE_DICTIONARY_ROWS;
+        reply.dictionary_rows = (struct dictionary_rows){.pieces = buffer_slice(&pieces)};
+    }
+    world_step(world, &(struct event){.kind = EVENT_MESSAGE, .message = &reply});
+    return true;
+}
+
 static void world_settle(struct meta_world *world) {
-    struct event event;
-    while (fake_store_next(&world->store, &event)) world_step(world, &event);
+    do {
+        for (struct event event; fake_store_next(&world->store, &event);) world_step(world, &event);
+    } while (world_answer_dictionary(world));
+}
+
+void meta_world_serve_dictionary(struct meta_world *world) {
+    world->serves_dictionary = true;
+    world_settle(world);
 }
 
 static void controller_begin(struct meta_world *world) {

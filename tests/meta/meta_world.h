@@ -22,6 +22,9 @@ struct meta_world {
     uint32_t sent_count[128];
     struct buffer notes; /* The controller's log lines. */
     const char *host;    /* The host name for nodes that register next, or NULL for none. */
+    /* Whether the fixture plays the system shard, and the last request that it has answered. */
+    bool serves_dictionary;
+    uint64_t answered_id;
 };
 
 void meta_world_open(struct meta_world *world, uint16_t storage_nodes, uint16_t replicas,
@@ -32,6 +35,9 @@ void meta_world_open_wide(struct meta_world *world, uint16_t storage_nodes, uint
 void meta_world_close(struct meta_world *world);
 /* Replaces the controller by a new one on the same configuration store. */
 void meta_world_restart(struct meta_world *world);
+/* From now on, answers the controller as a system shard that starts with an empty dictionary and
+ * accepts every write. */
+void meta_world_serve_dictionary(struct meta_world *world);
 void meta_world_send(struct meta_world *world, const struct message *message);
 void meta_world_pass(struct meta_world *world, uint64_t us);
 /* Advances the clock while two nodes send heartbeats. A node number of 0 is ignored. */

@@ -37,7 +37,6 @@ Test(decision, a_key_that_is_put_twice_has_the_later_value) {
     cr_assert(slice_equal(slice_part(value, 4, value.size), SLICE_LITERAL("second")));
     cr_assert_eq(decision.pairs[1].value.size, 0);
     cr_assert(slice_equal(decision.pairs[2].key, SLICE_LITERAL("dictionary")));
-    cr_assert_eq(decision.pairs[2].revision, 0, "the revision of this pair is compared");
     close_decision();
 }
 

@@ -119,7 +119,7 @@ Test(membership, a_full_store_and_its_recovery_are_each_logged_once) {
     world.store.is_full = true;
     meta_world_peer(&world, A, PEER_CLOSED);
     meta_world_pass(&world, 1000000);
-    cr_assert(meta_world_has_noted(&world, "failovers and schema changes are blocked"));
+    cr_assert(meta_world_has_noted(&world, "failovers are blocked"));
     cr_assert_not(meta_world_has_noted(&world, "n11 is declared dead"));
     size_t size = world.notes.size;
     meta_world_pass(&world, 2000000);
@@ -203,6 +203,7 @@ static void say_learned(uint16_t node, uint32_t version) {
  * the daemon sends no further report. */
 Test(membership, a_late_version_report_reverts_nothing) {
     open_pair();
+    meta_world_serve_dictionary(&world);
     meta_world_register(&world, S, 501, 0);
     meta_world_register(&world, S + 1, 502, 0);
     struct message ddl = {.header = {.kind = MESSAGE_DDL, .from_node = S, .request_id = 1}};

@@ -7,20 +7,10 @@ enum { A = NODE_STORAGE_FIRST, B = NODE_STORAGE_FIRST + 1 };
 
 static struct meta_world world;
 
-/* Creates a database, so that the dictionary is no longer empty. */
-static void make_old(void) {
-    struct message ddl = {
-        .header = {.kind = MESSAGE_DDL, .from_node = NODE_SQL_FIRST, .request_id = 1}};
-    ddl.ddl =
-        (struct ddl){.ddl_kind = DDL_CREATE_DATABASE, .nonce = 77, .database = SLICE_LITERAL("d")};
-    meta_world_send(&world, &ddl);
-}
-
 static void open_pair(enum durability durability) {
     meta_world_open(&world, 2, 2, durability);
     meta_world_register(&world, A, 101, 0);
     meta_world_register(&world, B, 102, 0);
-    make_old();
 }
 
 Test(placement, a_group_begins_when_all_its_nodes_are_there) {
@@ -118,7 +108,7 @@ Test(placement, replicated_mode_waits_for_all_members_and_the_longest_log_leads)
     meta_world_close(&world);
 }
 
-/* Makes the store record that tables were created, and then restarts the controller. */
+/* Gives the store an unconverted dictionary that has had tables, and restarts the controller. */
 static void restart_with_tables(void) {
     open_pair(DURABILITY_SYNC);
     uint8_t value[8];

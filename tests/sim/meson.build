@@ -51,6 +51,7 @@ foreach fault : [
     'keep-tentative',
     'forget-escalation',
     'skip-changes',
+    'unsynced-dictionary',
 ]
     test('fault/' + fault, sim_executable, args: ['--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)

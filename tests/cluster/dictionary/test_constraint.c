@@ -33,7 +33,7 @@ static int key_state(struct test_cluster *test_cluster, uint16_t node) {
 }
 
 static void expect_ended(struct test_cluster *test_cluster, int state, uint16_t index_count) {
-    cr_assert_eq(fake_store_value(&test_cluster->store, "job").size, 0);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "job"), 0);
     cr_assert_eq(key_state(test_cluster, OTHER), state);
     cr_assert_eq(child_at(test_cluster, OTHER)->index_count, 2 + index_count);
 }

@@ -169,7 +169,7 @@ Test(ddl, tables_are_renamed_all_at_once) {
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_swapped, NULL);
     cr_assert(!has_table(test_cluster, NODE_SQL_FIRST, "x"));
     test_cluster_kill(test_cluster, NODE_META_FIRST);
-    /* The new controller reads the dictionary from the configuration store. */
+    /* The new controller reads the dictionary from the system shard. */
     test_cluster_start(test_cluster, NODE_META_FIRST);
     test_cluster_run_for(test_cluster, 3000000);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_swapped, NULL);
@@ -235,8 +235,8 @@ Test(ddl, rename_truncate_and_drop_take_effect) {
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, rename_truncate_drop, NULL);
     test_cluster_run_for(test_cluster, 1000000);
-    cr_assert_eq(fake_store_value(&test_cluster->store, "drop/0000000001").size, 0);
-    cr_assert_eq(fake_store_value(&test_cluster->store, "job").size, 0);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "drop/0000000001"), 0);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "job"), 0);
     test_cluster_close(test_cluster);
 }
 
@@ -353,17 +353,36 @@ Test(ddl, an_ordered_index_on_a_filled_table_has_every_row) {
     test_cluster_close(test_cluster);
 }
 
+/* The next `count` writes of the dictionary are lost, or their replies are. */
+struct write_loss {
+    enum fake_loss loss;
+    uint32_t count;
+    uint64_t request_id; /* The last write that was sent. */
+};
+
+static bool lose_writes(struct test_cluster *test_cluster, const struct message *message) {
+    struct write_loss *lose = test_cluster->drops_argument;
+    bool is_write = message->header.kind == MESSAGE_DICTIONARY_WRITE;
+    if (is_write) lose->request_id = message->header.request_id;
+    bool is_reply =
+        message->header.kind == MESSAGE_DONE && message->header.request_id == lose->request_id;
+    bool is_lost = lose->count > 0 && (lose->loss == LOSE_CHANGE ? is_write : is_reply);
+    lose->count -= is_lost;
+    return is_lost;
+}
+
 Test(ddl, lost_answers_of_the_store_repeat_nothing) {
     for (uint32_t skip = 0; skip < 4; skip++) {
         struct test_cluster *test_cluster = test_cluster_open(&wide);
         enum status status = STATUS_BUSY;
         test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
         test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_rows, NULL);
-        test_cluster->store.loss = skip % 2 == 0 ? LOSE_ANSWER : LOSE_CHANGE;
-        test_cluster->store.lose_count = 1 + skip;
+        struct write_loss lose = {skip % 2 == 0 ? LOSE_ANSWER : LOSE_CHANGE, 1 + skip, UINT64_MAX};
+        test_cluster->drops = lose_writes;
+        test_cluster->drops_argument = &lose;
         test_cluster_call(test_cluster, NODE_SQL_FIRST, add_unique, &status);
         cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
-        cr_assert_eq(test_cluster->store.lost_count, 1 + skip);
+        cr_assert_eq(lose.count, 0);
         test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_unique, NULL);
         test_cluster_close(test_cluster);
     }
@@ -407,7 +426,7 @@ Test(ddl, a_change_whose_daemon_dies_ends_and_others_go_on) {
         test_cluster_run_for(test_cluster, 3000000);
         test_cluster_start(test_cluster, NODE_SQL_FIRST);
         test_cluster_run_for(test_cluster, 1000000);
-        cr_assert_eq(fake_store_value(&test_cluster->store, "job").size, 0);
+        cr_assert_eq(test_cluster_dictionary_count(test_cluster, "job"), 0);
         enum status again = STATUS_BUSY;
         const struct table *table =
             test_cluster_table(test_cluster_node(test_cluster, NODE_SQL_FIRST + 1)->cluster, "t");
@@ -489,7 +508,7 @@ static void give_up_beside_a_transaction(void (*change)(struct test_cluster_fibe
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_as_before, NULL);
     test_cluster_run_fibers(test_cluster, 10000000);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_written, NULL);
-    cr_assert_eq(fake_store_value(&test_cluster->store, "job").size, 0);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "job"), 0);
     test_cluster->ddl_wait_s = 0;
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, add_plain, &status);
     cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
@@ -700,7 +719,7 @@ Test(ddl, a_rebuilt_table_has_every_row_while_others_write) {
     cr_assert_neq(table_id(test_cluster), before);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_rows, NULL);
     test_cluster_run_for(test_cluster, 1000000);
-    cr_assert_eq(fake_store_value(&test_cluster->store, "drop/0000000001").size, 0);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "drop/0000000001"), 0);
     test_cluster_close(test_cluster);
 }
 
@@ -713,8 +732,8 @@ Test(ddl, a_copy_that_fails_leaves_the_table_as_it_was) {
     cr_assert_eq(table_id(test_cluster), before);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_rows, NULL);
     test_cluster_run_for(test_cluster, 1000000);
-    cr_assert_eq(fake_store_value(&test_cluster->store, "table/0000000002").size, 0);
-    cr_assert_eq(fake_store_value(&test_cluster->store, "drop/0000000002").size, 0);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "table/0000000002"), 0);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "drop/0000000002"), 0);
     test_cluster_close(test_cluster);
 }
 
@@ -738,7 +757,7 @@ Test(ddl, a_rebuild_whose_daemon_dies_is_rolled_back_or_completed) {
         test_cluster_run_for(test_cluster, 3000000);
         test_cluster_start(test_cluster, NODE_SQL_FIRST);
         test_cluster_run_for(test_cluster, 1000000);
-        cr_assert_eq(fake_store_value(&test_cluster->store, "job").size, 0, "after %d",
+        cr_assert_eq(test_cluster_dictionary_count(test_cluster, "job"), 0, "after %d",
                      (int)messages);
         test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_rows, NULL);
         test_cluster_close(test_cluster);

@@ -113,7 +113,7 @@ static bool exchange_with_death(struct trial *trial, uint16_t node, uint64_t mes
     test_cluster_start(test_cluster, node);
     test_cluster_run_fibers(test_cluster, 60000000);
     test_cluster_run_for(test_cluster, 1000000);
-    cr_assert_eq(fake_store_value(&test_cluster->store, "job").size, 0, "after %d", (int)messages);
+    cr_assert_eq(test_cluster_dictionary_count(test_cluster, "job"), 0, "after %d", (int)messages);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, look, trial);
     test_cluster_close(test_cluster);
     return is_under_way;

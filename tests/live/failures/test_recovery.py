@@ -13,6 +13,7 @@ import pymysql
 import pytest
 
 from live import EMBEDDED, ROOT, Cluster, output_of, wait_until
+from old_directory import old_cluster
 
 RUNS = "SELECT id FROM information_schema.processlist WHERE info LIKE 'IF %'"
 
@@ -167,7 +168,7 @@ def test_extreme_persisted_values_do_not_prevent_a_start(embedded):
 
 
 def swap_names(cluster, one, other):
-    """Exchanges two table names of equal length in the dictionary of a stopped cluster."""
+    """Exchanges two table names of equal length in the dictionary of an unconverted directory."""
     with contextlib.closing(sqlite3.connect(glob.glob(f"{cluster.data}/*/meta.sqlite")[0])) as store, store:
         for key, value in store.execute("SELECT key, value FROM pair").fetchall():
             if key.startswith(b"table/"):
@@ -175,34 +176,34 @@ def swap_names(cluster, one, other):
                 store.execute("UPDATE pair SET value = ? WHERE key = ?", (value, key))
 
 
-def replace_damaged_table(cluster):
-    """Gives mysql.event_run the wrong columns while the cluster is stopped, and checks that the
-    server replaces the table."""
-    run_sql(cluster, "DELETE FROM d.rest",
-        "CREATE TABLE mysql.event_ruX (event JSON, due TINYINT PRIMARY KEY, started POINT, daemon BIT, token TINYINT)",
-        "CREATE EVENT d.once ON SCHEDULE AT CURRENT_TIMESTAMP ON COMPLETION PRESERVE DO INSERT INTO d.rest VALUES (1)",
-        "CREATE EVENT d.often ON SCHEDULE EVERY 1 SECOND DO DO 1")
-    await_rows(cluster, "SELECT * FROM d.rest", ((1,),))
-    cluster.tool("down")
+@pytest.fixture
+def damaged():
+    """A server whose mysql.event_run has the wrong columns, which older releases allowed."""
+    cluster = old_cluster()
     swap_names(cluster, b"event_run", b"event_ruX")
-    cluster.up()
+    with cluster:
+        yield cluster
+
+
+def replace_damaged_table(cluster):
+    """Checks that the server replaces mysql.event_run."""
     await_rows(cluster, "SELECT last_executed IS NOT NULL FROM information_schema.events WHERE event_name = 'often'", ((1,),))
     assert re.search(r"renamed to mysql\.event_run_damaged_\d+", log_of(cluster)), log_of(cluster)[-1000:]
     assert run_sql(cluster, status_of("once")) == (("DISABLED",),) and run_sql(cluster, "SELECT * FROM d.rest") == ((1,),), \
         "it ran twice"
 
 
-def test_a_damaged_system_table_is_replaced(embedded):
-    replace_damaged_table(embedded)
+def test_a_damaged_system_table_is_replaced(damaged):
+    replace_damaged_table(damaged)
 
 
-def test_a_dump_of_all_databases_can_be_restored(embedded):
+def test_a_dump_of_all_databases_can_be_restored(damaged):
     """The dump includes a system table that was set aside as damaged."""
-    replace_damaged_table(embedded)
-    dump = output_of(["mysqldump", "--no-defaults", "-h127.0.0.1", f"-P{embedded.port}", "-uroot", "--all-databases", "--events"])
-    run_sql(embedded, "DROP DATABASE d")
-    embedded.mysql(dump)
-    assert run_sql(embedded, status_of("often")) == (("ENABLED",),), "the event is not back"
+    replace_damaged_table(damaged)
+    dump = output_of(["mysqldump", "--no-defaults", "-h127.0.0.1", f"-P{damaged.port}", "-uroot", "--all-databases", "--events"])
+    run_sql(damaged, "DROP DATABASE d")
+    damaged.mysql(dump)
+    assert run_sql(damaged, status_of("often")) == (("ENABLED",),), "the event is not back"
 
 
 def test_an_oversized_dictionary_change_gets_an_error(cluster):

@@ -1,0 +1,481 @@
+/* dictionary_store.c: loads the data dictionary from the system shard, and writes decisions to it.
+ *
+ *     waiting -> claiming -> reading -> marking -> ready <-> writing -> fencing -> ready
+ *                             ^   |
+ *                            copying            a write that finds another revision: to claiming
+ *
+ *     waiting    for the configuration store to commit this controller's epoch
+ *     claiming   writes the epoch into the dictionary, which ends the writes of earlier controllers
+ *     reading    loads the rows in pieces
+ *     copying    writes the first dictionary, or the one from an old configuration store
+ *     marking    waits for the configuration store to record that the system shard has it
+ *     writing    commits a decision
+ *     fencing    commits an empty write after a refused one
+ *
+ * This state machine is independent of the one in controller.c. The dictionary needs a primary of
+ * the system shard, so the choice of that primary must never wait for the dictionary (V7).
+ *
+ *   (DICTIONARY-STORE-1) A write has a revision of its own, and is repeated unchanged until a
+ *       primary answers. A primary that already has the revision answers OK. A failover therefore
+ *       needs no reload, and no request sees an unknown outcome because of it.
+ *   (DICTIONARY-STORE-2) A delayed copy of a refused write could still commit. The refusal is
+ *       therefore passed on only after an empty write has taken the revision away.
+ *   (DICTIONARY-STORE-3) A conversion copies the pair `dictionary` last. Without that pair, it
+ *       starts over, which is harmless because the old pairs no longer change. With it, the shard's
+ *       dictionary is the true one, and the configuration store's is only deleted.
+ *   (DICTIONARY-STORE-4) The controller stops, and changes nothing, if the shard's dictionary has
+ *       another id or a later epoch, or is missing although the configuration store has the mark.
+ */
+#include "meta/controller_private.h"
+#include "row/table/dictionary_table.h"
+
+#define BUSY_US  2000
+#define AGAIN_US 1000000
+#define FULL_US  100000
+/* DDL requests wait this long for a system shard that does not answer. */
+#define STALL_US       10000000
+#define STALL_AGAIN_US 1000000
+/* The limits of one message, which the shard handles in one step. */
+#define PART_PIECES_MAX (STEP_ROWS_MAX / 4)
+#define PART_BYTES_MAX  (256 * KIB)
+/* A transaction of a conversion ends with the pair that reaches one of these limits. */
+#define COPY_PAIRS_MAX 4096
+#define COPY_BYTES_MAX (4 * MIB)
+
+enum { WAITING, CLAIMING, READING, COPYING, MARKING, READY, WRITING, FENCING };
+static const struct machine_state states[] = {
+    [WAITING] = {"waiting", TO(CLAIMING)},
+    [CLAIMING] = {"claiming", TO(READING)},
+    [READING] = {"reading", TO(COPYING) | TO(MARKING) | TO(CLAIMING)},
+    [COPYING] = {"copying", TO(READING) | TO(CLAIMING)},
+    [MARKING] = {"marking", TO(READY)},
+    [READY] = {"ready", TO(WRITING)},
+    [WRITING] = {"writing", TO(READY) | TO(FENCING) | TO(CLAIMING)},
+    [FENCING] = {"fencing", TO(READY) | TO(CLAIMING)},
+};
+
+void dictionary_store_open(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    machine_open(&store->machine, states, WAITING);
+    arena_open(&store->decision_arena, controller->options.source, 0);
+    arena_open(&store->old_arena, controller->options.source, 0);
+    store->stalled_at_us = controller->now_us + STALL_US;
+}
+
+void dictionary_store_close(struct controller *controller) {
+    arena_close(&controller->dictionary_store.decision_arena);
+    arena_close(&controller->dictionary_store.old_arena);
+}
+
+bool dictionary_store_is_loaded(const struct controller *controller) {
+    return controller->dictionary_store.machine.state >= READY;
+}
+
+bool dictionary_store_knows_empty(const struct controller *controller, uint16_t shard) {
+    if (dictionary_store_is_loaded(controller))
+        return shard != SHARD_SYSTEM && controller->state.dictionary.next_table_id == 1;
+    if (controller->state.placement.has_dictionary) return false;
+    struct reader counters = reader_of(controller->dictionary_store.old_counters.value);
+    (void)reader_u32(&counters);
+    return reader_u32(&counters) <= 1; /* This is the next table id. */
+}
+
+static void store_log(struct controller *controller, enum log_level level, const char *text) {
+    effects_log(controller->out, level, slice_of_text(text));
+}
+
+/* ---- requests ---- */
+
+static const struct configuration_shard *system_shard(const struct controller *controller) {
+    const struct configuration_shard *shard =
+        placement_shard(&controller->state.placement, SHARD_SYSTEM);
+    return shard == NULL || shard->primary == 0 ? NULL : shard;
+}
+
+static bool has_request(const struct dictionary_store *store) {
+    uint8_t state = store->machine.state;
+    return state != WAITING && state != MARKING && state != READY;
+}
+
+/* Moves to a state whose first request is due at once. */
+static void request_begin(struct controller *controller, uint8_t state) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    if (store->machine.state != state) machine_move(&store->machine, state);
+    store->request_id = 0;
+    store->again_us = controller->now_us;
+}
+
+static void write_begin(struct controller *controller, uint8_t state, struct store_write write) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    store->write = write;
+    store->write.revision = ++store->revision_last;
+    request_begin(controller, state);
+}
+
+/* Packs the pieces of the part that begins at write->sent, and sets write->next. */
+static struct slice write_pack_part(struct store_write *write, struct arena *arena) {
+    struct buffer pieces = buffer_of(arena);
+    struct write_cursor at = write->sent;
+    for (uint32_t count = 0; count < PART_PIECES_MAX; count++) {
+        if (at.pair == write->pair_count || pieces.size >= PART_BYTES_MAX) break;
+        const struct config_store_pair *pair = &write->pairs[at.pair];
+        size_t offset = (size_t)at.piece * DICTIONARY_PIECE_BYTES;
+        struct slice bytes = slice_part(pair->value, offset, DICTIONARY_PIECE_BYTES);
+        pack_piece(&pieces, &(struct pack_piece){pair->key, at.piece++, bytes});
+        if (bytes.size < DICTIONARY_PIECE_BYTES)
+            at = (struct write_cursor){at.part, at.pair + 1, 0};
+    }
+    at.part++;
+    write->next = at;
+    return buffer_slice(&pieces);
+}
+
+static struct dictionary_write write_message(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    struct store_write *write = &store->write;
+    struct arena *arena = controller->out->arena;
+    struct slice pieces = write_pack_part(write, arena);
+    bool has_more = write->next.pair < write->pair_count;
+    return (struct dictionary_write){
+        .dictionary_id = controller->state.placement.dictionary_id,
+        .epoch = store->epoch,
+        .revision = write->revision,
+        .based_on = store->machine.state == CLAIMING ? 0 : store->revision,
+        .part = write->sent.part,
+        .has_more = has_more,
+        .is_growth = write->is_growth,
+        .pieces = pieces,
+        .history = has_more ? SLICE_EMPTY : arena_copy(arena, write->history)};
+}
+
+static void request_send(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    const struct configuration_shard *shard = system_shard(controller);
+    if (!has_request(store) || shard == NULL) return;
+    if (store->again_us > controller->now_us && store->term == shard->term) return;
+    /* The shard may have lost the earlier parts together with the unanswered one. */
+    if (store->request_id != 0) store->write.sent = (struct write_cursor){0};
+    bool is_read = store->machine.state == READING;
+    struct message *message = controller_message_to_shard(
+        controller, is_read ? MESSAGE_DICTIONARY_READ : MESSAGE_DICTIONARY_WRITE, shard);
+    /* The epoch keeps a reply to an earlier controller from being taken for ours. */
+    store->request_id = BIT(63) | (uint64_t)store->epoch << 31 |
+                        (++controller->changes.request_sequence & INT32_MAX);
+    store->term = shard->term;
+    store->again_us = controller->now_us + AGAIN_US;
+    message->header.request_id = store->request_id;
+    if (is_read)
+        message->dictionary_read = (struct dictionary_read){
+            store->epoch, store->revision,
+            arena_copy(controller->out->arena, buffer_slice(&store->read.resume))};
+    else
+        message->dictionary_write = write_message(controller);
+}
+
+void dictionary_store_on_peer(struct controller *controller, const struct peer *peer) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    const struct configuration_shard *shard = system_shard(controller);
+    if (peer->peer_state == PEER_OPEN && shard != NULL && shard->primary == peer->node)
+        store->again_us = controller->now_us;
+}
+
+/* ---- converting an old configuration store (DICTIONARY-STORE-3) ---- */
+
+void dictionary_store_keep_old(struct controller *controller,
+                               const struct config_store_done *done) {
+    static const uint8_t first_counters[8] = {1, 0, 0, 0, 1, 0, 0, 0};
+    struct dictionary_store *store = &controller->dictionary_store;
+    struct arena *arena = &store->old_arena;
+    /* The old pairs never change, so a later read has nothing to add. */
+    if (store->old_pairs != NULL) return;
+    store->old_pairs = arena_array(arena, struct config_store_pair, done->pair_count + 1);
+    store->old_counters = (struct config_store_pair){
+        STATE_KEY_DICTIONARY, slice_of(first_counters, sizeof first_counters), UINT64_MAX};
+    for (uint32_t i = 0; i < done->pair_count; i++) {
+        const struct config_store_pair *pair = &done->pairs[i];
+        if (state_key_is_placement(pair->key)) continue;
+        const struct config_store_pair copy = {arena_copy(arena, pair->key),
+                                               arena_copy(arena, pair->value), UINT64_MAX};
+        if (slice_equal(pair->key, STATE_KEY_DICTIONARY))
+            store->old_counters = copy;
+        else
+            store->old_pairs[store->old_count++] = copy;
+    }
+}
+
+static void copy_next(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    struct store_write write = {.pairs = store->old_pairs + store->copied_count};
+    for (size_t bytes = 0; bytes < COPY_BYTES_MAX && write.pair_count < COPY_PAIRS_MAX &&
+                           store->copied_count < store->old_count;) {
+        bytes += write.pairs[write.pair_count++].value.size;
+        store->copied_count++;
+    }
+    if (write.pair_count == 0)
+        write = (struct store_write){.pairs = &store->old_counters, .pair_count = 1};
+    write_begin(controller, COPYING, write);
+}
+
+void dictionary_store_decide_placement(struct controller *controller, struct decision *decision) {
+    const struct dictionary_store *store = &controller->dictionary_store;
+    struct placement *proposed = &decision->proposed;
+    if (proposed->dictionary_id == 0) {
+        proposed->dictionary_id = MAX(controller->options.registration_nonce, (uint64_t)1);
+        decision->is_placement_changed = true;
+    }
+    if (store->machine.state != MARKING || proposed->has_dictionary) return;
+    proposed->has_dictionary = decision->is_placement_changed = true;
+    decision_drop_old_pair(decision, STATE_KEY_DICTIONARY);
+    for (uint32_t i = 0; i < store->old_count; i++)
+        decision_drop_old_pair(decision, arena_copy(decision->arena, store->old_pairs[i].key));
+}
+
+/* ---- loading ---- */
+
+static void claim_begin(struct controller *controller) {
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        transfer_end(&controller->members[i].transfer);
+    write_begin(controller, CLAIMING, (struct store_write){0});
+}
+
+static void read_begin(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    struct arena *arena = &store->decision_arena;
+    arena_reset(arena);
+    store->read = (struct store_read){buffer_of(arena), buffer_of(arena), buffer_of(arena), false};
+    state_clear_dictionary(&controller->state);
+    request_begin(controller, READING);
+}
+
+/* Applies the pair whose pieces have been collected, if there is one. */
+static enum status read_apply(struct controller *controller) {
+    struct store_read *read = &controller->dictionary_store.read;
+    const struct config_store_pair pair = {buffer_slice(&read->name), buffer_slice(&read->value),
+                                           0};
+    read->name.size = read->value.size = 0;
+    if (pair.value.size == 0) return STATUS_OK;
+    read->is_complete |= slice_equal(pair.key, STATE_KEY_DICTIONARY);
+    if (state_key_is_placement(pair.key)) return STATUS_CORRUPT;
+    return state_apply(&controller->state, &pair);
+}
+
+static void read_end(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    if (store->read.is_complete) {
+        machine_move(&store->machine, MARKING);
+        controller->is_decision_wanted = true;
+    } else if (controller->state.placement.has_dictionary) {
+        effects_stop(controller->out,
+                     "the system shard has no data dictionary, although meta.sqlite says that it "
+                     "had one. Its files are older than meta.sqlite or from another cluster. "
+                     "Restore all files of the cluster from the same backup.");
+    } else {
+        store->copied_count = 0;
+        copy_next(controller);
+    }
+}
+
+static void on_dictionary_rows(struct controller *controller, const struct dictionary_rows *rows) {
+    struct store_read *read = &controller->dictionary_store.read;
+    struct reader pieces = reader_of(rows->pieces);
+    enum status status = STATUS_OK;
+    for (struct pack_piece piece; status == STATUS_OK && unpack_piece(&pieces, &piece);) {
+        if (piece.number == 0) status = read_apply(controller);
+        if (piece.number == 0) buffer_append(&read->name, piece.name);
+        buffer_append(&read->value, piece.bytes);
+    }
+    read->resume.size = 0;
+    buffer_append(&read->resume, rows->resume);
+    if (status == STATUS_OK && !rows->has_more) status = read_apply(controller);
+    if (status != STATUS_OK || pieces.failed)
+        effects_stop(controller->out,
+                     "the data dictionary is damaged, or a newer release wrote it. Run that "
+                     "release, or restore the cluster from a backup.");
+    else if (!rows->has_more)
+        read_end(controller);
+}
+
+/* Begins to serve, once the configuration store has the mark. */
+static void load_finish(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    if (store->old_count > 0)
+        store_log(controller, LOG_LEVEL_INFO,
+                  "the data dictionary was moved from meta.sqlite into the system shard");
+    store->old_count = 0;
+    arena_reset(&store->old_arena);
+    store->old_counters = (struct config_store_pair){0};
+    if (controller->options.forgets_owners) {
+        owner_ledger_close(&controller->state);
+        owner_ledger_open(&controller->state);
+    }
+    machine_move(&store->machine, READY);
+    store->again_us = controller->now_us;
+    controller->is_decision_wanted = true;
+    controller_confirm_registrations(controller);
+    dictionary_on_load(controller);
+}
+
+/* ---- decisions ---- */
+
+static void decision_begin(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    struct decision *decision = &store->decision;
+    store->is_decision_due = false;
+    arena_reset(&store->decision_arena);
+    decision_open(decision, &controller->state, &store->decision_arena);
+    dictionary_decide(controller, decision);
+    CHECK(!decision->is_placement_changed);
+    if (!decision_finish(decision)) return;
+    store->stalled_at_us = controller->now_us + STALL_US;
+    write_begin(controller, WRITING,
+                (struct store_write){.pairs = decision->pairs,
+                                     .pair_count = decision->pair_count,
+                                     .history = buffer_slice(&decision->history),
+                                     .is_growth = decision->is_growth});
+}
+
+/* Logs when the system shard runs out of memory for the dictionary, and when it has some again. */
+static void log_full(struct controller *controller, enum status status) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    if (store->is_full == (status == STATUS_FULL)) return;
+    store->is_full = !store->is_full;
+    if (store->is_full)
+        store_log(controller, LOG_LEVEL_ERROR,
+                  "the system shard has no memory for a change of the data dictionary. Delete "
+                  "rows, or start its storage daemons with a larger --memory.");
+    else
+        store_log(controller, LOG_LEVEL_INFO, "the data dictionary is writable again");
+}
+
+static void decision_apply(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    const struct decision *decision = &store->decision;
+    log_full(controller, STATUS_OK);
+    bool is_pushed = dictionary_push(controller, decision);
+    for (uint32_t i = 0; i < decision->pair_count; i++) {
+        enum status status = state_apply(&controller->state, &decision->pairs[i]);
+        CHECK(status == STATUS_OK); /* The controller encoded this pair itself. */
+    }
+    if (!is_pushed) dictionary_push_to_all(controller);
+    machine_move(&store->machine, READY);
+    controller->is_decision_wanted = true;
+    dictionary_on_decided(controller);
+}
+
+/* Fails the requests of a refused decision. The step of a job is decided again after a pause. */
+static void decision_discard(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    machine_move(&store->machine, READY);
+    controller->is_decision_wanted = true;
+    if (!dictionary_on_refused(controller, store->refusal))
+        store->again_us = controller->now_us + FULL_US;
+}
+
+/* ---- replies ---- */
+
+static void on_committed(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    store->revision = store->write.revision;
+    uint8_t state = store->machine.state;
+    if (state == WRITING)
+        decision_apply(controller);
+    else if (state == FENCING)
+        decision_discard(controller);
+    else if (state == COPYING && store->write.pairs != &store->old_counters)
+        copy_next(controller);
+    else
+        read_begin(controller);
+}
+
+/* Handles a refusal that a repetition of the same request would get again. */
+static void on_refused(struct controller *controller, enum status status) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    if (status == STATUS_FULL) log_full(controller, status);
+    if (store->machine.state == WRITING) {
+        store->refusal = status;
+        write_begin(controller, FENCING, (struct store_write){0}); /* DICTIONARY-STORE-2 */
+    } else if (status == STATUS_FULL) {
+        store->again_us = controller->now_us + FULL_US;
+    } else {
+        effects_stop(controller->out,
+                     "the system shard refuses an entry of the data dictionary in meta.sqlite, "
+                     "which is probably damaged. Restore the cluster from a backup.");
+    }
+}
+
+static void on_done(struct controller *controller, enum status status) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    store->write.sent = status == STATUS_END ? store->write.next : (struct write_cursor){0};
+    if (status == STATUS_OK)
+        on_committed(controller);
+    else if (status == STATUS_OLD_SCHEMA)
+        claim_begin(controller);
+    else if (status == STATUS_DENIED) /* DICTIONARY-STORE-4 */
+        effects_stop(controller->out,
+                     "meta.sqlite does not belong to the data dictionary in the system shard. It "
+                     "is from another cluster, or an old copy. Put back this cluster's file.");
+    else if (status == STATUS_OUT_OF_RANGE)
+        effects_stop(controller->out,
+                     "a later controller has written the data dictionary. Check that no second "
+                     "controller runs, and that meta.sqlite was not restored from an old copy.");
+    else if (status == STATUS_FULL || status == STATUS_TOO_LARGE || status == STATUS_CORRUPT)
+        on_refused(controller, status);
+    else if (status != STATUS_END)
+        store->again_us = controller->now_us + BUSY_US;
+}
+
+bool dictionary_store_on_reply(struct controller *controller, const struct message *message) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    if (store->request_id == 0 || message->header.request_id != store->request_id) return false;
+    store->request_id = 0;
+    store->again_us = controller->now_us;
+    bool is_rows = message->header.kind == MESSAGE_DICTIONARY_ROWS;
+    enum status status = is_rows ? STATUS_END : (enum status)message->done.status;
+    if (status == STATUS_OK || status == STATUS_END)
+        store->stalled_at_us = controller->now_us + STALL_US;
+    if (is_rows)
+        on_dictionary_rows(controller, &message->dictionary_rows);
+    else
+        on_done(controller, status);
+    return true;
+}
+
+/* ---- entry points for controller.c ---- */
+
+/* The epoch is the incarnation with which this process has registered itself in the placement. */
+static void epoch_await(struct controller *controller) {
+    const struct meta_node *own =
+        placement_node(&controller->state.placement, controller->options.node);
+    if (own == NULL || own->nonce != controller->options.registration_nonce) return;
+    if (controller->state.placement.dictionary_id == 0) return;
+    controller->dictionary_store.epoch = own->incarnation;
+    claim_begin(controller);
+}
+
+void dictionary_store_work(struct controller *controller) {
+    struct dictionary_store *store = &controller->dictionary_store;
+    if (store->machine.state == WAITING) epoch_await(controller);
+    if (store->machine.state == MARKING && controller->state.placement.has_dictionary)
+        load_finish(controller);
+    if (store->machine.state == READY) dictionary_work(controller);
+    controller_take_decision_wish(controller);
+    if (store->machine.state == READY && store->is_decision_due &&
+        store->again_us <= controller->now_us) {
+        decision_begin(controller);
+        /* A decision that wrote nothing may still have left messages to send. */
+        if (store->machine.state == READY) dictionary_work(controller);
+    }
+    request_send(controller);
+    if (store->machine.state == READY || controller->now_us < store->stalled_at_us) return;
+    store->stalled_at_us = controller->now_us + STALL_AGAIN_US;
+    dictionary_on_stalled(controller, controller->now_us - STALL_US);
+}
+
+uint64_t dictionary_store_deadline(const struct controller *controller) {
+    const struct dictionary_store *store = &controller->dictionary_store;
+    if (store->machine.state == READY)
+        return MIN(dictionary_deadline(controller),
+                   store->is_decision_due ? store->again_us : UINT64_MAX);
+    bool may_send = has_request(store) && system_shard(controller) != NULL;
+    return MIN(store->stalled_at_us, may_send ? store->again_us : UINT64_MAX);
+}

@@ -1,0 +1,48 @@
+/* dictionary_table.h: the two tables in which the system shard stores the data dictionary (V7).
+ *
+ *     mysql.tessera_dictionary          (name, piece) -> value
+ *     mysql.tessera_dictionary_history  (id) -> version, commit_timestamp, database_name, statement
+ *
+ * The first table holds the key-value pairs that meta/state.h lists. A long value is cut into
+ * pieces, so that no row is too long for a log record. The second table has a row for each recent
+ * statement that has changed the dictionary. Both definitions are fixed, because the dictionary
+ * cannot describe the tables from which it is loaded.
+ */
+#ifndef ROW_TABLE_DICTIONARY_TABLE_H
+#define ROW_TABLE_DICTIONARY_TABLE_H
+
+#include "row/table/table.h"
+
+/* The controller stops assigning table ids far below these two. */
+#define DICTIONARY_TABLE_ID         0xffffff00u
+#define DICTIONARY_HISTORY_TABLE_ID 0xffffff01u
+
+#define DICTIONARY_TABLE_NAME         SLICE_LITERAL("tessera_dictionary")
+#define DICTIONARY_HISTORY_TABLE_NAME SLICE_LITERAL("tessera_dictionary_history")
+
+#define DICTIONARY_NAME_BYTES_MAX 3000
+/* Every piece of a value but the last has this size. It is part of the stored format. */
+#define DICTIONARY_PIECE_BYTES 8000
+/* The history keeps only the beginning of a longer statement. */
+#define DICTIONARY_STATEMENT_BYTES_MAX 60000
+
+enum { PAIR_NAME, PAIR_PIECE, PAIR_VALUE, PAIR_COLUMN_COUNT };
+enum {
+    HISTORY_ID,
+    HISTORY_VERSION,
+    HISTORY_TIMESTAMP,
+    HISTORY_DATABASE,
+    HISTORY_STATEMENT,
+    HISTORY_COLUMN_COUNT
+};
+
+static inline bool table_id_is_dictionary(uint32_t table_id) {
+    return table_id >= DICTIONARY_TABLE_ID;
+}
+
+/* Builds the definition of the table with one of the two ids, in `arena`. */
+struct table_definition *dictionary_table_definition(uint32_t table_id, struct arena *arena);
+/* Returns the same definition in the format of table_encode. */
+struct slice dictionary_table_encoded(uint32_t table_id, struct arena *arena);
+
+#endif
