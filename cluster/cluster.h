@@ -307,6 +307,15 @@ MUST_USE enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
 MUST_USE enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                                         const struct ddl_copying *copying, enum status outcome);
 
+/* Work that a fiber does at intervals while it waits for the controller to make a schema change.
+ * `run` may suspend the fiber. */
+struct ddl_watch {
+    void (*run)(void *context, struct waiter *waiter);
+    void *context;
+    uint32_t interval_ms;
+};
+void cluster_set_ddl_watch(struct cluster *cluster, const struct ddl_watch *watch);
+
 struct owner_use {
     struct slice owner;
     uint64_t bytes;
@@ -888,10 +897,11 @@ enum lock_wait {
     LOCK_WAIT_NONE,
     LOCK_WAIT_RELEASE, /* A holder of the lock is already committing or rolling back. */
     LOCK_WAIT_HOLDER,  /* All holders of the lock are still open. */
+    LOCK_WAIT_CHANGE,  /* A schema change waits for another one, or for the users of its table. */
 };
-/* Asks all shards which requests wait for a lock. The list is in `arena`, and any SQL daemon can
- * pass it to lock_waiters_open. A shard that does not answer within 250 ms is left out. Returns OK
- * or CANCELLED. */
+/* Asks all shards and the controller which requests wait for a lock. The list is in `arena`, and
+ * any SQL daemon can pass it to lock_waiters_open. A shard that does not answer within 250 ms is
+ * left out. Returns OK or CANCELLED. */
 MUST_USE enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter,
                                         struct arena *arena, struct slice *list_out);
 /* The fibers of this daemon that wait for a lock, according to a list from cluster_lock_waits. It

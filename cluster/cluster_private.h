@@ -45,7 +45,8 @@ struct cluster {
     struct watermark_tracker low_watermark;
     struct name_requests name_requests;
     struct sequences sequences;
-    struct list txns; /* All open transactions. */
+    struct ddl_watch ddl_watch; /* Its `run` is NULL if none was set. */
+    struct list txns;           /* All open transactions. */
     struct list free_txns, free_scans, free_parts, free_committers;
     struct list open_scans, open_calls, free_calls;
     struct list committers;
@@ -98,7 +99,8 @@ bool sql_peer_is_any(const struct cluster *cluster);
 void sql_peer_on_query(struct cluster *cluster, const struct message *message);
 
 /* Inserts the entries of all existing rows into a new unique index, and suspends the fiber
- * meanwhile. Adds each finished row to *row_count, which may be NULL. Returns DUPLICATE if two rows have the same key. */
+ * meanwhile. Adds each finished row to *row_count, which may be NULL. Returns DUPLICATE if two rows
+ * have the same key. */
 MUST_USE enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
                                     const struct table *table, uint32_t index, uint64_t *row_count);
 

@@ -1,6 +1,7 @@
 sim_sources = files(
     'checker.c',
     'config_store.c',
+    'cycle_client.c',
     'daemon_pause.c',
     'ddl_client.c',
     'bulk_client.c',

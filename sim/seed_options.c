@@ -32,6 +32,7 @@ static void add_ddl_clients(struct random random, struct sim_cluster_options *si
     random_open(&random, random_u64(&random));
     if (sim_cluster->oltp_client_count > 0 || !random_chance(&random, 0.15)) return;
     sim_cluster->has_ddl_clients = true;
+    sim_cluster->has_cycle_clients = random_chance(&random, 0.3);
     sim_cluster->sql_node_count = 2;
     sim_cluster->client_count = 1;
 }

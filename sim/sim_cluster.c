@@ -31,6 +31,7 @@ struct sim_cluster {
     struct sim *sim;
     struct history history;
     struct ddl_history ddl_history;
+    struct cycle_history cycle_history;
     struct oltp_history oltp_history;
     struct bulk_history bulk_history;
     struct xa_history xa_history;
@@ -157,6 +158,7 @@ struct sql_node_machine {
     struct sql_server *server;     /* NULL if the seed has no SQL clients. */
     struct sql_client peer_server; /* Serves the peer queries of the other SQL daemons. */
     struct ddl_client ddl_clients[DDL_ROLE_COUNT];
+    struct cycle_client cycle_clients[CYCLE_CLIENT_COUNT];
     struct oltp_client oltp_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct bulk_client bulk_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct xa_client xa_clients[XA_ROLE_COUNT];
@@ -171,14 +173,34 @@ struct sql_node_machine {
 static struct sql_client_options sql_client_options(struct sql_node_machine *sql_node,
                                                     const struct workload_options *common,
                                                     uint32_t place) {
+    /* As in a real daemon, a connection id is unique in the cluster. */
+    uint64_t first_id = (uint64_t)sql_node->node->index << CONNECTION_SERIAL_BITS | 1;
     struct sql_client_options options = {.common = *common,
                                          .server = sql_node->server,
                                          .is_open = &sql_node->is_open,
-                                         .connection_id = sql_node->sql_client_count + 1};
+                                         .connection_id = first_id + sql_node->sql_client_count};
     options.common.seed = common->seed * 37 + sql_node->sql_client_count;
     options.common.makes_tables = sql_node->node->index == 0 && place == 0;
     options.common.audits = sql_node->node->index == 0 && place == 0;
     return options;
+}
+
+static void sql_node_open_ddl(struct sql_node_machine *sql_node,
+                              const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    for (uint32_t i = 0; options->has_ddl_clients && i < DDL_ROLE_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        ddl_client_open(&sql_node->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
+                        (enum ddl_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->ddl_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_cycle_clients && i < CYCLE_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct cycle_client *client = &sql_node->cycle_clients[i];
+        cycle_client_open(client, &sql_client, &sim_cluster->cycle_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
 }
 
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
@@ -195,16 +217,12 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                                         .version_comment = SLICE_LITERAL("sim"),
                                         .seed = common->seed};
     server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
+    server.omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
     sql_node->server = sql_server_open(&server);
     sql_client_open_peer_server(
         &sql_node->peer_server,
         &(struct sql_client_options){.common = *common, .server = sql_node->server});
-    for (uint32_t i = 0; options->has_ddl_clients && i < DDL_ROLE_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
-        ddl_client_open(&sql_node->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
-                        (enum ddl_role)i);
-        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->ddl_clients[i].sql_client;
-    }
+    sql_node_open_ddl(sql_node, common);
     for (uint32_t i = 0; i < options->oltp_client_count; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         oltp_client_open(&sql_node->oltp_clients[i], &sql_client, &sim_cluster->oltp_history);

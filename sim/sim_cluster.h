@@ -12,6 +12,7 @@
 #include "meta/meta.h"
 #include "sim/bulk_client.h"
 #include "sim/checker.h"
+#include "sim/cycle_client.h"
 #include "sim/ddl_client.h"
 #include "sim/dictionary_checker.h"
 #include "sim/history.h"
@@ -42,7 +43,8 @@ struct sim_cluster_options {
     bool has_link_cuts; /* Enables long cuts of single links (sim/link_cut.h). */
     enum durability durability;
     enum planted_fault fault;
-    bool has_ddl_clients; /* Also enables a long pause of one SQL daemon (sim/daemon_pause.h). */
+    bool has_cycle_clients; /* Only together with has_ddl_clients. */
+    bool has_ddl_clients;   /* Also enables a long pause of one SQL daemon (sim/daemon_pause.h). */
     struct sim_faults faults;
     /* The next fields are passed to the storage nodes. See struct store_options. */
     size_t memory_bytes;

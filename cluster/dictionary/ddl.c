@@ -83,6 +83,21 @@ struct ddl_call {
     uint64_t *backfilled_rows; /* As in struct ddl_change. */
 };
 
+void cluster_set_ddl_watch(struct cluster *cluster, const struct ddl_watch *watch) {
+    cluster->ddl_watch = *watch;
+}
+
+/* Waits like rpc_wait, and runs the cluster's ddl_watch meanwhile. A request for a dictionary
+ * object is not watched, because it waits for no transaction. */
+static enum status ddl_wait(struct ddl_call *call, struct rpc *rpc) {
+    const struct ddl_watch *watch = &call->cluster->ddl_watch;
+    bool is_object = call->ddl.ddl_kind == DDL_PUT_OBJECT || call->ddl.ddl_kind == DDL_DROP_OBJECT;
+    while (watch->run != NULL && !is_object && rpc->state == RPC_SENT &&
+           rpc_wait_all(rpc, 1, call->waiter, watch->interval_ms) == STATUS_OK)
+        if (rpc->state == RPC_SENT) watch->run(watch->context, call->waiter);
+    return rpc_wait(call->cluster, rpc);
+}
+
 /* Sends the request until the controller replies, and stores the reply in call->done. */
 static enum status ddl_request(struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
@@ -94,7 +109,7 @@ static enum status ddl_request(struct ddl_call *call) {
         ddl_send(cluster, &rpc, &call->ddl);
         call->incarnation = cluster->incarnation;
         call->is_sent |= rpc.state == RPC_SENT;
-        enum status status = rpc_wait(cluster, &rpc);
+        enum status status = ddl_wait(call, &rpc);
         if (status == STATUS_CANCELLED) return status;
         if (status == STATUS_OK && rpc.answer.header.kind == MESSAGE_DDL_DONE) {
             call->done = rpc.answer.ddl_done;

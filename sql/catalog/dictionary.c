@@ -67,6 +67,10 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     bool is_object = change->kind == DDL_PUT_OBJECT || change->kind == DDL_DROP_OBJECT;
     if (!is_object && change->based_on == 0) change->based_on = schema_version(session->schema);
     if (change->kind == DDL_ALTER_TABLE) session_stage_begin_alter(session, change->definition);
+    if (change->kind == DDL_REBUILD_TABLE) {
+        const struct table *old = schema_table(session->schema, change->database, change->name);
+        session_stage_begin(session, STAGE_ALTER, old == NULL ? NULL : old->definition);
+    }
     change->backfilled_rows = &session->stage->rows_done;
     change->statement = history_text(session);
     change->current_database = session->frame->database;

@@ -10,6 +10,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
+#include "sql/session/metadata_wait.h"
 #include "sql/session/stage.h"
 
 /* The length of the process list's column INFO, which shows a connection's statement. Longer
@@ -63,6 +64,7 @@ static const char *state_name(const struct session *session, const struct lock_w
     switch (lock_waiters_find(waiters, session->waiter)) {
     case LOCK_WAIT_NONE: return stage_state(session->stage->kind);
     case LOCK_WAIT_RELEASE: return "Waiting for row lock release";
+    case LOCK_WAIT_CHANGE: return WAITING_FOR_TABLE;
     case LOCK_WAIT_HOLDER: return "Waiting for row lock";
     }
     UNREACHABLE();
@@ -74,7 +76,9 @@ static void connection_encode(const struct session *session, const char *state,
     struct slice info = session->command->text;
     info = redact_passwords(slice_part(info, 0, info_bytes_max), out->arena);
     const struct session_stage *stage = session->stage;
-    bool is_waiting = strcmp(state, stage_state(stage->kind)) != 0;
+    /* A wait for a row lock is part of a stage, but a wait for a metadata lock is a stage itself.
+     */
+    bool is_waiting = session->wait_state != NULL || strcmp(state, WAITING_FOR_TABLE) == 0;
     const struct value values[CONNECTION_VALUES] = {
         value_of_uint(session->id),
         value_of_string(session->identity->user, COLLATION_UTF8MB3_GENERAL_CI),
@@ -191,7 +195,9 @@ static enum status each_connection(struct info_row *row, connection_visitor *vis
  */
 static void add_process(struct info_row *row, const struct connection_row *connection) {
     for (uint32_t i = AT_ID; i < AT_STATE; i++) info_value(row, &connection->values[i]);
-    if (connection->has_progress)
+    struct slice state = sql_peer_text(&connection->values[AT_STATE]);
+    if (connection->has_progress &&
+        slice_equal(state, slice_of_text(stage_state(connection->stage))))
         info_literal(row, arena_printf(row->arena, "%s: %llu of %llu rows",
                                        stage_state(connection->stage),
                                        (unsigned long long)connection->rows_done,

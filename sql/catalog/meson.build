@@ -21,6 +21,8 @@ sources = files(
     'info_state.c',
     'info_tables.c',
     'limit.c',
+    'metadata_deadlock.c',
+    'metadata_lock.c',
     'partition.c',
     'persisted.c',
     'privilege.c',

@@ -43,6 +43,20 @@ struct slice routine_key(struct arena *arena, enum ast_routine_kind kind, struct
     return buffer_slice(&key);
 }
 
+struct slice routine_lock_name(struct arena *arena, enum ast_routine_kind kind, struct slice name) {
+    return routine_full_key(arena, SLICE_EMPTY, kind, name);
+}
+
+bool routine_of_lock_name(struct slice lock_name, enum ast_routine_kind *kind_out,
+                          struct slice *name_out) {
+    if (lock_name.size == 0 || lock_name.data[0] != 0) return false;
+    struct slice key = slice_part(lock_name, 1, lock_name.size);
+    *kind_out = key_is_of_kind(key, AST_FUNCTION) ? AST_FUNCTION : AST_PROCEDURE;
+    if (!key_is_of_kind(key, *kind_out)) return false;
+    *name_out = slice_part(key, strlen(prefixes[*kind_out]), key.size);
+    return true;
+}
+
 struct slice routine_full_key(struct arena *arena, struct slice database,
                               enum ast_routine_kind kind, struct slice name) {
     struct buffer key = buffer_of(arena);

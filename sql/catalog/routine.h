@@ -60,6 +60,11 @@ const char *routine_kind_name(enum ast_routine_kind kind);
 /* Returns the name of the program's dictionary object. For AST_TRIGGER, `name` is the table's name.
  */
 struct slice routine_key(struct arena *arena, enum ast_routine_kind kind, struct slice name);
+/* Returns the name under which a procedure or function is locked (struct table_access). */
+struct slice routine_lock_name(struct arena *arena, enum ast_routine_kind kind, struct slice name);
+/* Undoes routine_lock_name, or returns false if `lock_name` does not name a routine. */
+bool routine_of_lock_name(struct slice lock_name, enum ast_routine_kind *kind_out,
+                          struct slice *name_out);
 /* Returns the key in the cache of compiled programs: the database, a zero byte and the routine_key.
  */
 struct slice routine_full_key(struct arena *arena, struct slice database,

@@ -10,6 +10,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/limit.h"
+#include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
@@ -220,6 +221,10 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         limit_answer(server, &reader, &arena, &text);
     } else if (question->topic == SQL_PEER_TABLE_USES) {
         status = table_use_answer(server, &reader, &arena);
+    } else if (question->topic == SQL_PEER_METADATA_LOCKS) {
+        metadata_locks_answer(server, &reader, &text);
+    } else if (question->topic == SQL_PEER_VERDICT) {
+        metadata_deadlock_answer(server, &reader);
     } else if (question->topic == SQL_PEER_QUOTA_USE) {
         quota_use_answer(server, &text);
     } else if (question->topic == SQL_PEER_QUOTA_CONNECTIONS) {

@@ -27,6 +27,9 @@ enum sql_peer_topic {
     SQL_PEER_TABLE_USES,
     SQL_PEER_QUOTA_USE,         /* Requests each account's use of resources (info_quota.c). */
     SQL_PEER_QUOTA_CONNECTIONS, /* Requests the number of one account's connections (quota.c). */
+    /* Requests the locks and waits of a daemon's sessions (metadata_lock.c). */
+    SQL_PEER_METADATA_LOCKS,
+    SQL_PEER_VERDICT, /* Ends a wait that is part of a deadlock (metadata_deadlock.c). */
 };
 
 /* Sends a request to all other SQL daemons and suspends the fiber. The replies are in the frame's

@@ -510,5 +510,10 @@ enum status query_describe(struct session *session, const struct query *query,
         *columns_out = copier.columns;
     }
     plan_cache_release(cache, entry);
-    return status;
+    if (status == STATUS_OK || query->ast == NULL || !setup_update_is(session, query->ast))
+        return status;
+    diagnostics_clear(session->frame->diagnostics); /* The statement is checked when it runs. */
+    *columns_out = NULL;
+    *count_out = 0;
+    return STATUS_OK;
 }

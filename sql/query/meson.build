@@ -5,6 +5,7 @@ sources = files(
     'into.c',
     'query.c',
     'set_var.c',
+    'setup_update.c',
     'table_lock.c',
     'table_lock_gate.c',
     'table_lock_object.c',

@@ -24,4 +24,11 @@ uint64_t *query_rand_states(struct arena *arena, uint32_t count);
  * session is running (session->frame). */
 struct query query_of_tree(const struct session *session, const struct ast_statement *ast);
 
+/* Returns whether the statement is an UPDATE of a setup table of performance_schema. */
+bool setup_update_is(const struct session *session, const struct ast_statement *statement);
+/* Runs a statement that was refused with `refused` because it writes to a virtual table, if
+ * setup_update_is holds for it. Otherwise returns `refused`. */
+MUST_USE enum status setup_update_run(struct session *session, const struct query *query,
+                                      enum status refused);
+
 #endif

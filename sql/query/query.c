@@ -3,11 +3,11 @@
  *   (SQL-QUERY-2) A statement is run again if it met a newer table definition (OLD_SCHEMA), or if
  *       it was the first of a transaction that certainly aborted (X8). Both require that the client
  *       has received no part of its result.
- *   (SQL-QUERY-3) During some schema changes a table refuses writes with OLD_SCHEMA. The statement
- *       retries for as long as it would wait for a row lock, and then fails with
- *       ER_LOCK_WAIT_TIMEOUT (1205). The change may in turn be waiting for the transaction's locks.
- *       A transaction that has run earlier statements therefore gives up after two seconds with
- *       ER_LOCK_DEADLOCK (1213).
+ *   (SQL-QUERY-3) Between two steps of a schema change, a table may refuse writes with OLD_SCHEMA.
+ *       The statement retries until innodb_lock_wait_timeout or lock_wait_timeout has passed, and
+ *       then fails with ER_LOCK_WAIT_TIMEOUT (1205). The change may in turn be waiting for the
+ *       transaction's locks. A transaction that has run earlier statements therefore gives up after
+ *       two seconds with ER_LOCK_DEADLOCK (1213).
  *   (SQL-QUERY-4) Only SELECT reads from a snapshot. Other statements read the newest rows with
  *       shared locks, so that they write no stale value. The exceptions are those of InnoDB.
  *   (SQL-QUERY-5) A statement that locks rows in batches restarts, and then locks row by row, if it
@@ -26,6 +26,7 @@
 #include "sql/parse/hint.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
+#include "sql/session/metadata_wait.h"
 
 #define ATTEMPTS_MAX   20
 #define REPEAT_US      5000
@@ -329,6 +330,7 @@ static bool may_repeat(const struct session *session, enum status status,
         return false; /* A retry would not be safe (SQL-QUERY-2). */
     if (status != STATUS_OLD_SCHEMA) return retry->attempts < ATTEMPTS_MAX;
     uint64_t limit_us = (uint64_t)session->settings->lock_wait_ms * 1000;
+    limit_us = MIN(limit_us, (uint64_t)session->settings->table_lock_wait_s * 1000000);
     if (has_locks(session)) limit_us = MIN(limit_us, (uint64_t)LOCKED_WAIT_US);
     if (retry->is_blocked) limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
     return session->waiter->now_us - retry->since_us < limit_us;
@@ -421,6 +423,8 @@ static enum status query_attempts(struct session *session, const struct query *q
             diagnostics_clear(session->frame->diagnostics);
             continue;
         }
+        if (session->frame->diagnostics->error.number == ER_DBACCESS_DENIED_ERROR)
+            return setup_update_run(session, query, status);
         retry.is_blocked = table_lock_take_blocked(session);
         if (!may_repeat(session, status, &retry))
             return status == STATUS_OLD_SCHEMA && !session->frame->answer->has_rows
@@ -428,8 +432,10 @@ static enum status query_attempts(struct session *session, const struct query *q
                        : status;
         transaction_repeat(session);
         diagnostics_clear(session->frame->diagnostics);
-        if (wait_before_repeat(session) != STATUS_OK)
-            return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
+        if (status == STATUS_OLD_SCHEMA) session->wait_state = WAITING_FOR_TABLE;
+        status = wait_before_repeat(session);
+        session->wait_state = NULL;
+        if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
         session_renew_schema(session);
     }
 }

@@ -12,6 +12,7 @@
 #include "sql/catalog/definer.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/routine.h"
 #include "sql/common/quote.h"
 #include "sql/query/query.h"
 #include "sql/query/transaction.h"
@@ -35,7 +36,7 @@ bool table_lock_is_held(const struct session *session) { return session->table_l
 static enum status lock_all(struct session *session, const struct table_access *tables,
                             uint32_t count) {
     const struct table_lock_request request = {
-        .tables = tables, .table_count = count, .stage = LOCK_SEALED};
+        .tables = tables, .table_count = count, .kind = METADATA_EXPLICIT, .stage = LOCK_SEALED};
     enum status status = table_lock_take(session, &request);
     session->table_locks->has_locks = status == STATUS_OK;
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
@@ -44,7 +45,7 @@ static enum status lock_all(struct session *session, const struct table_access *
 /* Replaces the list of locked tables of a session that has already been granted its locks. */
 static enum status put(struct session *session, const struct table_access *tables, uint32_t count) {
     const struct table_lock_request request = {
-        .tables = tables, .table_count = count, .stage = LOCK_SEALED};
+        .tables = tables, .table_count = count, .kind = METADATA_EXPLICIT, .stage = LOCK_SEALED};
     return table_lock_put(session, &request);
 }
 
@@ -191,9 +192,8 @@ static enum status pass_other(struct session *session) {
     return diagnostics_error(session->frame->diagnostics, ER_LOCK_OR_ACTIVE_TRANSACTION);
 }
 
-enum status table_lock_pass_ddl(struct session *session, const struct ast_statement *statement) {
-    enum status status = table_lock_check_kept(session);
-    if (status != STATUS_OK || table_locks_of(session) == NULL) return status;
+static enum status pass_statement(struct session *session, const struct ast_statement *statement) {
+    enum status status;
     switch ((int)statement->kind) {
     case AST_CREATE_TABLE: return pass_create(session, statement->create_table);
     case AST_CREATE_VIEW:
@@ -230,6 +230,49 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
     case AST_CHECK_TABLE: return STATUS_OK;
     }
     return pass_global(session);
+}
+
+static void list_view(struct session *session, const struct ast_name *name,
+                      struct wanted_locks *list) {
+    const struct table_access access = access_of_name(session, name, TABLE_LOCK_WRITE);
+    struct view view;
+    if (view_find(session, access.database, access.table, &view)) list_add(session, list, &access);
+}
+
+static void list_routine(struct session *session, const struct ast_routine *routine,
+                         struct wanted_locks *list) {
+    struct table_access access = access_of_name(session, &routine->name, TABLE_LOCK_WRITE);
+    struct stored_routine stored;
+    access.table = routine_lock_name(session->frame->arena, routine->kind, routine->name.object);
+    if (routine_find(session, routine->kind, &routine->name, &stored, NULL))
+        list_add(session, list, &access);
+}
+
+/* Locks the existing views and stored routines that the statement replaces or drops. */
+static enum status lock_objects(struct session *session, const struct ast_statement *statement) {
+    struct wanted_locks list = {0};
+    enum ast_kind kind = statement->kind;
+    if (kind == AST_ALTER_VIEW || (kind == AST_CREATE_VIEW && statement->create_view->or_replace))
+        list_view(session, &statement->create_view->name, &list);
+    for (uint32_t i = 0; kind == AST_DROP_VIEW && i < statement->drop->names.count; i++)
+        list_view(session, &statement->drop->names.items[i], &list);
+    if (kind == AST_ALTER_PROCEDURE || kind == AST_ALTER_FUNCTION || kind == AST_DROP_PROCEDURE ||
+        kind == AST_DROP_FUNCTION)
+        list_routine(session, statement->routine, &list);
+    if (list.count == 0) return STATUS_OK;
+    const struct ddl_lock lock = {DDL_LOCK_WHOLE, list.items, list.count};
+    enum status status = table_lock_take_for_ddl(session, &lock);
+    /* The statement has not read the dictionary yet, so a wait has made nothing outdated. */
+    return status == STATUS_OK || status == STATUS_OLD_SCHEMA ? STATUS_OK
+                                                              : table_lock_refused(session, status);
+}
+
+enum status table_lock_pass_ddl(struct session *session, const struct ast_statement *statement) {
+    enum status status = table_lock_check_kept(session);
+    if (status == STATUS_OK && table_locks_of(session) != NULL)
+        status = pass_statement(session, statement);
+    if (status != STATUS_OK || session->table_locks->has_locks) return status;
+    return lock_objects(session, statement);
 }
 
 /* ---- the statements ---- */

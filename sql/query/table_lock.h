@@ -2,7 +2,8 @@
  * DDL wait for open transactions. The design is in sql/query/README.md.
  *
  * All calls that can wait run on the session's fiber. They fail with ER_LOCK_WAIT_TIMEOUT (1205)
- * after lock_wait_timeout, and may leave the session with a newer version of the dictionary.
+ * after lock_wait_timeout, or with ER_LOCK_DEADLOCK (1213) as the victim of a deadlock. They may
+ * leave the session with a newer version of the dictionary.
  */
 #ifndef SQL_QUERY_TABLE_LOCK_H
 #define SQL_QUERY_TABLE_LOCK_H
@@ -27,6 +28,10 @@ void table_lock_close(struct session *session);
  */
 MUST_USE enum status table_lock_pass_accesses(struct session *session,
                                               const struct bound_statement *bound);
+/* Waits while another session drops or alters the procedure. If a transaction is open, it then
+ * records that the transaction uses the procedure. */
+MUST_USE enum status table_lock_pass_procedure(struct session *session, struct slice database,
+                                               struct slice name);
 /* Returns whether the last OLD_SCHEMA of a statement in a trigger or stored function came from a
  * wait for a table lock, and not from a schema change. It also clears that flag. */
 bool table_lock_take_blocked(struct session *session);
@@ -68,12 +73,13 @@ struct ddl_lock {
     uint32_t table_count;
 };
 /* Waits until the transactions that use the tables have ended, and then calls dictionary_change.
- * The caller must have checked the privileges. TIMEOUT, CANCELLED and OLD_SCHEMA come without an
- * error in the diagnostics. After OLD_SCHEMA the caller must build its change again. */
+ * The caller must have checked the privileges. TIMEOUT, CANCELLED, DEADLOCK and OLD_SCHEMA come
+ * without an error in the diagnostics. After OLD_SCHEMA the caller must build its change again. */
 MUST_USE enum status table_lock_change(struct session *session, const struct ddl_lock *lock,
                                        struct ddl_change *change);
 /* Runs before a DDL statement. Waits for the locks of other sessions, and fails if the session's
- * own locks forbid the statement. */
+ * own locks forbid the statement. If the statement replaces or drops a view or stored routine, this
+ * function also takes its lock. */
 MUST_USE enum status table_lock_pass_ddl(struct session *session,
                                          const struct ast_statement *statement);
 /* Runs after a DDL statement, even a failed one. Releases the statement's table lock. If the

@@ -1,8 +1,9 @@
 /* table_lock_gate.c: the check of a statement's tables against the locks of other sessions.
  *
  * A statement records a use, which is a shared metadata lock, of each table that it names or
- * reaches through a foreign key. The statements of its triggers and functions record theirs when
- * they run. The uses last until the transaction ends (V4).
+ * reaches through a foreign key, and of each view and stored function. The statements of its
+ * triggers and functions record theirs when they run. The uses last until the transaction ends
+ * (V4).
  *
  *   (TABLE-LOCK-GATE-1) A use is checked against the newest dictionary and recorded without a wait
  *       in between. So either the statement sees a lock, or the owner of the lock sees the use.
@@ -85,6 +86,18 @@ static uint8_t use_mode(const struct table_uses *uses, uint32_t count, uint64_t 
     return 0;
 }
 
+/* A lock that a statement must wait for, and the access that it blocks. */
+struct obstacle {
+    const struct table_lock *lock; /* NULL if nothing blocks the statement. */
+    struct table_access wanted;
+};
+
+/* The objects that a statement is about to use: those of its plan, or else a called procedure. */
+struct needs {
+    const struct bound_statement *bound;
+    const struct table_access *procedure;
+};
+
 /* The state of checking one statement against the table locks. */
 struct gate {
     struct session *session;
@@ -95,17 +108,19 @@ struct gate {
     uint32_t kept_count;
     bool writes;
     bool is_outdated; /* The plan has an old definition of a table (TABLE-LOCK-GATE-4). */
-    const struct table_lock *blocker; /* A lock that the statement must wait for, or NULL. */
+    struct obstacle obstacle;
 };
 
-/* Sets gate->blocker if a lock of another session blocks the access. `used` is the mode in which
+/* Sets gate->obstacle if a lock of another session blocks the access. `used` is the mode in which
  * the transaction has used the table before, or 0. */
 static void gate_check(struct gate *gate, const struct table_access *access, uint8_t used) {
     struct session *session = gate->session;
     bool holds_nothing = gate->kept_count == 0 && !session->table_locks->has_locks &&
                          list_is_empty(&session->lock_owner.requests);
     for (const struct table_lock *lock = gate->locks; lock != NULL; lock = lock->next) {
-        if (lock->has_lapsed || !(lock->is_sealed || holds_nothing)) continue;
+        bool has_lapsed =
+            lock->has_lapsed && !(lock->is_copying && access->mode == TABLE_LOCK_WRITE);
+        if (has_lapsed || !(lock->is_sealed || holds_nothing)) continue;
         if (!table_accesses_conflict(&lock->access, access) || table_lock_is_own(session, lock))
             continue;
         /* The lock's owner is waiting for this transaction to end, because it has already used the
@@ -113,11 +128,12 @@ static void gate_check(struct gate *gate, const struct table_access *access, uin
         bool is_awaited =
             lock->access.mode == TABLE_LOCK_ALL_READ
                 ? session->table_uses.is_writing
-                : used == TABLE_LOCK_WRITE || (used != 0 && lock->access.mode == TABLE_LOCK_WRITE);
+                : used == TABLE_LOCK_WRITE ||
+                      (used != 0 && lock->access.mode == TABLE_LOCK_WRITE && !lock->has_lapsed);
         /* If this session was granted a lock that covers the access, the conflicting lock cannot
          * have been granted, so it is ignored. */
         if (is_awaited || table_lock_own_mode(session, access) >= access->mode) continue;
-        gate->blocker = lock;
+        gate->obstacle = (struct obstacle){lock, *access};
         return;
     }
 }
@@ -141,6 +157,15 @@ static bool is_current(const struct gate *gate, const struct table *table) {
                        triggers_in(gate->newest, planned->database, key));
 }
 
+static inline void gate_record(struct gate *gate, uint64_t id, enum table_lock_mode mode) {
+    struct session *session = gate->session;
+    struct table_uses *uses = &session->table_uses;
+    uses->items =
+        array_grow(&session->arena, uses->items, uses->count, &uses->capacity, sizeof *uses->items);
+    uses->items[uses->count++] =
+        (struct table_use){id, schema_version(gate->newest), (uint8_t)mode};
+}
+
 static void gate_use(struct gate *gate, const struct table *table, enum table_lock_mode mode) {
     struct session *session = gate->session;
     struct table_uses *uses = &session->table_uses;
@@ -154,10 +179,15 @@ static void gate_use(struct gate *gate, const struct table *table, enum table_lo
     if (used >= mode) return;
     if (used == 0 && gate->newest != session->schema && !is_current(gate, table))
         gate->is_outdated = true;
-    uses->items =
-        array_grow(&session->arena, uses->items, uses->count, &uses->capacity, sizeof *uses->items);
-    uses->items[uses->count++] =
-        (struct table_use){definition->id, schema_version(gate->newest), (uint8_t)mode};
+    gate_record(gate, definition->id, mode);
+}
+
+/* Records that the transaction uses a view or stored routine. */
+static void gate_use_name(struct gate *gate, const struct table_access *access) {
+    struct table_uses *uses = &gate->session->table_uses;
+    uint64_t id = table_use_id_of_name(uses, access);
+    if (gate->locks != NULL) gate_check(gate, access, use_mode(uses, gate->kept_count, id));
+    if (use_mode(uses, uses->count, id) < access->mode) gate_record(gate, id, access->mode);
 }
 
 static bool action_writes(uint8_t action) {
@@ -210,38 +240,45 @@ static void gate_use_all(struct gate *gate, const struct bound_statement *bound)
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct bound_access *need = &bound->accesses[i];
         const struct table_access access = access_of(need);
-        /* A view is not recorded as a used table. It is still checked against the locks, because
-         * LOCK TABLES can name it. */
         if (need->base == NULL) {
-            if (gate->locks != NULL && !catalog_is_virtual(need->schema) && gate->kept_count == 0)
-                gate_check(gate, &access, 0);
+            if (!catalog_is_virtual(need->schema) && need->schema.size > 0)
+                gate_use_name(gate, &access);
             continue;
         }
         gate_use(gate, need->base, access.mode);
         if (follows_keys && access.mode == TABLE_LOCK_WRITE && is_in_foreign_key(need->base))
             gate_use_cascades(gate, need);
     }
+    for (uint32_t i = 0; i < bound->call_count; i++) {
+        const struct bound_call *call = &bound->calls[i];
+        struct slice name =
+            routine_lock_name(gate->session->frame->arena, AST_FUNCTION, call->name);
+        gate_use_name(gate, &(struct table_access){call->schema, name, TABLE_LOCK_READ});
+    }
 }
 
 /* Checks the statement's tables against the table locks, without waiting. Returns OK if the tables
  * are now recorded as used by the transaction, OLD_SCHEMA if the plan is outdated, and BUSY if the
- * lock *blocker_out blocks the statement. */
-static enum status gate_pass(struct session *session, const struct bound_statement *bound,
-                             const struct table_lock **blocker_out) {
+ * lock in *obstacle_out blocks the statement. */
+static enum status gate_pass(struct session *session, const struct needs *needs,
+                             struct obstacle *obstacle_out) {
     struct table_uses *uses = &session->table_uses;
     struct gate gate = {.session = session,
                         .newest = schema_current(session_cluster(session)),
                         .locks = table_locks_of(session),
                         .kept_count = uses->count};
-    gate_use_all(&gate, bound);
-    if (gate.blocker == NULL && !gate.is_outdated) {
+    if (needs->bound != NULL)
+        gate_use_all(&gate, needs->bound);
+    else
+        gate_use_name(&gate, needs->procedure);
+    if (gate.obstacle.lock == NULL && !gate.is_outdated) {
         uses->is_writing |= gate.writes;
         return STATUS_OK;
     }
     /* Forget the tables that this statement has just recorded as used, so that no lock waits for a
      * statement that is itself waiting (TABLE-LOCK-GATE-3). */
     uses->count = gate.kept_count;
-    *blocker_out = gate.blocker;
+    *obstacle_out = gate.obstacle;
     return gate.is_outdated ? STATUS_OLD_SCHEMA : STATUS_BUSY;
 }
 
@@ -263,77 +300,113 @@ static enum status check_incarnation(struct session *session) {
     return STATUS_OK;
 }
 
+/* Records the wait for an obstacle. `wanted` receives a copy of its names, because the wait may
+ * replace the session's dictionary version. */
+static void wait_begin(struct session *session, const struct obstacle *obstacle,
+                       struct table_access *wanted) {
+    *wanted = table_access_copy(&obstacle->wanted, session->frame->arena);
+    metadata_wait_begin(session, METADATA_WAIT_USE,
+                        &(struct metadata_objects){METADATA_USE, wanted, 1});
+}
+
 /* Waits for a table lock on behalf of a statement in a trigger or stored function. The calling
  * statements still use the session's dictionary version, so it cannot be released. The wait is
  * short, because the owner of the lock may be waiting for that version to be released. */
-static enum status pass_inner(struct session *session, const struct bound_statement *bound,
-                              const struct table_lock *blocker) {
+static enum status pass_inner(struct session *session, const struct needs *needs,
+                              struct obstacle *obstacle) {
     struct table_wait wait = table_wait_open(session);
-    enum status status = blocker == NULL ? STATUS_OLD_SCHEMA : STATUS_BUSY;
+    struct table_access wanted;
+    enum status status = obstacle->lock == NULL ? STATUS_OLD_SCHEMA : STATUS_BUSY;
     wait.until_us = MIN(wait.until_us, session->waiter->now_us + INNER_WAIT_US);
+    wait_begin(session, obstacle, &wanted);
     while (status == STATUS_BUSY) {
-        status = table_wait_for(session, &wait, blocker);
+        status = table_wait_for(session, &wait, obstacle->lock);
         if (status == STATUS_OK) status = check_incarnation(session);
-        if (status == STATUS_OK) status = gate_pass(session, bound, &blocker);
+        if (status == STATUS_OK) status = gate_pass(session, needs, obstacle);
     }
-    session->wait_state = NULL;
+    (void)metadata_wait_end(session);
     if (status == STATUS_OK) return STATUS_OK;
     session->table_locks->was_blocked = status == STATUS_TIMEOUT;
-    return diagnostics_status(session->frame->diagnostics,
-                              status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
+    return table_lock_refused(session, status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
 }
 
 /* Finds the lock `like` again in the newest dictionary. Returns NULL if its owner has released it,
- * or has switched it between queued (blocks only new transactions) and sealed (blocks nearly all).
- */
+ * or if it now blocks other statements than before. */
 static const struct table_lock *lock_find(struct session *session, const struct table_lock *like) {
     for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
         if (lock->owner.incarnation == like->owner.incarnation &&
             lock->owner.session_id == like->owner.session_id &&
-            lock->is_sealed == like->is_sealed && !lock->has_lapsed &&
+            lock->is_sealed == like->is_sealed && lock->has_lapsed == like->has_lapsed &&
+            lock->is_copying == like->is_copying &&
             table_accesses_conflict(&lock->access, &like->access))
             return lock;
     return NULL;
 }
 
-/* Waits until the lock `blocker` has been released or has changed. All waits of one statement share
- * one lock_wait_timeout. The deadline is kept in session->frame->answer, because the statement is
- * planned again between the waits. */
-static enum status wait_for_blocker(struct session *session, const struct table_lock *blocker) {
+/* Waits until the obstacle's lock has been released or has changed. All waits of one statement
+ * share one lock_wait_timeout. The deadline is kept in session->frame->answer, because the
+ * statement is planned again between the waits. */
+static enum status wait_for_obstacle(struct session *session, const struct obstacle *obstacle) {
     struct answer *answer = session->frame->answer;
     struct table_wait wait = table_wait_open(session);
-    struct table_lock like = *blocker;
-    like.access = (struct table_access){arena_copy(session->frame->arena, blocker->access.database),
-                                        arena_copy(session->frame->arena, blocker->access.table),
-                                        TABLE_LOCK_WRITE};
+    const struct table_lock *lock = obstacle->lock;
+    struct table_lock like = *lock;
     if (answer->lock_wait_until_us == 0) {
         answer->lock_wait_until_us = wait.until_us;
         session->counts.transactions.tables_waited++;
     }
     wait.until_us = answer->lock_wait_until_us;
+    wait_begin(session, obstacle, &like.access);
     enum status status = STATUS_OK;
-    for (; blocker != NULL && status == STATUS_OK; blocker = lock_find(session, &like))
-        status = table_wait_for(session, &wait, blocker);
-    session->wait_state = NULL;
+    for (; lock != NULL && status == STATUS_OK; lock = lock_find(session, &like))
+        status = table_wait_for(session, &wait, lock);
+    (void)metadata_wait_end(session);
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
 }
 
+/* Handles a statement that gate_pass has refused. */
+static enum status pass_later(struct session *session, const struct needs *needs,
+                              struct obstacle *obstacle) {
+    if (session->transaction->is_running) return pass_inner(session, needs, obstacle);
+    enum status status = obstacle->lock == NULL ? STATUS_OK : wait_for_obstacle(session, obstacle);
+    session_renew_schema(session);
+    return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
+}
+
 enum status table_lock_pass_accesses(struct session *session, const struct bound_statement *bound) {
-    if (bound->access_count == 0) return STATUS_OK;
-    const struct table_lock *blocker;
+    if (bound->access_count + bound->call_count == 0) return STATUS_OK;
+    const struct needs needs = {.bound = bound};
+    struct obstacle obstacle;
     enum status status = check_incarnation(session);
     if (status == STATUS_OK && session->table_locks->has_locks)
         status = check_own_all(session, bound);
     if (status != STATUS_OK) return status;
-    status = gate_pass(session, bound, &blocker);
-    if (status == STATUS_OK) {
-        session->counts.transactions.tables_passed += bound->access_count;
-        return STATUS_OK;
-    }
-    if (session->transaction->is_running) return pass_inner(session, bound, blocker);
-    status = blocker == NULL ? STATUS_OK : wait_for_blocker(session, blocker);
-    session_renew_schema(session);
-    return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
+    if (gate_pass(session, &needs, &obstacle) != STATUS_OK)
+        return pass_later(session, &needs, &obstacle);
+    session->counts.transactions.tables_passed += bound->access_count;
+    return STATUS_OK;
+}
+
+enum status table_lock_pass_procedure(struct session *session, struct slice database,
+                                      struct slice name) {
+    const struct transaction *transaction = session->transaction;
+    bool is_in_transaction = transaction->txn != NULL || transaction->is_explicit;
+    if (!is_in_transaction && table_locks_of(session) == NULL) return STATUS_OK;
+    struct arena *arena = session->frame->arena;
+    const struct table_access procedure = {arena_copy(arena, database),
+                                           routine_lock_name(arena, AST_PROCEDURE, name),
+                                           TABLE_LOCK_READ};
+    const struct needs needs = {.procedure = &procedure};
+    struct obstacle obstacle;
+    enum status status;
+    do {
+        status = check_incarnation(session);
+        if (status == STATUS_OK && gate_pass(session, &needs, &obstacle) != STATUS_OK)
+            status = pass_later(session, &needs, &obstacle);
+    } while (status == STATUS_OLD_SCHEMA && !transaction->is_running);
+    /* Without a transaction, no commit would end the use. */
+    if (!is_in_transaction) table_lock_end_uses(session, 0);
+    return status;
 }
 
 bool table_lock_take_blocked(struct session *session) {
@@ -347,8 +420,8 @@ enum status table_lock_pass(struct session *session, const struct table_access *
     while (status == STATUS_OK) {
         struct gate gate = {.session = session, .locks = table_locks_of(session)};
         gate_check(&gate, access, 0);
-        if (gate.blocker == NULL) break;
-        status = wait_for_blocker(session, gate.blocker);
+        if (gate.obstacle.lock == NULL) break;
+        status = wait_for_obstacle(session, &gate.obstacle);
     }
     return status;
 }
@@ -368,13 +441,17 @@ enum status table_lock_pass_decision(struct session *session) {
     if (lock == NULL) return STATUS_OK;
     struct table_wait wait = table_wait_open(session);
     enum status status = STATUS_OK;
+    const struct table_access global = {.mode = TABLE_LOCK_WRITE};
+    metadata_wait_begin(session, METADATA_WAIT_COMMIT,
+                        &(struct metadata_objects){METADATA_USE, &global, 1});
     for (; lock != NULL && status == STATUS_OK; lock = global_lock(session)) {
         bool is_over =
             cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
+        if (!is_over) metadata_wait_set_blocker(session, lock->owner.session_id);
         status = is_over ? table_wait_for(session, &wait, lock)
                          : table_wait_sleep(session, &wait, WAITING_FOR_COMMIT);
     }
-    session->wait_state = NULL;
+    (void)metadata_wait_end(session);
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
 }
 

@@ -14,6 +14,8 @@
 #include "sql/query/table_lock_private.h"
 
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/routine.h"
 #include "sql/query/transaction.h"
 
 #define OBJECT_PREFIX "tablelock/"
@@ -44,6 +46,11 @@ void table_lock_close(struct session *session) { arena_close(&session->table_loc
 
 /* ---- reading ---- */
 
+static bool is_frozen(const struct schema *schema, const struct table_access *access) {
+    const struct table *table = schema_table(schema, access->database, access->table);
+    return table != NULL && (table->definition->options & TABLE_FROZEN) != 0;
+}
+
 static void decode(struct table_lock_list *list, const struct schema *schema, struct slice bytes) {
     struct reader reader = reader_of(arena_copy(&list->arena, bytes));
     struct table_lock common = {0};
@@ -63,7 +70,9 @@ static void decode(struct table_lock_list *list, const struct schema *schema, st
         lock->access.mode = (enum table_lock_mode)reader_u8(&reader);
         lock->access.database = reader_slice(&reader);
         lock->access.table = reader_slice(&reader);
-        if (!reader.failed) list->first = lock;
+        if (reader.failed) return;
+        lock->is_copying = lock->has_lapsed && is_frozen(schema, &lock->access);
+        list->first = lock;
     }
 }
 
@@ -86,12 +95,6 @@ const struct table_lock *table_locks_of(struct session *session) {
 bool table_lock_is_own(const struct session *session, const struct table_lock *lock) {
     return lock->owner.session_id == session->id &&
            lock->owner.incarnation == session->table_locks->incarnation;
-}
-
-bool table_accesses_conflict(const struct table_access *a, const struct table_access *b) {
-    if (a->mode != TABLE_LOCK_WRITE && b->mode != TABLE_LOCK_WRITE) return false;
-    return a->mode == TABLE_LOCK_ALL_READ || b->mode == TABLE_LOCK_ALL_READ ||
-           table_access_overlaps(a, b);
 }
 
 uint8_t table_lock_own_mode(struct session *session, const struct table_access *access) {
@@ -154,6 +157,8 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
     change.held = session->schema;
     session->schema = NULL;
     holder->incarnation = owner.incarnation;
+    metadata_wait_hold(
+        session, &(struct metadata_objects){request->kind, request->tables, request->table_count});
     enum status status = cluster_ddl(cluster, session->waiter, &change);
     session->schema = schema_hold(cluster);
     arena_reset(&holder->scratch);
@@ -180,6 +185,7 @@ bool table_lock_drop(struct session *session) {
         arena_reset(&holder->scratch);
     }
     holder->incarnation = 0;
+    metadata_wait_hold(session, &(struct metadata_objects){0});
     if (session->schema != NULL && owner.incarnation != 0) session_renew_schema(session);
     return owner.incarnation == 0 || status == STATUS_OK || status == STATUS_NOT_FOUND;
 }
@@ -188,7 +194,24 @@ bool table_lock_drop(struct session *session) {
 
 struct table_wait table_wait_open(const struct session *session) {
     uint64_t limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
-    return (struct table_wait){session->waiter->now_us + limit_us, SLEEP_US_MIN};
+    uint64_t now_us = session->waiter->now_us;
+    return (struct table_wait){now_us + limit_us, now_us + METADATA_DEADLOCK_US, SLEEP_US_MIN};
+}
+
+const char *table_wait_state(const struct table_access *object) {
+    enum ast_routine_kind kind;
+    struct slice name;
+    if (object->mode == TABLE_LOCK_ALL_READ) return "Waiting for global read lock";
+    if (!routine_of_lock_name(object->table, &kind, &name)) return WAITING_FOR_TABLE;
+    return kind == AST_FUNCTION ? "Waiting for stored function metadata lock"
+                                : "Waiting for stored procedure metadata lock";
+}
+
+/* Returns whether another session can be waiting for this one. Most statements that wait for a
+ * table lock hold nothing, so they are in no deadlock and need not search for one. */
+static bool holds_something(const struct session *session) {
+    return session->table_uses.count > 0 || session->table_locks->incarnation != 0 ||
+           !list_is_empty(&session->lock_owner.requests);
 }
 
 /* Sleeps during a wait for a table lock. The statement releases its dictionary version meanwhile,
@@ -204,11 +227,14 @@ enum status table_wait_sleep(struct session *session, struct table_wait *wait, c
         session->schema = NULL;
     }
     session->wait_state = state;
+    if (waiter->now_us >= wait->search_us && holds_something(session))
+        metadata_deadlock_search(session->server, waiter);
     uint64_t until_us = MIN(wait->until_us, waiter->now_us + wait->sleep_us);
     enum status status = cluster_wait_change(cluster, waiter, until_us);
     wait->sleep_us = MIN(2 * wait->sleep_us, (uint64_t)SLEEP_US_MAX);
     if (renews) session->schema = schema_hold(cluster);
-    return status;
+    bool is_victim = session->metadata_wait->verdict == VERDICT_VICTIM;
+    return status == STATUS_OK && is_victim ? STATUS_DEADLOCK : status;
 }
 
 /* Removes the table lock of a dead SQL daemon (TABLE-LOCK-OBJECT-1). That daemon may only be paused
@@ -226,14 +252,16 @@ static void remove_abandoned(struct session *session, struct table_lock_owner ow
 
 enum status table_wait_for(struct session *session, struct table_wait *wait,
                            const struct table_lock *lock) {
-    const char *state =
-        lock->access.mode == TABLE_LOCK_ALL_READ ? WAITING_FOR_GLOBAL : WAITING_FOR_TABLE;
-    if (cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation))
-        remove_abandoned(session, lock->owner);
+    const char *state = table_wait_state(&lock->access);
+    bool is_abandoned =
+        cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
+    metadata_wait_set_blocker(session, is_abandoned ? 0 : lock->owner.session_id);
+    if (is_abandoned) remove_abandoned(session, lock->owner);
     return table_wait_sleep(session, wait, state);
 }
 
 enum status table_lock_refused(struct session *session, enum status status) {
+    if (status == STATUS_DEADLOCK) transaction_lose_deadlock(session);
     if (status == STATUS_TIMEOUT)
         return diagnostics_error(session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT);
     return diagnostics_status(session->frame->diagnostics, status);

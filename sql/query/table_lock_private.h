@@ -9,9 +9,8 @@
 #define SQL_QUERY_TABLE_LOCK_PRIVATE_H
 
 #include "sql/query/table_lock.h"
+#include "sql/session/metadata_wait.h"
 
-#define WAITING_FOR_TABLE  "Waiting for table metadata lock"
-#define WAITING_FOR_GLOBAL "Waiting for global read lock"
 #define WAITING_FOR_COMMIT "Waiting for commit lock"
 
 /* How strictly a table lock excludes transactions. The values are stored in the dictionary. */
@@ -37,6 +36,7 @@ struct table_lock_owner {
 struct table_lock_request {
     const struct table_access *tables;
     uint32_t table_count;
+    enum metadata_lock_kind kind; /* METADATA_EXPLICIT or METADATA_DDL */
     enum lock_stage stage;
     /* With LOCK_SEALED_UNTIL_CHANGE, the table to watch and its current schema version. */
     uint64_t changed_table_id;
@@ -59,6 +59,8 @@ struct table_lock {
     /* The lock was LOCK_SEALED_UNTIL_CHANGE and its table's definition has changed. It still blocks
      * other table locks, but no statement. */
     uint8_t has_lapsed;
+    /* The lock has lapsed, but its owner is copying the table, so it still blocks writes. */
+    uint8_t is_copying;
 };
 
 /* The table lock state of one session. */
@@ -81,8 +83,6 @@ struct table_lock_holder {
  * waits. */
 const struct table_lock *table_locks_of(struct session *session);
 bool table_lock_is_own(const struct session *session, const struct table_lock *lock);
-/* Returns whether two sessions cannot have both accesses at once. */
-bool table_accesses_conflict(const struct table_access *a, const struct table_access *b);
 /* Returns the strongest mode in which the session has locked the table, or 0 if it has not. */
 uint8_t table_lock_own_mode(struct session *session, const struct table_access *access);
 
@@ -97,11 +97,15 @@ bool table_lock_drop(struct session *session);
 /* A wait that lock_wait_timeout bounds. */
 struct table_wait {
     uint64_t until_us;
-    uint64_t sleep_us; /* The length of the next sleep. It doubles each time, up to a limit. */
+    uint64_t search_us; /* From this time on, the wait searches for deadlocks. */
+    uint64_t sleep_us;  /* The length of the next sleep. It doubles each time, up to a limit. */
 };
 struct table_wait table_wait_open(const struct session *session);
+/* Returns MySQL's state in the process list for a wait that concerns this object. */
+const char *table_wait_state(const struct table_access *object);
 /* Pauses until the dictionary changes, or briefly, and shows `state` in the process list until
- * the caller resets session->wait_state. Returns OK, TIMEOUT or CANCELLED, without an error. */
+ * the caller calls metadata_wait_end. Returns OK, TIMEOUT, CANCELLED or DEADLOCK, without an error.
+ */
 MUST_USE enum status table_wait_sleep(struct session *session, struct table_wait *wait,
                                       const char *state);
 /* Sleeps like table_wait_sleep for a lock that blocks the session. First removes that lock if its
@@ -109,12 +113,15 @@ MUST_USE enum status table_wait_sleep(struct session *session, struct table_wait
 MUST_USE enum status table_wait_for(struct session *session, struct table_wait *wait,
                                     const struct table_lock *lock);
 /* Reports the failure of a lock wait in the diagnostics. TIMEOUT becomes ER_LOCK_WAIT_TIMEOUT
- * (1205). */
+ * (1205). DEADLOCK becomes ER_LOCK_DEADLOCK (1213), and rolls the transaction back. */
 MUST_USE enum status table_lock_refused(struct session *session, enum status status);
 
 /* Takes the lock, or fails as table_wait_sleep and dictionary_change do. */
 MUST_USE enum status table_lock_take(struct session *session,
                                      const struct table_lock_request *request);
+/* Takes the lock of a DDL statement, unless the statement has it. Returns OLD_SCHEMA if it had to
+ * wait. The lock lasts until table_lock_follow. */
+MUST_USE enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock);
 /* Fails with ER_LOCK_ABORTED (1689), and closes the connection after that error. */
 MUST_USE enum status table_lock_report_lost(struct session *session);
 /* Fails like table_lock_report_lost if the session lost its locks because this SQL daemon was

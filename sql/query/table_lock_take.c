@@ -10,10 +10,10 @@
  *   back off, and wait for the transactions that were there
  *
  * A sealed lock stops every transaction that has not used the tables yet. Such a transaction may
- * hold a row that one of the awaited transactions needs, and no deadlock detector sees that cycle.
- * So after SEAL_US the lock backs off and lets these transactions proceed. That time doubles when
- * several attempts have failed, so the lock is granted in the end even if long transactions overlap
- * all the time.
+ * hold a row that one of the awaited transactions needs. So after SEAL_US the lock backs off and
+ * lets these transactions proceed. That time doubles when several attempts have failed, so the lock
+ * is granted in the end even if long transactions overlap all the time. The deadlock detector ends
+ * such a long seal early if it closes a cycle (METADATA-DEADLOCK-2).
  *
  *   (TABLE-LOCK-TAKE-1) The dictionary orders all seals, so of two sessions with conflicting seals
  *       at least the later one sees the other. Neither is granted while it sees the other. The one
@@ -45,8 +45,7 @@ struct acquisition {
 };
 
 static const char *state_of(const struct acquisition *acquisition) {
-    bool is_global = acquisition->request->tables[0].mode == TABLE_LOCK_ALL_READ;
-    return is_global ? WAITING_FOR_GLOBAL : WAITING_FOR_TABLE;
+    return table_wait_state(&acquisition->request->tables[0]);
 }
 
 /* ---- obstacles ---- */
@@ -159,6 +158,7 @@ static enum status wait_for_conflicting_locks(struct acquisition *acquisition) {
     for (const struct table_lock *conflict;
          status == STATUS_OK && (conflict = conflicting_lock(acquisition)) != NULL;)
         status = table_wait_for(acquisition->session, &acquisition->wait, conflict);
+    metadata_wait_set_blocker(acquisition->session, 0);
     return status;
 }
 
@@ -168,6 +168,8 @@ static enum status wait_for_conflicting_locks(struct acquisition *acquisition) {
  */
 static enum status seal(struct acquisition *acquisition) {
     struct session *session = acquisition->session;
+    if (session->metadata_wait->verdict == VERDICT_BACK_OFF)
+        session->metadata_wait->verdict = VERDICT_NONE;
     enum status status = table_lock_put(session, acquisition->request);
     const struct table_lock_owner own = {session->table_locks->incarnation, session->id};
     uint32_t doublings =
@@ -186,7 +188,8 @@ static enum status seal(struct acquisition *acquisition) {
          * (TABLE-LOCK-TAKE-2). */
         if (status == STATUS_OK) status = poll_shards(acquisition, ANY_BRANCH);
         bool is_in_the_way = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT;
-        if (!is_in_the_way || session->waiter->now_us >= until_us) return status;
+        bool closes_cycle = session->metadata_wait->verdict == VERDICT_BACK_OFF;
+        if (!is_in_the_way || closes_cycle || session->waiter->now_us >= until_us) return status;
         status = table_wait_sleep(session, &acquisition->wait, state_of(acquisition));
     }
     return status;
@@ -219,6 +222,9 @@ static enum status back_off(struct acquisition *acquisition) {
 enum status table_lock_take(struct session *session, const struct table_lock_request *request) {
     struct acquisition acquisition = {session, request, table_wait_open(session), 0, {0}};
     enum status status;
+    metadata_wait_begin(
+        session, METADATA_WAIT_TAKE,
+        &(struct metadata_objects){request->kind, request->tables, request->table_count});
     do {
         status = wait_for_conflicting_locks(&acquisition);
         if (status == STATUS_OK) status = seal(&acquisition);
@@ -232,7 +238,7 @@ enum status table_lock_take(struct session *session, const struct table_lock_req
         }
     } while (status == STATUS_OK);
     session->table_locks->has_waited = session->wait_state != NULL;
-    session->wait_state = NULL;
+    (void)metadata_wait_end(session);
     bool is_lost =
         session->table_locks->incarnation != cluster_incarnation(session_cluster(session));
     if (status == STATUS_OK && is_lost) status = STATUS_UNAVAILABLE;
@@ -253,9 +259,10 @@ static bool holds_all(struct session *session, const struct ddl_lock *lock) {
 /* Takes the lock of a DDL statement. Returns OLD_SCHEMA if it had to wait, because the statement
  * must then check its change against the newer dictionary. The lock stays for that retry, unless
  * other DDL has changed the table first. */
-static enum status take_for_ddl(struct session *session, const struct ddl_lock *lock) {
+enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock) {
     struct table_lock_request request = {.tables = lock->tables,
                                          .table_count = lock->table_count,
+                                         .kind = METADATA_DDL,
                                          .stage = LOCK_SEALED,
                                          .is_online = lock->kind == DDL_LOCK_ONLINE};
     if (holds_all(session, lock)) return STATUS_OK;
@@ -290,8 +297,8 @@ enum status table_lock_change(struct session *session, const struct ddl_lock *lo
     if (change->based_on == 0) change->based_on = schema_version(session->schema);
     change->holds_lock = 1;
     for (;;) {
-        enum status status =
-            holder->has_locks ? check_locked(session, lock) : take_for_ddl(session, lock);
+        enum status status = holder->has_locks ? check_locked(session, lock)
+                                               : table_lock_take_for_ddl(session, lock);
         if (status == STATUS_OK) status = dictionary_change(session, change);
         if (status != STATUS_LOCK_NOWAIT) return status;
         /* The controller refused the change because another schema change job is in its way

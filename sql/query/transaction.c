@@ -171,6 +171,17 @@ void transaction_roll_back(struct session *session) {
     roll_back_at_once(session);
 }
 
+void transaction_lose_deadlock(struct session *session) {
+    struct transaction *transaction = transaction_of(session);
+    if (transaction->is_running) {
+        txn_abort_and_wait(transaction->txn);
+        return;
+    }
+    transaction_roll_back(session);
+    transaction->retry = (struct transaction_retry){0};
+    if (transaction->branch_phase != BRANCH_IS_NONE) transaction->branch_error = ER_XA_RBDEADLOCK;
+}
+
 void transaction_abort(struct session *session) {
     roll_back_at_once(session);
     transaction_of(session)->retry = (struct transaction_retry){0};
@@ -544,7 +555,7 @@ static void savepoint_set(struct session *session, struct slice name) {
                                     .name = slice_of(savepoint + 1, name.size),
                                     .number = txn_savepoint(transaction->txn),
                                     .use_count = session->table_uses.count,
-                                    .is_at_start = session->table_uses.count == 0 &&
+                                    .is_at_start = !table_uses_have_table(&session->table_uses) &&
                                                    txn_is_untouched(transaction->txn)};
     transaction->savepoints = savepoint;
 }

@@ -108,6 +108,9 @@ void transaction_raise_floor(struct session *session, uint64_t floor);
 MUST_USE enum status transaction_commit_implicitly(struct session *session);
 /* Rolls the transaction back and waits for its shards. It must run on the session's fiber. */
 void transaction_roll_back(struct session *session);
+/* Rolls back the transaction of a session that was the victim of a deadlock through a metadata
+ * lock. Inside a trigger or stored function, the outermost statement completes the rollback. */
+void transaction_lose_deadlock(struct session *session);
 /* Rolls the transaction back just before a statement starts. The caller must fail that statement,
  * which is not retried. */
 void transaction_abort(struct session *session);

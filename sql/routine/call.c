@@ -8,6 +8,7 @@
  * CALL. The values of such `?` go to the client as an extra result set with one row.
  */
 #include "sql/catalog/privilege.h"
+#include "sql/query/table_lock.h"
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
@@ -195,6 +196,8 @@ enum status routine_call_run(struct session *session, const struct ast_statement
     struct stored_routine stored;
     struct slice database, bytes;
     enum status status = catalog_database(session, ast->name.schema, &database);
+    if (status == STATUS_OK)
+        status = table_lock_pass_procedure(session, database, ast->name.object);
     if (status != STATUS_OK) return status;
     if (!routine_find(session, AST_PROCEDURE, &ast->name, &stored, &bytes))
         return report_missing(session, database, ast->name.object);

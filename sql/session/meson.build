@@ -1,6 +1,7 @@
 sources = files(
     'frame.c',
     'memory.c',
+    'metadata_wait.c',
     'named_lock.c',
     'plan_cache.c',
     'quota.c',

@@ -8,6 +8,7 @@
 
 #include "row/text/collation.h"
 #include "sql/expr/function.h"
+#include "sql/session/metadata_wait.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/session.h"
 
@@ -92,7 +93,14 @@ static enum status lock_take(struct session *session, struct slice name, uint32_
         quota_set_total(server, QUOTA_NAMED_LOCKS, total);
     enum status status = is_new ? quota_take(session, QUOTA_NAMED_LOCKS, 1) : STATUS_OK;
     if (status != STATUS_OK) return status;
+    const struct table_access object = {.table = name, .mode = TABLE_LOCK_WRITE};
+    metadata_wait_begin(session, METADATA_WAIT_NAME,
+                        &(struct metadata_objects){METADATA_NAMED, &object, 1});
+    if (is_new) session->wait_state = "User lock";
     status = cluster_named_lock_get(cluster, &session->lock_owner, name, wait_ms);
+    if (metadata_wait_end(session) && status == STATUS_CANCELLED &&
+        session->waiter->cancel == CANCEL_NOT)
+        status = STATUS_DEADLOCK;
     if (status != STATUS_OK && is_new) quota_give(&session->quota, QUOTA_NAMED_LOCKS, 1);
     return status;
 }

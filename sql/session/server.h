@@ -68,7 +68,7 @@ struct sql_server {
     /* The cluster's table locks, decoded (sql/query/table_lock_object.c). */
     struct table_lock_list *table_locks;
     /* The earliest time at which a session may search for deadlocks through metadata locks again
-     * (sql/query/deadlock.c). */
+     * (sql/catalog/metadata_deadlock.c). */
     uint64_t deadlock_search_us;
     struct info_schema *info;
     /* Calls a stored function from an expression (sql/routine/function.c). */

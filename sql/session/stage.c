@@ -25,12 +25,14 @@ void session_stage_open(struct session *session) {
 void session_stage_begin(struct session *session, enum stage_kind kind,
                          const struct table_definition *table) {
     struct session_stage *stage = session->stage;
-    *stage = (struct session_stage){
-        .kind = kind, .serial = stage->serial + 1, .since_wall_us = session->server->wall_us};
+    *stage = (struct session_stage){.kind = kind,
+                                    .serial = stage->serial + 1,
+                                    .since_wall_us = session->server->wall_us,
+                                    .table_id = stage->kind == STAGE_NONE ? 0 : stage->table_id};
     if (table == NULL) return;
     stage->table_id = table->id;
     stage->table_version = table->schema_version;
-    stage->pass_count = 1;
+    stage->pass_count = kind != STAGE_ALTER && kind != STAGE_COMMIT;
 }
 
 void session_stage_begin_alter(struct session *session, const struct table_definition *wanted) {

@@ -25,7 +25,7 @@ struct session_stage {
     enum stage_kind kind;
     uint64_t serial; /* The number of stages that the session has begun. */
     uint64_t since_wall_us;
-    /* The table whose rows the stage reads, or 0, and its schema version when the stage began. */
+    /* The table that the statement changes, or 0, and its schema version when the stage began. */
     uint64_t table_id, table_version;
     uint32_t pass_count; /* How often the stage reads each row of the table. */
     uint64_t rows_done;  /* This count omits the rows that the shards backfill on their own. */

@@ -1,24 +1,98 @@
-/* table_use.c: the search for open transactions that block a table lock. */
+/* table_use.c: names of used objects, and the search for transactions that block a table lock. */
 #include "sql/session/table_use.h"
 
 #include "base/grow.h"
 #include "sql/session/session.h"
 
-/* Returns whether a transaction's use of a table blocks one of the requested locks. A use
- * identifies its table by id, whereas a lock identifies it by name. The newest dictionary version
- * can translate between them, because neither changes while a transaction uses the table. */
-static bool use_conflicts(const struct schema *schema, const struct table_uses *uses,
-                          const struct table_use *use, const struct table_use_question *question) {
+bool table_accesses_conflict(const struct table_access *a, const struct table_access *b) {
+    if (a->mode != TABLE_LOCK_WRITE && b->mode != TABLE_LOCK_WRITE) return false;
+    return a->mode == TABLE_LOCK_ALL_READ || b->mode == TABLE_LOCK_ALL_READ ||
+           table_access_overlaps(a, b);
+}
+
+struct table_access table_access_copy(const struct table_access *access, struct arena *arena) {
+    return (struct table_access){arena_copy(arena, access->database),
+                                 arena_copy(arena, access->table), access->mode};
+}
+
+/* ---- names ---- */
+
+static void append_u32(struct buffer *out, uint32_t value) {
+    uint8_t bytes[sizeof value];
+    store_le32(bytes, value);
+    buffer_append(out, slice_of(bytes, sizeof bytes));
+}
+
+static void names_append(struct buffer *out, const struct table_access *access) {
+    append_u32(out, (uint32_t)access->database.size);
+    buffer_append(out, access->database);
+    append_u32(out, (uint32_t)access->table.size);
+    buffer_append(out, access->table);
+}
+
+static void names_read(struct reader *reader, struct table_access *access) {
+    access->database = reader_take(reader, reader_u32(reader));
+    access->table = reader_take(reader, reader_u32(reader));
+}
+
+/* Reads the names of a use that has TABLE_USE_NAMED, and returns the offset at which they end. */
+static size_t names_of(const struct table_uses *uses, const struct table_use *use,
+                       struct table_access *access) {
+    struct slice names = buffer_slice(&uses->names);
+    struct reader reader =
+        reader_of(slice_part(names, use->table_id & ~TABLE_USE_NAMED, names.size));
+    names_read(&reader, access);
+    return names.size - reader_left(&reader);
+}
+
+uint64_t table_use_id_of_name(struct table_uses *uses, const struct table_access *access) {
+    size_t end = 0;
+    for (uint32_t i = 0; i < uses->count; i++) {
+        struct table_access used;
+        if ((uses->items[i].table_id & TABLE_USE_NAMED) == 0) continue;
+        size_t used_end = names_of(uses, &uses->items[i], &used);
+        if (table_access_overlaps(&used, access)) return uses->items[i].table_id;
+        end = MAX(end, used_end);
+    }
+    uses->names.size = end; /* This frees the names of uses that have ended. */
+    names_append(&uses->names, access);
+    return TABLE_USE_NAMED | end;
+}
+
+/* A use identifies its table by id, whereas a lock identifies it by name. The newest dictionary
+ * version can translate between them, because neither changes while a transaction uses the table.
+ */
+bool table_use_access(const struct schema *schema, const struct table_uses *uses,
+                      const struct table_use *use, struct table_access *access_out) {
+    access_out->mode = (enum table_lock_mode)use->mode;
+    if ((use->table_id & TABLE_USE_NAMED) != 0) {
+        names_of(uses, use, access_out);
+        return true;
+    }
     const struct table *table = schema_table_by_id(schema, use->table_id);
     if (table == NULL) return false;
-    const struct table_access used = {.database = table->definition->database,
-                                      .table = table->definition->name};
+    access_out->database = table->definition->database;
+    access_out->table = table->definition->name;
+    return true;
+}
+
+bool table_uses_have_table(const struct table_uses *uses) {
+    for (uint32_t i = 0; i < uses->count; i++)
+        if ((uses->items[i].table_id & TABLE_USE_NAMED) == 0) return true;
+    return false;
+}
+
+/* ---- the search ---- */
+
+/* Returns whether a transaction's use of an object blocks one of the requested locks. */
+static bool use_conflicts(const struct schema *schema, const struct table_uses *uses,
+                          const struct table_use *use, const struct table_use_question *question) {
+    struct table_access used;
+    if (!table_use_access(schema, uses, use, &used)) return false;
     for (uint32_t i = 0; i < question->lock_count; i++) {
         const struct table_access *lock = &question->locks[i];
-        if (lock->mode != TABLE_LOCK_WRITE && use->mode != TABLE_LOCK_WRITE) continue;
-        if (lock->mode == TABLE_LOCK_ALL_READ ? uses->is_writing
-                                              : table_access_overlaps(lock, &used))
-            return true;
+        if (lock->mode == TABLE_LOCK_ALL_READ && !uses->is_writing) continue;
+        if (table_accesses_conflict(lock, &used)) return true;
     }
     return false;
 }
@@ -42,22 +116,13 @@ bool table_use_exists(const struct sql_server *server, const struct table_use_qu
     return false;
 }
 
-static void append_u32(struct buffer *out, uint32_t value) {
-    uint8_t bytes[sizeof value];
-    store_le32(bytes, value);
-    buffer_append(out, slice_of(bytes, sizeof bytes));
-}
-
 /* The format is a u32 before_version, and then a u8 mode, a database and a table for each lock. */
 void table_use_encode(const struct table_use_question *question, struct buffer *out) {
     append_u32(out, question->before_version);
     for (uint32_t i = 0; i < question->lock_count; i++) {
         const struct table_access *lock = &question->locks[i];
         buffer_append_byte(out, (uint8_t)lock->mode);
-        append_u32(out, (uint32_t)lock->database.size);
-        buffer_append(out, lock->database);
-        append_u32(out, (uint32_t)lock->table.size);
-        buffer_append(out, lock->table);
+        names_append(out, lock);
     }
 }
 
@@ -70,8 +135,7 @@ enum status table_use_answer(const struct sql_server *server, struct reader *rea
         locks = array_grow(arena, locks, question.lock_count, &capacity, sizeof *locks);
         struct table_access *lock = &locks[question.lock_count++];
         lock->mode = (enum table_lock_mode)reader_u8(reader);
-        lock->database = reader_take(reader, reader_u32(reader));
-        lock->table = reader_take(reader, reader_u32(reader));
+        names_read(reader, lock);
     }
     if (reader->failed) return STATUS_CORRUPT;
     question.locks = locks;

@@ -10,13 +10,15 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
+struct schema;
 struct sql_server;
 
 /* The modes of a table lock. The values are stored in the dictionary. */
 enum table_lock_mode { TABLE_LOCK_READ = 1, TABLE_LOCK_WRITE = 2, TABLE_LOCK_ALL_READ = 3 };
 
-/* A table that a statement wants to read, write or lock. An empty `table` stands for all tables of
- * the database. Both names are empty with TABLE_LOCK_ALL_READ, the global read lock. */
+/* A table, view or stored routine that a statement wants to read, write or lock. An empty `table`
+ * stands for all objects of the database. Both names are empty with TABLE_LOCK_ALL_READ, the global
+ * read lock. A routine's name is a zero byte and its routine_key, which no table's name can be. */
 struct table_access {
     struct slice database, table;
     enum table_lock_mode mode;
@@ -28,6 +30,14 @@ static inline bool table_access_overlaps(const struct table_access *a,
     return slice_equal(a->database, b->database) &&
            (a->table.size == 0 || b->table.size == 0 || slice_equal(a->table, b->table));
 }
+
+/* Returns whether two sessions cannot have both accesses at once. */
+bool table_accesses_conflict(const struct table_access *a, const struct table_access *b);
+struct table_access table_access_copy(const struct table_access *access, struct arena *arena);
+
+/* The use of a view or stored routine has this bit in its table_id. The other bits are the offset
+ * of its name in table_uses.names. */
+#define TABLE_USE_NAMED ((uint64_t)1 << 63)
 
 struct table_use {
     uint64_t table_id;
@@ -48,6 +58,14 @@ struct table_uses {
     uint32_t incarnation;
     uint8_t is_writing; /* A writing statement, or the commit of writes, is running. */
 };
+
+/* Returns the id by which `uses` knows a view or stored routine. If no use has that name yet, it
+ * stores the name for the use that the caller adds next. */
+uint64_t table_use_id_of_name(struct table_uses *uses, const struct table_access *access);
+/* Finds the names of a used object. Returns false if it is a table that `schema` does not have. */
+bool table_use_access(const struct schema *schema, const struct table_uses *uses,
+                      const struct table_use *use, struct table_access *access_out);
+bool table_uses_have_table(const struct table_uses *uses);
 
 /* A search for open transactions that block the table locks `locks`. It considers only the tables
  * that they began to use before the dictionary version `before_version`. */

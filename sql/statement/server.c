@@ -9,6 +9,7 @@
 #include "sql/catalog/account.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/limit.h"
+#include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
@@ -87,6 +88,8 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->call_routine = routine_function;
     server->events = event_scheduler_open(server);
     server->fire = routine_fire;
+    const struct ddl_watch watch = {metadata_deadlock_search, server, METADATA_DEADLOCK_US / 1000};
+    cluster_set_ddl_watch(options->cluster, &watch);
     globals_load(server, options);
     quotas_open(server);
     if (options->connections_max != 0)

@@ -14,6 +14,7 @@
 #include "sql/common/redact.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
+#include "sql/session/metadata_wait.h"
 #include "sql/session/named_lock.h"
 #include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
@@ -115,6 +116,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     statement_open(session);
     transaction_open_part(session);
     table_lock_open(session);
+    metadata_wait_open(session);
     session_stage_open(session);
     charset_sink_open(session);
     named_lock_open(session);
@@ -147,6 +149,7 @@ void session_close(struct session *session) {
     CHECK(removed == session);
     charset_sink_close(session);
     table_lock_close(session);
+    metadata_wait_close(session);
     statement_close(session);
     arena_close(&session->state_arena);
     quota_holder_close(&session->quota);

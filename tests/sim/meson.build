@@ -35,6 +35,7 @@ foreach fault : [
     'raise-to-commit',
     'keep-plan',
     'ignore-users',
+    'omit-row-waits',
     'open-ranges',
     'hide-hosts',
     'false-leader-check',

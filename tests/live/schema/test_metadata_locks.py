@@ -18,8 +18,8 @@ pool = concurrent.futures.ThreadPoolExecutor(12)
 
 
 class Session:
-    def __init__(self, port):
-        self.connection = pymysql.connect(host="127.0.0.1", port=port, user="root", database="d", autocommit=True,
+    def __init__(self, port, user="root"):
+        self.connection = pymysql.connect(host="127.0.0.1", port=port, user=user, database="d", autocommit=True,
                                           read_timeout=60)
         self.id = self.connection.thread_id()
 
