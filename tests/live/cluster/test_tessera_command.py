@@ -203,15 +203,23 @@ def test_an_interrupted_up_keeps_all_replicas_in_sync(running):
             finally:
                 command.terminate()
 
-    assert wait_until(all_are_in_sync)
-    running.tool("down")
-    with interrupted("start", "sql1"):
-        assert wait_until(lambda: attempt(TOOL, "pid", "sql1", "--data", running.path).returncode == 0)
-        os.kill(int(running.tool("pid", "sql1")), signal.SIGSTOP)
-        with interrupted("up", "--background"):
-            assert wait_until(all_are_in_sync)
-    assert not re.search(r"store\d is declared dead: its process has exited", (running.path / "meta1/tessera.log").read_text())
-    assert not running.processes()
+    def interrupt_up():
+        """Returns whether the controller's last decision about each shard has both replicas in sync."""
+        running.tool("up", "--background")
+        assert wait_until(all_are_in_sync)
+        running.tool("down")
+        with interrupted("start", "sql1"):
+            assert wait_until(lambda: attempt(TOOL, "pid", "sql1", "--data", running.path).returncode == 0)
+            os.kill(int(running.tool("pid", "sql1")), signal.SIGSTOP)
+            with interrupted("up", "--background"):
+                assert wait_until(all_are_in_sync)
+        log = (running.path / "meta1/tessera.log").read_text()
+        assert not re.search(r"store\d is declared dead: its process has exited", log)
+        assert not running.processes()
+        return all(len(nodes.split()) == 2 for nodes in dict(re.findall(r"shard (\d+), term .*in sync:(.*)", log)).values())
+
+    # On a busy machine a slow backup can leave the in-sync set just before the interruption, so there are several tries.
+    assert any(interrupt_up() for _ in range(4))
     shutil.rmtree(running.path / "store1")
     running.tool("up", "--background")
     assert sql(running.port(), "SELECT SUM(id) FROM d.t") == "10"
