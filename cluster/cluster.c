@@ -47,6 +47,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     read_balancer_open(&cluster->read_balancer, options->source);
     schemas_open(&cluster->schemas, options->source);
     cluster->schemas.skips_changes = options->skips_changes != 0;
+    cluster->schemas.hides_pins = options->hides_pins != 0;
     snapshots_open(&cluster->snapshots);
     low_watermark_open(&cluster->low_watermark);
     name_requests_open(&cluster->name_requests, options->source);
@@ -153,13 +154,12 @@ static void cluster_register(struct cluster *cluster) {
 void cluster_report_schema(struct cluster *cluster) {
     struct schemas *schemas = &cluster->schemas;
     uint32_t version = schemas->newest == NULL ? 0 : schemas->newest->version;
-    uint32_t in_use = schemas_in_use(schemas);
-    if (version == schemas->reported_version && in_use == schemas->reported_in_use) return;
+    if (version == schemas->reported_version) return;
     if (cluster->incarnation == 0 || !cluster_has_controller(cluster)) return;
     struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
-    message->learned = (struct learned){cluster->options.node, version, in_use};
+    message->learned = (struct learned){cluster->options.node, version,
+                                        schemas_list_outdated(schemas, cluster->out->arena)};
     schemas->reported_version = version;
-    schemas->reported_in_use = in_use;
 }
 
 /* ---- waiting for a change ---- */
@@ -261,8 +261,7 @@ static void cluster_request_dictionary(struct cluster *cluster) {
     cluster->needs_dictionary = cluster->incarnation == 0 || !cluster_has_controller(cluster);
     if (cluster->needs_dictionary) return;
     struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
-    message->learned =
-        (struct learned){cluster->options.node, 0, schemas_in_use(&cluster->schemas)};
+    message->learned = (struct learned){.node = cluster->options.node};
 }
 
 static void on_registered(struct cluster *cluster, const struct registered *registered) {

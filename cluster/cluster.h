@@ -61,6 +61,9 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: the daemon ignores schema changes
      * that arrive while the controller is sending it the whole dictionary (V6). */
     uint8_t skips_changes;
+    /* Enables a deliberate bug that the simulator must detect: the daemon does not tell the
+     * controller that statements still use outdated table definitions (V3). */
+    uint8_t hides_pins;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -99,8 +102,7 @@ bool cluster_node_has_died(const struct cluster *cluster, uint16_t node, uint32_
 /* ---- the data dictionary ---- */
 
 /* One immutable, reference-counted version of the data dictionary. A statement holds a version
- * while it runs, and the controller delays the next step of a schema change until old versions are
- * released (V3). */
+ * while it runs. That keeps the version in memory, but delays no schema change (see schema_pin). */
 struct schema;
 
 /* A foreign key that references a table, as seen from that parent table. `table_id` is the child
@@ -177,6 +179,32 @@ bool schema_next_object(const struct schema *schema, struct slice database,
 /* Returns a cursor for schema_next_object that starts at the first name at or after `name`. */
 struct schema_cursor schema_seek_object(const struct schema *schema, struct slice database,
                                         struct slice name);
+
+enum pin_kind {
+    PIN_DEFINITION, /* The statement relies on the table's definition. */
+    /* It also relies on the list of foreign keys that reference the table, because it may delete or
+     * change their parent rows. */
+    PIN_CHILD_KEYS,
+    PIN_KIND_COUNT
+};
+struct schema_pin {
+    const struct table *table;
+    enum pin_kind kind;
+};
+/* The pins of one statement. The caller sets `arena`, in which the array grows. */
+struct schema_pins {
+    struct arena *arena;
+    struct schema_pin *items;
+    uint32_t count, capacity;
+};
+/* Pins a table of the dictionary, which the caller must do before it writes rows with that
+ * definition. A schema change of the table then takes at most one more step until the pin is
+ * released (V3). Returns false if the definition is outdated and not among `pins` yet. The caller
+ * must then plan again with the newest dictionary version. */
+MUST_USE bool schema_pin(struct cluster *cluster, struct schema_pins *pins,
+                         const struct table *table, enum pin_kind kind);
+/* Releases all pins but the first `kept_count`. */
+void schema_unpin(struct cluster *cluster, struct schema_pins *pins, uint32_t kept_count);
 
 /* The temporary tables of one session. Their rows are in the SQL daemon's memory, but they are read
  * and written through the same scan and write functions as other tables. They are not in the
@@ -270,8 +298,7 @@ struct ddl_change {
     /* cluster_ddl adds the rows of its backfills to this counter while it runs. It may be NULL. */
     uint64_t *backfilled_rows;
     /* The dictionary version to which the caller holds a reference, or NULL. cluster_ddl releases
-     * it, because a schema change waits until older versions are released, and so would wait for
-     * its own requester (V3). */
+     * it, so that a long wait does not keep that version in memory. */
     struct schema *held;
     /* The requesting session holds a table lock, for which an earlier schema change may be waiting.
      * This change therefore fails with LOCK_NOWAIT instead of queueing for long after other
@@ -282,6 +309,11 @@ struct ddl_change {
     uint8_t confirms;
     /* Receives the cause if a new unique index meets a duplicate. It may be NULL. */
     struct ddl_duplicate *duplicate_out;
+    /* The call changes nothing, and returns OLD_SCHEMA once no other change is in its way. */
+    uint8_t only_waits;
+    /* For the object of a table lock, the locked tables in the format of wire/meta.h. The change
+     * waits until no schema change job runs on them. */
+    struct slice locked_names;
     uint8_t ignores_kill; /* KILL does not interrupt the change. Only a shutdown does. */
     /* Once the request is sent, the call waits for an unreachable controller without a limit. */
     uint8_t waits_for_controller;

@@ -80,8 +80,7 @@ bool cluster_has_controller(const struct cluster *cluster);
 void cluster_retry_by(struct cluster *cluster, uint64_t at_us);
 /* Wakes all fibers that wait in cluster_wait_change. */
 void cluster_changed(struct cluster *cluster);
-/* Reports this daemon's newest dictionary version and its oldest one in use to the controller, in a
- * LEARNED message, if either has changed since the last report (DICTIONARY-SCHEMA-2). */
+/* Sends a LEARNED message to the controller, if one is due (DICTIONARY-SCHEMA-2). */
 void cluster_report_schema(struct cluster *cluster);
 
 /* A pooled arena for the duration of one call. struct cluster keeps a list of these arenas, so that

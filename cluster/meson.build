@@ -6,6 +6,7 @@ cluster_sources = files(
     'cluster.c',
     'dictionary/backfill.c',
     'dictionary/ddl.c',
+    'dictionary/pin.c',
     'dictionary/schema.c',
     'dictionary/cow_map.c',
     'dictionary/statistics.c',

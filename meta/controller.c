@@ -165,6 +165,7 @@ struct pending_request *pending_request_take(struct controller *controller,
     pending_request->is_decided = false;
     pending_request->status = STATUS_OK;
     pending_request->since_us = controller->now_us;
+    pending_request->blocked_since_us = 0;
     return pending_request;
 }
 
@@ -342,7 +343,7 @@ static void registration_note(struct controller *controller, const struct regist
     member->is_registered = false;
     member->seen_revision = request->seen_revision;
     member->suspect_since_us = UINT64_MAX;
-    member->learned_version = member->in_use_version = 0;
+    member->learned_version = 0;
     if (request->role == ROLE_STORAGE) member_note_stores(controller, member, request->stores);
 }
 
@@ -534,11 +535,7 @@ static void on_learned(struct controller *controller, const struct message *mess
     const struct meta_node *node = placement_node(&controller->state.placement, learned->node);
     if (member == NULL || node == NULL || node->incarnation != message->header.from_incarnation)
         return;
-    if (learned->version == 0) member->learned_version = member->in_use_version = 0;
-    /* A daemon's newest dictionary version and its oldest one in use only rise, so a lower value
-     * comes from a delayed report. */
-    member->learned_version = MAX(member->learned_version, learned->version);
-    member->in_use_version = MAX(member->in_use_version, learned->in_use);
+    member_on_learned(controller, member, learned);
     uint32_t version = controller->state.dictionary.version;
     /* The daemon already has the whole dictionary. */
     if (learned->version >= version) transfer_end(&member->transfer);

@@ -51,10 +51,11 @@ struct member {
     /* The revision of the cluster configuration that the node had logged when it registered. A
      * revision above the controller's shows that the configuration store is an old copy (R6). */
     uint64_t seen_revision;
-    uint64_t refused_nonce; /* The last registration whose refusal was logged. */
-    /* The newest dictionary version that a SQL daemon has, and the oldest one that its statements
-     * still use. */
-    uint32_t learned_version, in_use_version;
+    uint64_t refused_nonce;   /* The last registration whose refusal was logged. */
+    uint32_t learned_version; /* The newest dictionary version that a SQL daemon has. */
+    /* The set of table ids of which its statements still use a definition from before that version.
+     */
+    struct map outdated;
     struct member_store *stores; /* The log positions that the node reported when it registered. */
     uint32_t store_count;
     struct transfer transfer;
@@ -83,8 +84,13 @@ const char *member_evidence(struct controller *controller, const struct meta_nod
 void members_decide(struct controller *controller, struct decision *decision);
 /* Returns whether every live SQL daemon has dictionary version `version` or a later one. */
 bool members_have_learned(struct controller *controller, uint32_t version);
-/* Returns whether no live SQL daemon still uses a dictionary version below `version`. */
-bool members_have_left(struct controller *controller, uint32_t version);
+/* Returns whether no statement of a live SQL daemon uses, or will use, a definition of one of these
+ * tables that the dictionary version `version` no longer has (V3). */
+bool members_have_left(struct controller *controller, uint32_t version, const uint32_t *table_ids,
+                       uint32_t count);
+/* Records a SQL daemon's report of its dictionary version and its outdated definitions. */
+void member_on_learned(struct controller *controller, struct member *member,
+                       const struct learned *learned);
 
 /* Logs a line for each node and shard that the decision changes. Call it before the decision is
  * applied (decision_log.c). */
@@ -113,6 +119,8 @@ struct pending_request {
     enum status status;   /* The status for the reply to a REGISTER or PROPOSE. */
     struct ddl_done done; /* The reply to a DDL request. */
     uint64_t since_us;    /* When the request arrived. */
+    /* Since when a schema change job has been in the way of this DDL request, or 0. */
+    uint64_t blocked_since_us;
 };
 
 /* ---- the data dictionary (dictionary.c) ---- */
@@ -146,6 +154,8 @@ struct schema_run {
     enum status failed; /* A shard's refusal that a retry would not change, or STATUS_OK. */
 };
 
+#define NAME_VERSION_COUNT 4096
+
 /* The controller's volatile state for DDL requests. */
 struct changes {
     struct list queue; /* The DDL requests that have not started (struct pending_request). */
@@ -153,6 +163,9 @@ struct changes {
      * (struct pending_request). */
     struct list answers;
     struct running_job *jobs; /* One for each of the META_JOBS_MAX slots (meta/job_private.h). */
+    uint32_t turn; /* The slot that is served first in the next decision, or else the queue. */
+    /* For each hash of a name, the last dictionary version that may have changed it (CLAIM-2). */
+    uint32_t name_versions[NAME_VERSION_COUNT];
     struct schema_run drop_run, fence_run;
     /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
     bool is_fence_due;

@@ -9,6 +9,7 @@
  *       must therefore name an entry only once, and the requester merges its changes of one entry.
  */
 #include "meta/controller_private.h"
+#include "row/table/object_name.h"
 
 struct ddl_parts ddl_parts_of(const struct ddl *request) {
     bool is_list = request->ddl_kind == DDL_LIST;
@@ -45,6 +46,11 @@ static enum status check_object(const struct decision *decision, const struct dd
         return is_outdated ? STATUS_OLD_SCHEMA : object == NULL ? STATUS_NOT_FOUND : STATUS_OK;
     if (slice_map_find(&decision->state->dictionary.databases, part->database) == NULL)
         return STATUS_NOT_FOUND;
+    struct slice view;
+    /* Tables and views share their names, and the table was created after the requester's check. */
+    if (object_is_view(part->name, &view) &&
+        dictionary_table(&decision->state->dictionary, part->database, view) != NULL)
+        return STATUS_OLD_SCHEMA;
     if (part->ddl_kind == DDL_ADD_OBJECT) return object == NULL ? STATUS_OK : STATUS_OLD_SCHEMA;
     return is_outdated ? STATUS_OLD_SCHEMA : STATUS_OK;
 }

@@ -295,17 +295,15 @@ void decision_drop_old_pair(struct decision *decision, struct slice key) {
 
 void decision_put_done(struct decision *decision, const struct meta_done *done) {
     statement_end(decision, done);
-    const struct meta_dictionary *dictionary = &decision->state->dictionary;
+    uint64_t sequence = decision->state->dictionary.done_sequence;
     struct buffer value = buffer_of(decision->arena);
-    uint32_t skip = dictionary->done_count == META_DONE_MAX ? 1 : 0;
-    for (uint32_t i = skip; i <= dictionary->done_count; i++) {
-        const struct meta_done *at = i == dictionary->done_count ? done : &dictionary->done[i];
-        pack_u64(&value, at->nonce);
-        put_u8(&value, at->status);
-        pack_u32(&value, at->version);
-        pack_u32(&value, at->table_id);
-    }
-    decision_put(decision, SLICE_LITERAL("done"), buffer_slice(&value));
+    pack_u64(&value, sequence);
+    pack_u64(&value, done->nonce);
+    put_u8(&value, done->status);
+    pack_u32(&value, done->version);
+    pack_u32(&value, done->table_id);
+    decision_put(decision, key_numbered(decision, "done/%05" PRIu64, sequence % META_DONE_MAX),
+                 buffer_slice(&value));
     decision->is_dictionary_changed = true;
 }
 

@@ -5,15 +5,16 @@
  *         -> answers: wait until every live SQL daemon has the new version -> DDL_DONE
  *
  *   (DICTIONARY-1) Each request has a nonce and is executed at most once. The store keeps the
- *       nonces of the last finished requests under the key `done`, and that of the running one in
- *       the job. A SQL daemon may therefore repeat a request after any lost message.
- *   (DICTIONARY-2) Each decision handles one request, in the order of arrival. Only two kinds of
- *       request may overtake a running job. One is dropping an object, because the object may be a
- *       table lock that blocks transactions for which the job waits. The other is writing an
- *       account, because a job can wait indefinitely for the statements of an account that an
- *       administrator wants to lock.
- *   (DICTIONARY-4) The shards delete a dropped table's rows once no SQL daemon uses a dictionary
- *       version that contains the table. The reply to the DROP does not wait for that.
+ *       nonces of the last META_DONE_MAX finished requests, and those of the running ones in their
+ *       jobs. A SQL daemon may therefore repeat a request after any lost message.
+ *   (DICTIONARY-2) Each decision handles one request or one step of a job. A request waits only
+ *       for jobs whose claims conflict with its own (claim.c), and later requests overtake it. The
+ *       exception is a request that waits for all jobs of a database or of the cluster. No new job
+ *       starts there meanwhile, because overlapping jobs could otherwise delay it forever.
+ *   (DICTIONARY-3) An account starts another job only while it has fewer jobs than there are free
+ *       slots. One account thus gets at most half of the slots.
+ *   (DICTIONARY-4) The shards delete a dropped table's rows once no statement uses the table. The
+ *       reply to the DROP does not wait for that.
  *   (DICTIONARY-5) A request is removed from the queue when it is cancelled or times out.
  *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
  *       the request arrives later.
@@ -23,14 +24,17 @@
  *       job may be waiting for a transaction that waits for that lock, which would be a deadlock.
  */
 
+#include "base/hash.h"
 #include "meta/job_private.h"
 #include "row/json/json_build.h"
-#include "row/table/object_name.h"
 #include "wire/pack.h"
 
 /* How long a DDL request from a session with a table lock waits for a running schema change. The
  * time is short because that change may itself be waiting for the lock (DICTIONARY-8). */
 #define LOCKED_QUEUE_US 100000
+/* A job with a larger definition than this starts only while the running jobs hold less than
+ * DEFINITION_BYTES_MAX. That bounds the controller's memory, and never delays an ordinary table. */
+#define JOB_SMALL_BYTES (128 * KIB)
 
 void dictionary_open(struct controller *controller) {
     struct changes *changes = &controller->changes;
@@ -58,8 +62,10 @@ void dictionary_close(struct controller *controller) {
         run_close(&changes->jobs[slot].run);
         arena_close(&changes->jobs[slot].phase_arena);
     }
-    for (uint32_t i = 0; i < controller->member_count; i++)
+    for (uint32_t i = 0; i < controller->member_count; i++) {
         transfer_end(&controller->members[i].transfer);
+        map_close(&controller->members[i].outdated);
+    }
 }
 
 /* ---- requests ---- */
@@ -83,9 +89,7 @@ static struct running_job *job_find(const struct changes *changes, uint64_t nonc
 }
 
 static const struct meta_done *done_find(const struct meta_state *state, uint64_t nonce) {
-    for (uint32_t i = 0; i < state->dictionary.done_count; i++)
-        if (state->dictionary.done[i].nonce == nonce) return &state->dictionary.done[i];
-    return NULL;
+    return map_find(&state->dictionary.done_by_nonce, nonce);
 }
 
 /* Queues the recorded reply if a request with this nonce has already finished (DICTIONARY-1).
@@ -123,6 +127,7 @@ static void pending_request_end(struct controller *controller,
     CHECK(!pending_request->is_decided);
     dictionary_answer(controller, &pending_request->message->header, &done);
     pending_request_give(controller, pending_request);
+    controller->is_decision_wanted = true; /* It may have kept later jobs from starting. */
 }
 
 static uint64_t pending_request_timeout_at(const struct pending_request *pending_request) {
@@ -133,12 +138,17 @@ static uint64_t pending_request_timeout_at(const struct pending_request *pending
 
 /* Returns when a requester that holds a table lock stops waiting for the running job
  * (DICTIONARY-8), or UINT64_MAX. */
-static uint64_t pending_request_yields_at(const struct changes *changes,
-                                          const struct pending_request *pending_request) {
-    const struct running_job *running = &changes->jobs[0];
-    bool is_behind_job = running->job.kind != 0 && !pending_request->is_decided;
-    if (!is_behind_job || !pending_request->message->ddl.holds_lock) return UINT64_MAX;
-    return MAX(pending_request->since_us, running->since_us) + LOCKED_QUEUE_US;
+static uint64_t pending_request_yields_at(const struct pending_request *pending_request) {
+    bool is_blocked = pending_request->blocked_since_us != 0 && !pending_request->is_decided;
+    if (!is_blocked || !pending_request->message->ddl.holds_lock) return UINT64_MAX;
+    return pending_request->blocked_since_us + LOCKED_QUEUE_US;
+}
+
+/* Makes the sender of `request` the one that gets the job's replies. */
+static void job_attach(struct running_job *running, const struct message *request) {
+    running->request = request->header;
+    running->wait_s = request->ddl.wait_s;
+    running->owner_hash = hash_bytes(request->ddl.owner);
 }
 
 static bool header_is_older(const struct message_header *header,
@@ -176,8 +186,7 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         return;
     }
     if (running != NULL) {
-        running->request = message->header;
-        running->wait_s = message->ddl.wait_s;
+        job_attach(running, message);
         running->is_fill_requested = false;
         return;
     }
@@ -213,33 +222,53 @@ static bool kind_is_job(uint8_t kind) {
            kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
 }
 
-/* Returns whether a DDL request may overtake the running schema change (DICTIONARY-2). Dropping an
- * object may, because the object may be a table lock that the change waits for. Writing an account
- * may, because no schema change reads or writes accounts. */
-static bool part_may_pass_job(const struct ddl *ddl) {
-    const struct slice prefix = SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX);
-    if (ddl->ddl_kind == DDL_DROP_OBJECT) return true;
-    return (ddl->ddl_kind == DDL_PUT_OBJECT || ddl->ddl_kind == DDL_ADD_OBJECT) &&
-           ddl->name.size > prefix.size &&
-           slice_equal(slice_part(ddl->name, 0, prefix.size), prefix);
+/* Returns whether the limits on running jobs allow one more for this request (DICTIONARY-3). */
+static bool job_has_room(const struct controller *controller, const struct ddl *ddl) {
+    const struct meta_dictionary *dictionary = &controller->state.dictionary;
+    const struct meta_table *table = dictionary_table(dictionary, ddl->database, ddl->name);
+    size_t size = MAX(ddl->definition.size, table == NULL ? 0 : table->definition_bytes.size);
+    uint64_t owner_hash = hash_bytes(ddl->owner), bytes = 0;
+    uint32_t own_count = 0;
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        const struct running_job *running = &controller->changes.jobs[slot];
+        own_count += running->job.kind != 0 && running->owner_hash == owner_hash;
+        bytes += dictionary->jobs[slot].size;
+    }
+    if (size > JOB_SMALL_BYTES && bytes >= DEFINITION_BYTES_MAX) return false;
+    return own_count < META_JOBS_MAX - dictionary->job_count;
 }
 
-static bool may_pass_job(const struct ddl *request) {
-    struct ddl_parts parts = ddl_parts_of(request);
-    struct ddl part;
-    while (ddl_parts_next(&parts, &part))
-        if (!part_may_pass_job(&part)) return false;
-    return true;
+static bool jobs_conflict(const struct changes *changes, const struct claims *claims) {
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
+        if (claims_conflict(claims, &changes->jobs[slot].claims)) return true;
+    return false;
 }
 
 /* Returns the first queued request that may be decided now (DICTIONARY-2), or NULL. */
-static struct pending_request *queue_first(const struct changes *changes) {
-    LIST_EACH(link, &changes->queue) {
+static struct pending_request *queue_first(struct controller *controller, struct arena *arena) {
+    const struct meta_dictionary *dictionary = &controller->state.dictionary;
+    struct pending_request *first = NULL;
+    struct claims awaited = {0}; /* The databases, or the dictionary, in which no job may start. */
+    struct arena scratch;
+    arena_open(&scratch, controller->options.source, 0);
+    LIST_EACH(link, &controller->changes.queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
-        if (changes->jobs[0].job.kind == 0 || may_pass_job(&pending_request->message->ddl))
-            return pending_request;
+        const struct ddl *ddl = &pending_request->message->ddl;
+        arena_reset(&scratch);
+        const struct claims claims = claims_of_request(dictionary, ddl, &scratch);
+        bool is_blocked = jobs_conflict(&controller->changes, &claims) ||
+                          (kind_is_job(ddl->ddl_kind) &&
+                           (claims_conflict(&claims, &awaited) || !job_has_room(controller, ddl)));
+        if (!is_blocked) {
+            first = pending_request;
+            break;
+        }
+        if (pending_request->blocked_since_us == 0)
+            pending_request->blocked_since_us = MAX(controller->now_us, (uint64_t)1);
+        claims_add_wide(&awaited, &claims, arena);
     }
-    return NULL;
+    arena_close(&scratch);
+    return first;
 }
 
 /* Returns whether the dictionary is running out of versions or table ids. Both have 32 bits and are
@@ -251,19 +280,35 @@ static bool numbers_are_used_up(const struct decision *decision, const struct dd
            (decision->next_table_id >= end && kind_is_job(ddl->ddl_kind));
 }
 
+/* Adds the request's change to the decision, or returns why it is refused. */
+static enum status request_decide(struct controller *controller, struct decision *decision,
+                                  const struct message *request, uint32_t *refused_out) {
+    const struct ddl *ddl = &request->ddl;
+    if (incarnation_is_ended(&decision->proposed, request->header.from_incarnation))
+        return STATUS_ABORTED; /* The requester was declared dead (DICTIONARY-7). */
+    if (numbers_are_used_up(decision, ddl)) return STATUS_FULL;
+    if (ddl->only_waits) return STATUS_OLD_SCHEMA;
+    const struct claims claims =
+        claims_of_request(&controller->state.dictionary, ddl, decision->arena);
+    bool is_checked = kind_is_job(ddl->ddl_kind) && ddl->definition.size > 0 &&
+                      ddl->based_on != 0 && ddl->based_on < controller->state.dictionary.version;
+    if (is_checked && claims_have_changed(&controller->changes, &claims, ddl->based_on))
+        return STATUS_OLD_SCHEMA;
+    enum status status = ddl_decide(decision, request, refused_out);
+    if (status == STATUS_OK && ddl->locked_names.size == 0)
+        claims_note_change(&controller->changes, &claims, decision->dictionary_version);
+    return status;
+}
+
 /* Decides or refuses the next queued request. Returns false if no request was ready. */
 static bool queue_decide(struct controller *controller, struct decision *decision) {
-    struct pending_request *pending_request = queue_first(&controller->changes);
+    struct pending_request *pending_request = queue_first(controller, decision->arena);
     if (pending_request == NULL) return false;
     if (pending_request_answer_again(controller, pending_request)) return true;
     const struct ddl *ddl = &pending_request->message->ddl;
     uint32_t refused = 0;
     uint32_t pairs_before = decision->by_key.count;
-    enum status status = numbers_are_used_up(decision, ddl) ? STATUS_FULL : STATUS_OK;
-    if (incarnation_is_ended(&decision->proposed,
-                             pending_request->message->header.from_incarnation))
-        status = STATUS_ABORTED; /* The requester was declared dead (DICTIONARY-7). */
-    if (status == STATUS_OK) status = ddl_decide(decision, pending_request->message, &refused);
+    enum status status = request_decide(controller, decision, pending_request->message, &refused);
     pending_request->done = (struct ddl_done){
         .status = (uint8_t)status, .nonce = ddl->nonce, .version = decision->dictionary_version};
     if (status != STATUS_OK) {
@@ -305,7 +350,10 @@ static void drop_work(struct controller *controller) {
         uint64_t cursor = 0;
         for (const struct meta_drop *drop;
              (drop = map_next(&controller->state.dictionary.drops, &cursor, NULL)) != NULL;) {
-            if (!members_have_left(controller, drop->version)) continue;
+            if (!members_have_left(controller, drop->version, &drop->table_id, 1) ||
+                !members_have_left(controller, drop->version, drop->index_tables,
+                                   drop->index_table_count))
+                continue;
             drop_begin(controller, drop);
             break;
         }
@@ -353,8 +401,7 @@ static void queue_settle(struct controller *controller) {
         pending_request->is_decided = false;
         struct running_job *running = job_find(changes, pending_request->message->ddl.nonce);
         if (running != NULL) {
-            running->request = pending_request->message->header;
-            running->wait_s = pending_request->message->ddl.wait_s;
+            job_attach(running, pending_request->message);
             if (pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE)
                 running->given_up = STATUS_CANCELLED;
             pending_request_give(controller, pending_request);
@@ -370,7 +417,10 @@ static void queue_settle(struct controller *controller) {
 static void job_settle(struct controller *controller, struct running_job *running) {
     struct message_header job_request = running->request;
     uint64_t job_nonce = running->job.kind == 0 ? 0 : running->job.nonce;
+    if (job_nonce == 0 && controller->state.dictionary.jobs[running->job.slot].size == 0) return;
     job_on_decided(controller, running);
+    if (running->job.kind != 0)
+        owner_reserve(&controller->state, running->reserved_key, running->reserved_bytes);
     const struct meta_done *ended =
         job_nonce == 0 ? NULL : done_find(&controller->state, job_nonce);
     if (ended == NULL || job_request.request_id == 0) return;
@@ -386,6 +436,7 @@ void dictionary_on_load(struct controller *controller) {
     struct changes *changes = &controller->changes;
     changes->drop_table_id = 0;
     changes->drop_run.is_active = false;
+    claims_forget_changes(changes, controller->state.dictionary.version);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         job_settle(controller, &changes->jobs[slot]);
@@ -411,7 +462,7 @@ void dictionary_work(struct controller *controller) {
             pending_request_end(controller, pending_request, STATUS_CANCELLED);
         else if (controller->now_us >= pending_request_timeout_at(pending_request))
             pending_request_end(controller, pending_request, STATUS_TIMEOUT);
-        else if (controller->now_us >= pending_request_yields_at(changes, pending_request))
+        else if (controller->now_us >= pending_request_yields_at(pending_request))
             pending_request_end(controller, pending_request, STATUS_LOCK_NOWAIT);
     }
     answers_work(controller);
@@ -442,19 +493,32 @@ uint64_t dictionary_deadline(const struct controller *controller) {
         const struct pending_request *pending_request =
             CONTAINER_OF(link, struct pending_request, link);
         at_us = MIN(at_us, MIN(pending_request_timeout_at(pending_request),
-                               pending_request_yields_at(changes, pending_request)));
+                               pending_request_yields_at(pending_request)));
     }
     return at_us;
 }
 
+/* Adds the next step of the job in this slot to the decision. Returns false if it has none yet. */
+static bool slot_decide(struct controller *controller, uint32_t slot, struct decision *decision) {
+    struct running_job *running = &controller->changes.jobs[slot];
+    if (running->job.kind == 0 || !job_decide(controller, running, decision)) return false;
+    claims_note_change(&controller->changes, &running->claims, decision->dictionary_version);
+    return true;
+}
+
+/* The jobs and the queue take turns, so that none of them starves. */
 void dictionary_decide(struct controller *controller, struct decision *decision) {
+    struct changes *changes = &controller->changes;
     drop_decide(controller, decision);
-    bool is_decided = false;
-    for (uint32_t slot = 0; slot < META_JOBS_MAX && !is_decided; slot++) {
-        struct running_job *running = &controller->changes.jobs[slot];
-        is_decided = running->job.kind != 0 && job_decide(controller, running, decision);
+    for (uint32_t i = 0; i <= META_JOBS_MAX; i++) {
+        uint32_t turn = changes->turn;
+        changes->turn = (turn + 1) % (META_JOBS_MAX + 1);
+        if (turn < META_JOBS_MAX ? slot_decide(controller, turn, decision)
+                                 : queue_decide(controller, decision)) {
+            controller->is_decision_wanted = true;
+            return;
+        }
     }
-    if (is_decided || queue_decide(controller, decision)) controller->is_decision_wanted = true;
 }
 
 void dictionary_on_decided(struct controller *controller) {

@@ -5,8 +5,8 @@
  * F1", PVLDB 2013). The requester is the SQL daemon that sent the DDL statement.
  *
  *     step:  JOB_SHARDS ------> publish in the ------> JOB_DRAIN -----------> next step
- *            until every shard  dictionary             until no SQL daemon
- *            has the definition                        uses the old version
+ *            until every shard  dictionary             until no statement
+ *            has the definition                        uses the old definition
  *
  *     CREATE, TRUNCATE   one step, which creates the table in the shards and publishes it
  *     ALTER              as many steps as its indexes and constraints need (alter.c)
@@ -14,6 +14,7 @@
  *
  * Each step is in the configuration store before its first SCHEMA message is sent. A restarted
  * controller therefore resumes the job, and shards acknowledge the messages that it repeats.
+ * Jobs on different tables run side by side (claim.c).
  *
  *   (JOB-1) The requester fills the index tables of new unique indexes, and validates the rows
  *       against new constraints. The controller asks for this with a DDL_DONE reply that has
@@ -22,8 +23,8 @@
  *       added.
  *   (JOB-2) Index ids and table ids are never reused. Their counters are in the store.
  *   (JOB-3) A statement that deletes parent rows must know of a new child table before that table
- *       has rows. So a new table with foreign keys is frozen (read-only) until no statement uses
- *       the previous dictionary version. See "Foreign keys" in meta/README.md.
+ *       has rows. So a new table with foreign keys is frozen (read-only) until each statement on
+ *       its parents knows of it. See "Foreign keys" in meta/README.md.
  *   (JOB-4) The requester may give up, because it was killed or has waited too long for open
  *       transactions and running statements. If the step is not published yet, the shards get the
  *       previous definition back at once (SCHEMA_REVERT). Otherwise the following steps undo the
@@ -161,6 +162,42 @@ static void job_begin_backfill(struct controller *controller, struct running_job
     }
 }
 
+/* Lists the tables for whose statements the job waits. These include the parents, because a
+ * statement that deletes parent rows must know of every foreign key to them (JOB-3). */
+static void job_list_drained(struct running_job *running, const struct meta_dictionary *dictionary,
+                             const struct table_definition *target) {
+    const struct job *job = &running->job;
+    struct arena *arena = &running->phase_arena;
+    uint32_t *ids = arena_array(arena, uint32_t, target->foreign_key_count + 3u);
+    uint32_t count = 0;
+    ids[count++] = job->table_id;
+    if (job->old_table_id != 0) ids[count++] = job->old_table_id;
+    if (job_is_exchange(job)) ids[count++] = (uint32_t)job_definition(job->partitioned, arena)->id;
+    for (uint32_t i = 0; i < target->foreign_key_count; i++) {
+        const struct foreign_key_definition *key = &target->foreign_keys[i];
+        const struct meta_table *parent = dictionary_table(dictionary, key->database, key->table);
+        if (parent != NULL) ids[count++] = parent->id;
+    }
+    running->drained_ids = ids;
+    running->drained_count = count;
+}
+
+/* Derives from the stored job what it claims, waits for and reserves in its current phase. */
+static void job_derive(struct controller *controller, struct running_job *running) {
+    const struct job *job = &running->job;
+    struct arena *arena = &running->phase_arena;
+    running->claims = claims_of_job(&controller->state.dictionary, job, arena);
+    running->needs_validation = false;
+    if (job->kind == 0) return;
+    struct slice bytes = job->target.size > 0 ? job->target : job->current;
+    const struct table_definition *target = job_definition(bytes, arena);
+    job_list_drained(running, &controller->state.dictionary, target);
+    running->needs_validation =
+        job->kind == DDL_ALTER_TABLE && table_has_constraint(target, CONSTRAINT_UNVALIDATED);
+    running->reserved_key = object_key(arena, target->database, target->name);
+    running->reserved_bytes = owner_table_cost(&controller->state, running->reserved_key, bytes);
+}
+
 void job_on_decided(struct controller *controller, struct running_job *running) {
     struct arena scratch;
     arena_open(&scratch, controller->options.source, 0);
@@ -173,15 +210,14 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
     bool is_other_job = stored.nonce != running->job.nonce;
     arena_close(&scratch);
     if (is_same) return;
+    if (running->job.kind != 0) owner_reserve(&controller->state, running->reserved_key, 0);
     arena_reset(&running->phase_arena);
     job_decode(&controller->state.dictionary, running->job.slot, &running->phase_arena,
                &running->job);
     running->run.is_active = false;
     running->is_backfilled = running->is_fill_requested = false;
-    running->needs_validation =
-        running->job.kind == DDL_ALTER_TABLE &&
-        table_has_constraint(job_definition(running->job.target, &running->phase_arena),
-                             CONSTRAINT_UNVALIDATED);
+    job_derive(controller, running);
+    if (is_other_job) running->owner_hash = 0;
     running->fill_answer = 0;
     running->since_us = controller->now_us;
     if (is_other_job || running->job.status != STATUS_OK) running->given_up = STATUS_OK;
@@ -248,7 +284,7 @@ static void job_publish(struct controller *controller, struct running_job *runni
         return;
     }
     job.phase = JOB_DRAIN;
-    /* The job now waits until no daemon uses an older version. */
+    /* The job now waits until no statement uses an older definition. */
     job.version = decision->dictionary_version;
     job_store(decision, &job);
 }
@@ -434,7 +470,9 @@ bool job_requester_is_live(const struct controller *controller, const struct job
 }
 
 bool job_is_drained(struct controller *controller, struct running_job *running) {
-    return members_have_left(controller, running->job.version) && !controller->changes.is_fence_due;
+    return members_have_left(controller, running->job.version, running->drained_ids,
+                             running->drained_count) &&
+           !controller->changes.is_fence_due;
 }
 
 /* Makes a new table with foreign keys writable, once all statements that may delete parent rows

@@ -1,6 +1,7 @@
 /* job_begin.c: validates CREATE, TRUNCATE and ALTER TABLE requests, and builds the first step of
  * their schema change job (job.c). */
 #include "meta/job_private.h"
+#include "row/table/object_name.h"
 
 void job_assign_ids(struct decision *decision, struct table_definition *definition,
                     const struct table_definition *before, uint32_t *next_index_id) {
@@ -53,12 +54,21 @@ static void new_table_begin(struct decision *decision, const struct message *req
     job_put(decision, &job, definition);
 }
 
+static bool view_exists(const struct decision *decision, struct slice database, struct slice name) {
+    struct buffer view = buffer_of(decision->arena);
+    buffer_append(&view, VIEW_PREFIX);
+    buffer_append(&view, name);
+    struct slice key = object_key(decision->arena, database, buffer_slice(&view));
+    return slice_map_find(&decision->state->dictionary.objects, key) != NULL;
+}
+
 static enum status create_begin(struct decision *decision, const struct message *request) {
     const struct ddl *ddl = &request->ddl;
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
     struct table_definition *definition;
     if (slice_map_find(&dictionary->databases, ddl->database) == NULL) return STATUS_NOT_FOUND;
     if (dictionary_table(dictionary, ddl->database, ddl->name) != NULL) return STATUS_DUPLICATE;
+    if (view_exists(decision, ddl->database, ddl->name)) return STATUS_DUPLICATE;
     if (table_decode(ddl->definition, decision->arena, &definition) != STATUS_OK)
         return STATUS_INVALID;
     if (!slice_equal(definition->name, ddl->name) ||

@@ -8,7 +8,7 @@ enum job_phase {
     /* The table definition of the schema change's current step is being sent to every shard. */
     JOB_SHARDS = 1,
     /* The table definition of the current step is in the dictionary. The schema change waits until
-     * no statement uses the previous dictionary version, and until new indexes are filled. */
+     * no statement uses the table's previous definition, and until new indexes are filled. */
     JOB_DRAIN = 2,
 };
 /* The named steps of a schema change job. A step goes through the phases of enum job_phase. */
@@ -24,8 +24,8 @@ enum job_step {
      * statements from before the swap have ended (EXCHANGE-2). */
     EXCHANGE_SETTLE = 5,
 };
-/* A schema change in progress. It is stored under the key of its slot (meta/state.h), so it survives a restart of the
- * controller. */
+/* A schema change in progress. It is stored under the key of its slot (meta/state.h), so it
+ * survives a restart of the controller. */
 struct job {
     uint16_t slot; /* The slot is part of the key, and not of the stored value. */
     uint8_t kind;  /* An enum ddl_kind, or 0 if the slot is free. */
@@ -51,6 +51,21 @@ struct job {
     uint8_t holds_lock;
 };
 
+enum claim_flag {
+    CLAIM_EXCLUSIVE = 1, /* Without this flag, the claim is shared. */
+    CLAIM_CHECKED = 2,   /* The requester has checked its definition against the name (CLAIM-2). */
+    CLAIM_WIDE = 4,      /* The claim excludes all jobs of a database, or of the dictionary. */
+};
+struct claim {
+    uint64_t key; /* The hash of a name. */
+    uint8_t flags;
+};
+/* The names on which a request or job depends, sorted by key (claim.c). */
+struct claims {
+    struct claim *items;
+    uint32_t count;
+};
+
 /* A job and the controller's volatile knowledge of its progress. */
 struct running_job {
     struct arena phase_arena; /* Holds the bytes of `job`, and is reset when a new phase begins. */
@@ -74,12 +89,37 @@ struct running_job {
     uint64_t since_us;    /* When the current phase of the job began. */
     /* How long a phase may wait for other sessions, in seconds. 0 means no limit. */
     uint32_t wait_s;
+    struct claims claims;
+    /* The tables whose outdated definitions must not be in use when the next step begins. */
+    uint32_t *drained_ids;
+    uint32_t drained_count;
+    uint64_t owner_hash; /* Identifies the requesting account, or is 0 if that is not known. */
+    /* The key of the job's table and the quota that its final definition needs (OWNER-4). */
+    struct slice reserved_key;
+    uint64_t reserved_bytes;
     struct schema_run run; /* The SCHEMA messages of the current phase. */
 };
 
 /* The most bytes of table definitions that a rename may rewrite. The limit bounds the controller's
  * memory, because a decision holds several copies of them. */
 #define RENAME_BYTES_MAX (DEFINITION_BYTES_MAX + DEFINITION_BYTES_MAX / 2)
+
+/* ---- which requests may run beside the jobs (claim.c) ---- */
+
+struct claims claims_of_request(const struct meta_dictionary *dictionary, const struct ddl *ddl,
+                                struct arena *arena);
+struct claims claims_of_job(const struct meta_dictionary *dictionary, const struct job *job,
+                            struct arena *arena);
+bool claims_conflict(const struct claims *wanted, const struct claims *held);
+/* Adds the claims of `from` that have CLAIM_WIDE to `to`. */
+void claims_add_wide(struct claims *to, const struct claims *from, struct arena *arena);
+/* Records that the dictionary version `version` changes the exclusively claimed names. */
+void claims_note_change(struct changes *changes, const struct claims *claims, uint32_t version);
+/* Assumes that `version` has changed every name, because earlier changes are not known. */
+void claims_forget_changes(struct changes *changes, uint32_t version);
+/* Returns whether a name that has CLAIM_CHECKED may have changed after `since_version`. */
+bool claims_have_changed(const struct changes *changes, const struct claims *claims,
+                         uint32_t since_version);
 
 /* ---- schema change jobs (job_begin.c, job.c) ---- */
 
@@ -134,8 +174,8 @@ MUST_USE enum status job_given_up(const struct controller *controller,
                                   const struct running_job *running);
 /* Returns the time at which the job's current phase times out, or UINT64_MAX. */
 uint64_t job_timeout_at(const struct running_job *running);
-/* Returns whether no statement can write any more that was planned with a dictionary version from
- * before the schema change's current step. */
+/* Returns whether no statement can write any more that uses a definition of the job's tables from
+ * before its current step. */
 bool job_is_drained(struct controller *controller, struct running_job *running);
 /* Returns whether the SQL daemon that requested the schema change is still live, and has not
  * registered anew since. */

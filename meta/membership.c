@@ -53,6 +53,7 @@ struct member *member_of(struct controller *controller, uint16_t node) {
                               .closed_since_us = NEVER_US,
                               .suspect_since_us = NEVER_US,
                               .heard_us = controller->now_us};
+    map_open(&member->outdated, controller->options.source);
     return member;
 }
 
@@ -310,26 +311,42 @@ uint64_t members_deadline(const struct controller *controller) {
 
 /* ---- dictionary versions of the SQL daemons ---- */
 
-/* Returns whether the uint32_t field at `offset` of struct member is at least `version` for every
- * live SQL daemon. */
-static bool members_all_sql(struct controller *controller, uint32_t version, size_t offset) {
+void member_on_learned(struct controller *controller, struct member *member,
+                       const struct learned *learned) {
+    struct reader reader = reader_of(learned->outdated);
+    struct map outdated;
+    map_open(&outdated, controller->options.source);
+    while (reader_left(&reader) >= sizeof(uint32_t))
+        map_put(&outdated, reader_u32(&reader), member);
+    /* A daemon's version only rises, and for one version its set of outdated tables only shrinks
+     * (PIN-1). Any other report is a delayed one. Version 0 requests the whole dictionary. */
+    bool is_newer = learned->version == member->learned_version
+                        ? outdated.count < member->outdated.count
+                        : learned->version > member->learned_version;
+    if (!is_newer && learned->version != 0) {
+        map_close(&outdated);
+        return;
+    }
+    map_close(&member->outdated);
+    member->outdated = outdated;
+    member->learned_version = learned->version;
+}
+
+bool members_have_left(struct controller *controller, uint32_t version, const uint32_t *table_ids,
+                       uint32_t count) {
     const struct placement *placement = &controller->state.placement;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->role != ROLE_SQL || !node->is_live) continue;
         const struct member *member = member_of(controller, node->node);
-        if (member == NULL || !member->is_registered) return false;
-        uint32_t has;
-        memcpy(&has, (const uint8_t *)member + offset, sizeof has);
-        if (has < version) return false;
+        if (member == NULL || !member->is_registered || member->learned_version < version)
+            return false;
+        for (uint32_t j = 0; j < count && member->outdated.count > 0; j++)
+            if (map_find(&member->outdated, table_ids[j]) != NULL) return false;
     }
     return true;
 }
 
 bool members_have_learned(struct controller *controller, uint32_t version) {
-    return members_all_sql(controller, version, offsetof(struct member, learned_version));
-}
-
-bool members_have_left(struct controller *controller, uint32_t version) {
-    return members_all_sql(controller, version, offsetof(struct member, in_use_version));
+    return members_have_left(controller, version, NULL, 0);
 }

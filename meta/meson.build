@@ -1,5 +1,6 @@
 meta_sources = files(
     'alter.c',
+    'claim.c',
     'constraint.c',
     'controller.c',
     'ddl.c',

@@ -22,6 +22,7 @@ struct owner_record {
     struct slice key; /* The bytes are stored directly after the struct. */
     enum owner_kind kind;
     uint64_t cost;
+    uint64_t reserved; /* The least cost while a job changes the table (OWNER-4). */
 };
 
 static uint32_t kind_index(enum owner_kind kind) {
@@ -42,7 +43,7 @@ static uint64_t cost_of(struct slice key, struct slice bytes) {
 /* Returns the bytes that a table counts against its owner's quota. A shard stores a copy of the
  * table's columns for each partition and unique index. The table costs as much as those copies, if
  * they are larger than its definition. */
-static uint64_t table_cost(const struct meta_state *state, struct slice key, struct slice bytes) {
+uint64_t owner_table_cost(const struct meta_state *state, struct slice key, struct slice bytes) {
     struct arena scratch;
     struct table_definition *definition;
     uint64_t copies = 0;
@@ -62,7 +63,7 @@ static uint64_t entry_cost(const struct meta_state *state, enum owner_kind kind,
     }
     if (kind == OWNER_OF_TABLE) {
         const struct meta_table *table = slice_map_find(&dictionary->by_name, key);
-        return table == NULL ? 0 : table_cost(state, key, table->definition_bytes);
+        return table == NULL ? 0 : owner_table_cost(state, key, table->definition_bytes);
     }
     const struct meta_object *object = slice_map_find(&dictionary->objects, key);
     return object == NULL ? 0 : cost_of(key, object->bytes);
@@ -81,7 +82,16 @@ static void record_set_cost(struct owner_ledger *ledger, struct owner_record *re
 
 void owner_recount(struct meta_state *state, enum owner_kind kind, struct slice key) {
     struct owner_record *record = record_find(state, kind, key);
-    if (record != NULL) record_set_cost(&state->ledger, record, entry_cost(state, kind, key));
+    if (record != NULL)
+        record_set_cost(&state->ledger, record,
+                        MAX(record->reserved, entry_cost(state, kind, key)));
+}
+
+void owner_reserve(struct meta_state *state, struct slice key, uint64_t bytes) {
+    struct owner_record *record = record_find(state, OWNER_OF_TABLE, key);
+    if (record == NULL || record->reserved == bytes) return;
+    record->reserved = bytes;
+    owner_recount(state, OWNER_OF_TABLE, key);
 }
 
 static void record_remove(struct meta_state *state, struct owner_record *record) {
@@ -194,7 +204,7 @@ static bool growth_of(const struct decision *decision, const struct ddl *ddl,
                           ? ddl->database
                           : object_key(decision->arena, ddl->database, ddl->name);
     growth_out->cost = growth_out->kind == OWNER_OF_TABLE
-                           ? table_cost(decision->state, growth_out->key, ddl->definition)
+                           ? owner_table_cost(decision->state, growth_out->key, ddl->definition)
                            : cost_of(growth_out->key, ddl->definition);
     return growth_out->cost > entry_cost(decision->state, growth_out->kind, growth_out->key);
 }
@@ -238,7 +248,6 @@ static void record_put(struct decision *decision, enum owner_kind kind, struct s
 /* Deletes owner records whose dictionary entries no longer exist (OWNER-3). */
 static void sweep_vacant(struct decision *decision) {
     uint32_t count = 0;
-    if (decision->state->dictionary.job_count > 0) return;
     LIST_EACH(link, &decision->state->ledger.vacant) {
         const struct owner_record *record = CONTAINER_OF(link, struct owner_record, link);
         struct slice key = stored_key(decision, record->kind, record->key);

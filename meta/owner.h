@@ -12,8 +12,9 @@
  *   (OWNER-2) Only owners are stored. An entry's cost is computed from its current contents, so a
  *       schema change that fails or is undone needs no bookkeeping.
  *   (OWNER-3) A record whose entry does not exist is vacant and costs nothing. Later requests
- *       delete vacant records, except during a schema change job, whose table may not be published
- *       yet.
+ *       delete vacant records.
+ *   (OWNER-4) While a schema change job runs, its table costs at least as much as the definition
+ *       that the job will publish. Jobs that run side by side thus cannot exceed a quota together.
  *
  * Entries that the server creates for itself, and those from releases without this ledger, have no
  * owner and are not counted.
@@ -48,6 +49,11 @@ MUST_USE enum status owner_apply(struct meta_state *state, struct slice key, str
 /* Updates the ledger after the entry with this key has appeared, changed or gone. The key is a
  * database's name, or else | database | 0 | name |. */
 void owner_recount(struct meta_state *state, enum owner_kind kind, struct slice key);
+
+/* Returns the bytes that a table with this key and definition counts against a quota. */
+uint64_t owner_table_cost(const struct meta_state *state, struct slice key, struct slice bytes);
+/* Sets the least cost of the table with this key, until it is set again (OWNER-4). */
+void owner_reserve(struct meta_state *state, struct slice key, uint64_t bytes);
 
 /* Returns the dictionary quota that the request would exceed, or DDL_EXCEEDS_NOTHING. */
 enum ddl_excess owner_check(const struct decision *decision, const struct ddl *ddl);

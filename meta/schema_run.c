@@ -6,12 +6,13 @@
  * AGAIN_US without a reply. A restarted controller begins again with the first item.
  */
 #include "base/grow.h"
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 #define BUSY_US  5000
 #define AGAIN_US 3000000
-/* Another definition is sent only while fewer bytes than this are unanswered. Without the limit, a
- * large definition for many shards would overflow the connection to their storage daemon. */
+/* Another definition is sent only while fewer bytes than this are unanswered, by all jobs together.
+ * Without the limit, a large definition for many shards would overflow the connection to their
+ * storage daemon. */
 #define UNANSWERED_BYTES_MAX (16 * MIB)
 
 void run_open(struct schema_run *run, struct chunk_source *source) {
@@ -85,13 +86,24 @@ static size_t unanswered_bytes(const struct schema_run *run, const struct run_sh
     return shard->request_id == 0 ? 0 : run->items[shard->item].definition.size;
 }
 
+static size_t unanswered_bytes_of_jobs(const struct changes *changes) {
+    size_t bytes = 0;
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        const struct schema_run *run = &changes->jobs[slot].run;
+        if (!run->is_active || run->failed != STATUS_OK) continue;
+        for (uint32_t i = 0; i < run->shard_count; i++)
+            bytes += unanswered_bytes(run, &run->shards[i]);
+    }
+    return bytes;
+}
+
 void run_work(struct controller *controller, struct schema_run *run) {
     if (!run->is_active || run->failed != STATUS_OK) return;
-    size_t bytes = 0;
-    for (uint32_t i = 0; i < run->shard_count; i++) bytes += unanswered_bytes(run, &run->shards[i]);
+    size_t bytes = SIZE_MAX; /* It is computed when the first message is due. */
     for (uint32_t i = 0; i < run->shard_count; i++) {
         struct run_shard *shard = &run->shards[i];
         if (shard->item == run->item_count || !is_due(controller, shard)) continue;
+        if (bytes == SIZE_MAX) bytes = unanswered_bytes_of_jobs(&controller->changes);
         if (shard->request_id == 0 && bytes >= UNANSWERED_BYTES_MAX) {
             shard->again_us = controller->now_us + BUSY_US;
             continue;

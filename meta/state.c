@@ -6,6 +6,8 @@
  */
 #include "meta/state.h"
 
+#define DONE_BYTES ((META_DONE_MAX + META_OLD_DONE_MAX) * sizeof(struct meta_done))
+
 static void placement_open(struct placement *placement, struct arena *arena) {
     *placement = (struct placement){.shard_capacity = SHARDS_TOTAL_MAX};
     placement->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
@@ -26,6 +28,8 @@ static void dictionary_half_open(struct meta_state *state) {
     map_open(&dictionary->tables, source);
     map_open(&dictionary->drops, source);
     map_open(&dictionary->statements, source);
+    map_open(&dictionary->done_by_nonce, source);
+    dictionary->done = memset(source->take(source, DONE_BYTES), 0, DONE_BYTES);
     owner_ledger_open(state);
 }
 
@@ -70,6 +74,8 @@ static void dictionary_half_close(struct meta_state *state) {
     for (void *statement; (statement = map_next(&dictionary->statements, &cursor, NULL)) != NULL;)
         object_give(state, statement);
     map_close(&dictionary->statements);
+    map_close(&dictionary->done_by_nonce);
+    state->source->give(state->source, dictionary->done, DONE_BYTES);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) job_forget(state, slot);
     uint32_t at = 0;
     for (void *database; (database = slice_map_next(&dictionary->databases, &at, NULL)) != NULL;)
@@ -352,16 +358,28 @@ static enum status apply_job(struct meta_state *state, uint64_t slot, struct sli
     return STATUS_OK;
 }
 
+static void done_read(struct meta_dictionary *dictionary, uint64_t place, struct reader *reader) {
+    struct meta_done *done = &dictionary->done[place];
+    if (map_find(&dictionary->done_by_nonce, done->nonce) == done)
+        map_remove(&dictionary->done_by_nonce, done->nonce);
+    done->nonce = reader_u64(reader);
+    done->status = reader_u8(reader);
+    done->version = reader_u32(reader);
+    done->table_id = reader_u32(reader);
+    map_put(&dictionary->done_by_nonce, done->nonce, done);
+}
+
 static enum status apply_done(struct meta_state *state, struct reader *reader) {
     struct meta_dictionary *dictionary = &state->dictionary;
-    dictionary->done_count = 0;
-    while (reader_left(reader) > 0 && dictionary->done_count < META_DONE_MAX) {
-        struct meta_done *done = &dictionary->done[dictionary->done_count++];
-        done->nonce = reader_u64(reader);
-        done->status = reader_u8(reader);
-        done->version = reader_u32(reader);
-        done->table_id = reader_u32(reader);
-    }
+    uint64_t sequence = reader_u64(reader);
+    dictionary->done_sequence = MAX(dictionary->done_sequence, sequence + 1);
+    done_read(dictionary, sequence % META_DONE_MAX, reader);
+    return read_end(reader);
+}
+
+static enum status apply_old_done(struct meta_state *state, struct reader *reader) {
+    for (uint32_t i = 0; i < META_OLD_DONE_MAX && reader_left(reader) > 0; i++)
+        done_read(&state->dictionary, META_DONE_MAX + i, reader);
     return read_end(reader);
 }
 
@@ -402,7 +420,8 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, SLICE_LITERAL("job"))) return apply_job(state, 0, pair->value);
     if (key_after(pair->key, "job/", &rest)) return apply_job(state, key_number(rest), pair->value);
     if (slice_equal(pair->key, SLICE_LITERAL("ended"))) return apply_ended(state, &reader);
-    if (slice_equal(pair->key, SLICE_LITERAL("done"))) return apply_done(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("done"))) return apply_old_done(state, &reader);
+    if (key_after(pair->key, "done/", &rest)) return apply_done(state, &reader);
     if (key_after(pair->key, "node/", &rest)) return apply_node(state, key_number(rest), &reader);
     if (key_after(pair->key, "shard/", &rest)) return apply_shard(state, key_number(rest), &reader);
     if (key_after(pair->key, "map/", &rest)) return apply_map(state, key_number(rest), &reader);

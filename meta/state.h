@@ -24,7 +24,9 @@
  *     owner/KIND KEY      the account that is charged for that entry (meta/owner.h)
  *     job, job/00001      the schema changes in progress in slots 0, 1, .. (meta/job.c)
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
- *     done                recent DDL results: (u64 nonce, u8 status, u32 version, u32 table) ..
+ *     done/00017          a recent DDL result: u64 sequence number, u64 nonce, u8 status,
+ *                         u32 version, u32 table
+ *     done                the results that an older release has stored, without sequence numbers
  *
  *   (STATE-1) A decision changes either the placement or the dictionary. The former compares the
  *       revision of the key `cluster`, and the latter the dictionary's epoch and revision. So two
@@ -44,7 +46,8 @@
 
 #define META_NODES_STORED_MAX 512
 #define META_ENDED_MAX        4096
-#define META_DONE_MAX         32
+#define META_DONE_MAX         4096
+#define META_OLD_DONE_MAX     32
 #define META_JOBS_MAX         64
 #define META_MAPS             2
 #define CLUSTER_FORMAT        2
@@ -129,8 +132,10 @@ struct meta_dictionary {
     /* The encoded schema change jobs. A free slot has an empty slice. */
     struct slice jobs[META_JOBS_MAX];
     uint32_t job_count;
-    struct meta_done done[META_DONE_MAX];
-    uint32_t done_count;
+    /* A ring of META_DONE_MAX results, followed by those of the key `done`. */
+    struct meta_done *done;
+    struct map done_by_nonce;
+    uint64_t done_sequence; /* The sequence number of the next result. */
 };
 
 struct meta_state {

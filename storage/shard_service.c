@@ -26,6 +26,7 @@
 #include "storage/txn/run.h"
 
 #define SCHEMA_WAITS_MAX 1024
+#define WRITER_WAITS_MAX 128 /* twice as many as the controller has jobs */
 #define CLOSED_US        30000u
 /* How often a schema change may close a table to new writers for CLOSED_US, before that time begins
  * to double. */
@@ -45,19 +46,23 @@ struct schema_wait {
     bool is_backfill;
 };
 
-/* The last SCHEMA_ALTER that had to wait for the table's writers (SHARD-SERVICE-1). */
-struct closing {
-    uint32_t table_id, version;
-    uint32_t count;    /* how often this change has closed the table to new writers */
-    uint64_t until_us; /* when new writers are admitted again, or 0 if they are now */
+/* The progress of a SCHEMA_ALTER or SCHEMA_AWAIT that waits for a table's writers. A version
+ * belongs to one schema change job, so the waits of different jobs do not disturb each other. */
+struct writer_wait {
+    uint32_t version;
+    uint32_t table_id; /* 0 for SCHEMA_AWAIT, whose round covers all tables of the job */
+    uint16_t round;
+    uint32_t closed_count; /* how often the change has closed the table (SHARD-SERVICE-1) */
+    uint64_t until_us;     /* when new writers are admitted again, or 0 if they are now */
+    uint64_t opened_count; /* The wait is for the first so many transactions of the shard. */
+    uint64_t polled_us;    /* when the controller last repeated its request */
 };
 
 struct service {
     struct pool schema_waits; /* controller requests that wait for their log record or a backfill */
     struct list schema_waiting;
-    uint32_t awaited_version; /* schema version of the last SCHEMA_AWAIT in this term, or 0 */
-    uint16_t awaited_round;
-    struct closing closing;
+    struct writer_wait writer_waits[WRITER_WAITS_MAX];
+    uint32_t writer_wait_count;
 };
 
 void shard_service_open(struct shard *shard) {
@@ -89,35 +94,57 @@ static void schema_answer(struct shard *shard, const struct message_header *head
     answer->done.status = (uint8_t)status;
 }
 
+/* Returns the wait to which the request belongs. A new one replaces the least recently polled. */
+static struct writer_wait *writer_wait_of(struct shard *shard, const struct put_schema *schema) {
+    struct service *service = shard->service;
+    uint32_t table_id = schema->schema_change == SCHEMA_AWAIT ? 0 : schema->table_id;
+    struct writer_wait *oldest = &service->writer_waits[0];
+    for (uint32_t i = 0; i < service->writer_wait_count; i++) {
+        struct writer_wait *wait = &service->writer_waits[i];
+        if (wait->polled_us < oldest->polled_us) oldest = wait;
+        if (wait->version != schema->version || wait->table_id != table_id ||
+            wait->round != schema->index_id)
+            continue;
+        wait->polled_us = shard->store->now_us;
+        return wait;
+    }
+    if (service->writer_wait_count < WRITER_WAITS_MAX)
+        oldest = &service->writer_waits[service->writer_wait_count++];
+    *oldest = (struct writer_wait){.version = schema->version,
+                                   .table_id = table_id,
+                                   .round = schema->index_id,
+                                   .opened_count = shard->participants->opened_count,
+                                   .polled_us = shard->store->now_us};
+    return oldest;
+}
+
 /* Serves SCHEMA_AWAIT, with which the controller polls whether a table's earlier writers have
  * finished. The first request of a wait records which transactions are open. Returns BUSY while one
  * of those is still open and has written to the table. A delayed request or a failover restarts the
  * wait, which is safe because that only adds transactions to wait for. */
 static enum status schema_await(struct shard *shard, const struct put_schema *schema) {
-    struct service *service = shard->service;
-    if (service->awaited_version != schema->version || service->awaited_round != schema->index_id)
-        participant_await(shard);
-    service->awaited_version = schema->version;
-    service->awaited_round = schema->index_id;
-    return participant_has_awaited(shard, schema->table_id) ? STATUS_BUSY : STATUS_OK;
+    const struct writer_wait *wait = writer_wait_of(shard, schema);
+    return participant_has_writer(shard, wait->opened_count, schema->table_id) ? STATUS_BUSY
+                                                                               : STATUS_OK;
 }
 
 /* Returns whether the table stays closed to new writers (SHARD-SERVICE-1). It needs no timer,
  * because the controller keeps repeating its request. */
 static bool schema_stays_closed(struct shard *shard, const struct put_schema *schema) {
-    struct closing *closing = &shard->service->closing;
+    struct writer_wait *wait = writer_wait_of(shard, schema);
     uint64_t now_us = shard->store->now_us;
-    if (closing->table_id != schema->table_id || closing->version != schema->version)
-        *closing = (struct closing){.table_id = schema->table_id, .version = schema->version};
-    if (closing->until_us == 0) {
-        if (closing->count > 0 && participant_has_awaited(shard, schema->table_id)) return false;
-        closing->count++;
-        uint32_t doublings = closing->count - MIN(closing->count, (uint32_t)CLOSED_SHORT_COUNT);
-        closing->until_us = now_us + ((uint64_t)CLOSED_US << MIN(doublings, CLOSED_DOUBLINGS_MAX));
+    if (wait->until_us == 0) {
+        if (wait->closed_count > 0 &&
+            participant_has_writer(shard, wait->opened_count, schema->table_id))
+            return false;
+        wait->closed_count++;
+        uint32_t doublings =
+            wait->closed_count - MIN(wait->closed_count, (uint32_t)CLOSED_SHORT_COUNT);
+        wait->until_us = now_us + ((uint64_t)CLOSED_US << MIN(doublings, CLOSED_DOUBLINGS_MAX));
     }
-    if (now_us < closing->until_us) return true;
-    closing->until_us = 0;
-    participant_await(shard);
+    if (now_us < wait->until_us) return true;
+    wait->until_us = 0;
+    wait->opened_count = shard->participants->opened_count;
     return false;
 }
 
@@ -173,8 +200,7 @@ void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter,
 }
 
 void shard_service_step_down(struct shard *shard, struct effects *out) {
-    shard->service->awaited_version = 0;
-    shard->service->closing = (struct closing){0};
+    shard->service->writer_wait_count = 0;
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
         if (list_holds(&wait->waiter.link)) list_remove(&wait->waiter.link);

@@ -59,6 +59,10 @@ enum ddl_kind {
  *     wait_s       How long to wait for other changes and transactions. 0 means no limit.
  *     holds_lock   The requester has locked the table. It gets LOCK_NOWAIT instead of queueing
  *                  for long, because an earlier change may wait for sessions that it blocks.
+ *     only_waits   The controller changes nothing. It answers OLD_SCHEMA once the change could
+ *                  start, so that the requester need not hold a table lock until then.
+ *     locked_names The tables of a table lock, whose schema change jobs the request waits for. Each
+ *                  is a database and a name with varint sizes. An empty one stands for all.
  *     owner        The account whose quota the entry counts against (meta/owner.h), or empty.
  *     rename       For an ALTER TABLE with RENAME TO, one struct pack_rename. Otherwise empty.
  *     confirms     The change must not commit before the requester has answered a BUSY. A CREATE
@@ -79,9 +83,10 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(u64, nonce)                                                                                  \
     F(u32, based_on)                                                                               \
     F(bytes, statement)                                                                            \
-    F(bytes, current_database) F(bytes, database) F(bytes, name) F(bytes, definition)              \
-        F(bytes, rename) F(u8, confirms) F(u32, wait_s) F(u8, holds_lock) F(bytes, owner)          \
-            F(u64, owner_bytes_max) F(u64, all_bytes_max)
+    F(bytes, current_database)                                                                     \
+    F(bytes, database) F(bytes, name) F(bytes, definition) F(bytes, rename) F(u8, confirms)        \
+        F(u32, wait_s) F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max)                   \
+            F(u64, all_bytes_max) F(u8, only_waits) F(bytes, locked_names)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 
@@ -161,8 +166,9 @@ enum schema_change {
  * header's request_id identifies the transfer. Parts count from 0, and all but the last have
  * has_more set. The SQL daemon requests each further part with DICTIONARY_NEXT.
  *
- * LEARNED: SQL daemon -> controller. The daemon plans with `version` from now on, and none of its
- * statements uses a version below `in_use` (V3).
+ * LEARNED: SQL daemon -> controller. The daemon plans with `version` from now on. `outdated` lists
+ * the u32 ids of the tables, with their partitions and index tables, of which a running statement
+ * still uses an earlier definition (V3).
  */
 enum dictionary_entry {
     DICTIONARY_DATABASE = 1,
@@ -176,7 +182,7 @@ enum dictionary_entry {
     F(u32, from_version)                                                                           \
     F(u32, version) F(u32, part) F(u8, has_more) F(u32, entry_count) F(bytes, entries)
 #define DICTIONARY_NEXT_FIELDS(F) F(u32, part)
-#define LEARNED_FIELDS(F)         F(u16, node) F(u32, version) F(u32, in_use)
+#define LEARNED_FIELDS(F)         F(u16, node) F(u32, version) F(bytes, outdated)
 
 /* STATUS_REQUEST: command-line tool -> any node. STATUS_REPLY holds the node's state as JSON. */
 #define STATUS_REQUEST_FIELDS(F) F(u64, nonce)

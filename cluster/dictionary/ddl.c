@@ -59,6 +59,7 @@ static void ddl_send(struct cluster *cluster, struct rpc *rpc, const struct ddl 
     message->ddl.database = arena_copy(arena, ddl->database);
     message->ddl.name = arena_copy(arena, ddl->name);
     message->ddl.owner = arena_copy(arena, ddl->owner);
+    message->ddl.locked_names = arena_copy(arena, ddl->locked_names);
     message->ddl.definition = arena_copy(arena, ddl->definition);
     message->ddl.rename = arena_copy(arena, ddl->rename);
 }
@@ -224,6 +225,8 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .confirms = change->confirms,
         .wait_s = change->wait_s,
         .holds_lock = change->holds_lock,
+        .only_waits = change->only_waits,
+        .locked_names = arena_copy(arena, change->locked_names),
         .owner = arena_copy(arena, change->quota.owner),
         .owner_bytes_max = change->quota.owner_bytes_max,
         .all_bytes_max = change->quota.all_bytes_max,

@@ -16,6 +16,7 @@
 void schemas_open(struct schemas *schemas, struct chunk_source *source) {
     *schemas = (struct schemas){.source = source};
     list_open(&schemas->versions);
+    list_open(&schemas->pinned);
 }
 
 /* ---- tables ---- */
@@ -82,6 +83,7 @@ static const struct table *entry_table(const struct schema *schema, struct schem
     schema->schemas->counts.hits += entry->table != NULL;
     if (entry->table == NULL) {
         entry->table = table_open(schema, entry->bytes);
+        if (entry->table != NULL) entry->table->entry = entry;
         schema->schemas->opened_count++;
     }
     return entry->table == NULL ? NULL : &entry->table->table;
@@ -147,6 +149,7 @@ static void schemas_drop_partial(struct schemas *schemas) {
 }
 
 void schemas_close(struct schemas *schemas) {
+    schemas_drop_pins(schemas);
     schemas_drop_partial(schemas);
     /* Also free the dictionary versions that are still referenced, because the fibers that hold
      * them will never run again. */
@@ -155,11 +158,6 @@ void schemas_close(struct schemas *schemas) {
         schema_free(schemas, CONTAINER_OF(link, struct schema, link));
     }
     schemas->newest = NULL;
-}
-
-uint32_t schemas_in_use(const struct schemas *schemas) {
-    struct list_link *first = list_first(&schemas->versions);
-    return first == NULL ? 0 : CONTAINER_OF(first, struct schema, link)->version;
 }
 
 /* ---- constraints ---- */
@@ -479,7 +477,6 @@ struct schema *schema_hold(struct cluster *cluster) {
 
 void schema_release(struct cluster *cluster, struct schema *schema) {
     schema_unref(&cluster->schemas, schema);
-    cluster_report_schema(cluster);
 }
 
 const struct schema *schema_current(const struct cluster *cluster) {

@@ -4,9 +4,9 @@
  * versions share their unchanged entries (cluster/dictionary/cow_map.h).
  *
  *   (DICTIONARY-SCHEMA-1) The cluster handle itself holds a reference to the newest version.
- *   (DICTIONARY-SCHEMA-2) The daemon reports its newest version and its oldest referenced version
- *       to the controller whenever one of them rises. The controller waits for these reports
- *       between the steps of a schema change (V3).
+ *   (DICTIONARY-SCHEMA-2) The daemon reports its newest version to the controller, together with
+ *       the tables whose outdated definitions are still pinned (pin.c). The controller waits for
+ *       these reports between the steps of a schema change (V3).
  *   (DICTIONARY-SCHEMA-3) A table's definition is decoded at its first lookup. When too many tables
  *       are decoded, the newest version is replaced by a copy with the same number and no decoded
  *       table. The old copy is freed with its last reference.
@@ -40,6 +40,12 @@ struct schema_table {
     struct table table;               /* The public part, which sql/ sees. */
     struct index_table *index_tables; /* Parallel to definition->indexes. */
     bool has_unique;
+    /* Whether a pin of each kind is outdated in the dictionary version `compared_version`. */
+    bool is_outdated[PIN_KIND_COUNT];
+    uint32_t compared_version;
+    uint32_t pin_counts[PIN_KIND_COUNT];
+    struct list_link pinned_link; /* In schemas->pinned while the table has pins. */
+    struct schema_entry *entry;   /* The entry from which the table was decoded. */
     struct schema_counts *counts;
     struct arena table_arena;
 };
@@ -61,6 +67,7 @@ struct schema {
 struct schemas {
     struct chunk_source *source;
     struct list versions;
+    struct list pinned;    /* The tables that have pins (struct schema_table). */
     struct schema *newest; /* NULL until the first dictionary has arrived. */
     /* The next three fields track a transfer of the whole dictionary (meta/dictionary_push.c). */
     struct schema *partial; /* The parts received so far, or NULL if no transfer is in progress. */
@@ -69,10 +76,11 @@ struct schemas {
     /* Enables a deliberate bug that the simulator must detect: schema changes that arrive during a
      * transfer of the whole dictionary are ignored (V6). */
     bool skips_changes;
+    bool hides_pins; /* See cluster_options.hides_pins. */
     /* The number of table definitions that were decoded since the newest dictionary version was
      * created. */
     uint32_t opened_count;
-    uint32_t reported_version, reported_in_use;
+    uint32_t reported_version; /* 0 if a report is due. */
     struct schema_counts counts;
 };
 
@@ -87,9 +95,10 @@ void schemas_close(struct schemas *schemas);
  */
 MUST_USE enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary,
                                   uint64_t transfer_id);
-/* Returns the number of the oldest dictionary version that is still referenced, or 0 if there is
- * none. */
-uint32_t schemas_in_use(const struct schemas *schemas);
+/* Encodes the field `outdated` of a LEARNED message in `arena` (pin.c). */
+struct slice schemas_list_outdated(struct schemas *schemas, struct arena *arena);
+/* Releases the pins of fibers that will never run again. */
+void schemas_drop_pins(struct schemas *schemas);
 
 /* Presents the internal table that enforces a unique index as a struct table, so that scans and
  * writes can address it directly. This struct points into itself, so it must not be moved after

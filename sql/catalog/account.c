@@ -19,13 +19,13 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
-#include "row/table/object_name.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 
 #define ACCOUNT_FORMAT 1
-#define ACCOUNT_PREFIX SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX)
+/* An account's dictionary object is named by this prefix, the user name, '@' and the host. */
+#define ACCOUNT_PREFIX SLICE_LITERAL("account/")
 
 struct account_list {
     struct arena arena; /* It is reset whenever the list is rebuilt (ACCOUNT-2). */

@@ -2,6 +2,7 @@
 #ifndef SQL_CATALOG_CATALOG_H
 #define SQL_CATALOG_CATALOG_H
 
+#include "row/table/object_name.h"
 #include "sql/bind/bind.h"
 #include "sql/session/session.h"
 
@@ -12,8 +13,6 @@ struct catalog {
     /* The binder has read a variable's value or type, so the plan must not be cached. */
     uint8_t depends_on_variables;
 };
-/* A view is the dictionary object with this prefix before its name (sql/ddl/view.c). */
-#define VIEW_PREFIX SLICE_LITERAL("view/")
 struct view {
     struct slice definer;           /* In the form `user`@`host`. */
     struct slice database;          /* The default database of the query. It may be empty. */

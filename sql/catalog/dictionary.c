@@ -40,6 +40,7 @@ void database_use(struct session *session, struct slice name) {
 }
 
 static enum status note_outcome(struct session *session, enum status status) {
+    session->has_job = status == STATUS_BUSY;
     if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
     return status;
 }

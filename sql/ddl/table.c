@@ -344,6 +344,8 @@ enum status ddl_refused(struct session *session, enum status status) {
 
 /* ---- CREATE TABLE ---- */
 
+#define CREATE_ATTEMPTS_MAX 100
+
 static enum status add_elements(struct ddl_table *table, const struct ast_create_table *create) {
     const struct ast_table_elements *elements = &create->elements;
     enum status status = STATUS_OK;
@@ -443,7 +445,7 @@ static enum status create_temporary(struct session *session, const struct ast_cr
     return create->query == NULL ? STATUS_OK : ddl_select_rows(&table, create, made);
 }
 
-enum status ddl_create_table_run(struct session *session, const struct ast_statement *statement) {
+static enum status create_table(struct session *session, const struct ast_statement *statement) {
     const struct ast_create_table *create = statement->create_table;
     struct ddl_table table;
     struct table_definition *definition;
@@ -475,8 +477,21 @@ enum status ddl_create_table_run(struct session *session, const struct ast_state
                                 .definition = definition};
     status = dictionary_change(session, &change);
     if (status == STATUS_DUPLICATE) return table_exists(session, create);
+    if (status == STATUS_OLD_SCHEMA) return status;
     if (status != STATUS_OK) return ddl_refused(session, status);
     if (create->query == NULL) return STATUS_OK;
     return ddl_select_rows(&table, create,
                            schema_table(session->schema, change.database, change.name));
+}
+
+enum status ddl_create_table_run(struct session *session, const struct ast_statement *statement) {
+    /* The controller refuses the definition if a parent table or the owner of a constraint name has
+     * changed since it was checked (CLAIM-2). */
+    enum status status = create_table(session, statement);
+    for (uint32_t i = 1; status == STATUS_OLD_SCHEMA; i++) {
+        if (i == CREATE_ATTEMPTS_MAX || session->frame->diagnostics->error.number != 0)
+            return ddl_refused(session, status);
+        status = create_table(session, statement);
+    }
+    return status;
 }

@@ -431,15 +431,16 @@ static enum status entry_check(struct session *session, const struct query *quer
     return table_lock_pass_accesses(session, bound);
 }
 
-/* Finds or builds the statement's plan, and checks privileges and table locks. It loops because a
- * wait for a table lock gives the session a newer version of the dictionary, which needs a new
- * plan. */
+/* Finds or builds the statement's plan, checks privileges and table locks, and pins its tables. It
+ * loops because a wait for a table lock gives the session a newer version of the dictionary, which
+ * needs a new plan. */
 enum status entry_open(struct session *session, const struct query *query,
                        struct plan_entry **entry_out) {
     for (;;) {
         enum status status = entry_acquire(session, query, entry_out);
         if (status != STATUS_OK) return status;
         status = entry_check(session, query, *entry_out);
+        if (status == STATUS_OK) status = pin_accesses(session, (*entry_out)->bound);
         if (status == STATUS_OK) return STATUS_OK;
         plan_cache_release(session->server->plans, *entry_out);
         if (status != STATUS_OLD_SCHEMA || session->transaction->is_running) return status;

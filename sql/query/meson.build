@@ -3,6 +3,7 @@ sources = files(
     'charset_sink.c',
     'entry.c',
     'into.c',
+    'pin.c',
     'query.c',
     'set_var.c',
     'setup_update.c',

@@ -30,5 +30,8 @@ bool setup_update_is(const struct session *session, const struct ast_statement *
  * setup_update_is holds for it. Otherwise returns `refused`. */
 MUST_USE enum status setup_update_run(struct session *session, const struct query *query,
                                       enum status refused);
+/* Adds the plan's tables to session->pins. Returns OLD_SCHEMA if the plan is outdated. That status
+ * comes with an error only in a nested statement, and otherwise with a newer dictionary (pin.c). */
+MUST_USE enum status pin_accesses(struct session *session, const struct bound_statement *bound);
 
 #endif

@@ -415,7 +415,9 @@ static enum status query_attempts(struct session *session, const struct query *q
     if (session->transaction->is_running) return query_run_nested(session, query);
     struct retry_state retry = {.attempts = 1, .since_us = session->waiter->now_us};
     for (;; retry.attempts++) {
+        uint32_t pin_count = session->pins.count;
         enum status status = query_attempt(session, query, &retry);
+        schema_unpin(session_cluster(session), &session->pins, pin_count);
         if (status == STATUS_OK) return status;
         if (retry.is_restart && status == STATUS_LOCK_TIMEOUT) {
             retry.is_restart = false;

@@ -118,6 +118,18 @@ static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
         .kind = kind, .database = SYSTEM_DATABASE, .name = slice_of_text(name)};
 }
 
+static struct slice encode_names(const struct table_lock_request *request, struct arena *arena) {
+    size_t size = 0;
+    for (uint32_t i = 0; i < request->table_count; i++)
+        size += 20 + request->tables[i].database.size + request->tables[i].table.size;
+    struct writer writer = writer_of(arena_alloc(arena, size + 1), size);
+    for (uint32_t i = 0; i < request->table_count; i++) {
+        writer_slice(&writer, request->tables[i].database);
+        writer_slice(&writer, request->tables[i].table);
+    }
+    return writer_written(&writer);
+}
+
 static struct slice encode(struct table_lock_owner owner, const struct table_lock_request *request,
                            struct arena *arena) {
     size_t size = 25;
@@ -149,6 +161,8 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
         return STATUS_UNAVAILABLE;
     struct ddl_change change = change_of(session, DDL_PUT_OBJECT, owner);
     change.object = encode(owner, request, &holder->scratch);
+    /* A lock waits for the jobs on its tables, unless it is a step of the session's own job. */
+    if (!session->has_job) change.locked_names = encode_names(request, &holder->scratch);
     change.wait_s = session->settings->table_lock_wait_s;
     change.holds_lock = request->holds_lock;
     /* Wait for the controller's reply instead of giving up, because an abandoned request might
@@ -215,7 +229,7 @@ static bool holds_something(const struct session *session) {
 }
 
 /* Sleeps during a wait for a table lock. The statement releases its dictionary version meanwhile,
- * because the owner of the lock may be waiting until no statement uses that version. A statement in
+ * so that a long wait does not keep that version in memory. A statement in
  * a trigger or stored function has to keep the version. */
 enum status table_wait_sleep(struct session *session, struct table_wait *wait, const char *state) {
     struct cluster *cluster = session_cluster(session);

@@ -290,6 +290,15 @@ static enum status check_locked(struct session *session, const struct ddl_lock *
     return status;
 }
 
+/* Releases the statement's table lock, and waits until no job is in the way of its change. */
+static enum status wait_for_jobs(struct session *session, const struct ddl_change *change) {
+    struct ddl_change waiting = *change;
+    waiting.holds_lock = 0;
+    waiting.only_waits = 1;
+    table_lock_drop(session);
+    return dictionary_change(session, &waiting);
+}
+
 enum status table_lock_change(struct session *session, const struct ddl_lock *lock,
                               struct ddl_change *change) {
     const struct table_lock_holder *holder = session->table_locks;
@@ -303,8 +312,8 @@ enum status table_lock_change(struct session *session, const struct ddl_lock *lo
         if (status != STATUS_LOCK_NOWAIT) return status;
         /* The controller refused the change because another schema change job is in its way
          * (DICTIONARY-8). That job may be waiting for a transaction that waits for our table lock,
-         * so the lock is released. The next attempt to take it waits for the job. */
-        if (!holder->has_locks) table_lock_drop(session);
+         * so the lock is released if it belongs to this statement. */
         if (session->waiter->now_us >= until_us) return STATUS_TIMEOUT;
+        if (!holder->has_locks) return wait_for_jobs(session, change);
     }
 }

@@ -122,6 +122,11 @@ struct session {
     struct table_lock_holder *table_locks;
     /* The tables that the open transaction has used (sql/query/table_lock_gate.c). */
     struct table_uses table_uses;
+    /* The table definitions that the running statement uses (sql/query/pin.c). */
+    struct schema_pins pins;
+    /* The controller runs a schema change job for this session, and waits for its part of the work.
+     */
+    bool has_job;
     /* The transaction state that the client last received (sql/query/track.c). */
     struct tracking *tracking;
     /* The innermost running stored program, or NULL (sql/routine/run.c). */

@@ -205,6 +205,7 @@ void statement_forget(struct session *session) {
     own->recall = (struct recall){0};
     for (size_t i = 0; i < ARRAY_COUNT(own->diagnostics); i++)
         diagnostics_open(&own->diagnostics[i], &own->diagnostics_arenas[i], 0);
+    session->pins = (struct schema_pins){.arena = &session->arena};
     frame_open(session);
 }
 
@@ -219,6 +220,7 @@ void statement_close(struct session *session) {
         frame->entry = NULL;
         if (frame == &session->lowest) break;
     }
+    schema_unpin(session_cluster(session), &session->pins, 0);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
     for (size_t i = 0; i < ARRAY_COUNT(own->diagnostics_arenas); i++)
         arena_close(&own->diagnostics_arenas[i]);

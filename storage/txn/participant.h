@@ -134,9 +134,7 @@ struct shard_txn {
     struct slice branch_owner; /* the account that prepared the XA branch; in transaction_arena */
     uint8_t branch_state;      /* enum branch_state */
     bool is_daemon_gone;       /* whether its SQL daemon is dead or disconnected (X4) */
-    /* Whether it was open when a schema change last began to wait for the open transactions
-     * (participant_await). */
-    bool is_awaited;
+    uint64_t ordinal;          /* how many transactions the shard had opened before this one */
     /* the state of the inquiries about its outcome (orphan_resolver.c), or NULL */
     struct orphan *orphan;
     /* the state of the controller's change of the data dictionary (dictionary.c), or NULL */
@@ -171,6 +169,7 @@ struct participants {
     struct shard_txn **by_slot;
     uint32_t slot_count_max; /* the limit to which the writer slots may grow */
     struct list transactions;
+    uint64_t opened_count;
     /* The commits in TXN_AWAIT_TIMESTAMP, which need the system shard's snapshot counter as a lower
      * bound for their timestamp. floor_requested waits for the FETCH request in flight, and
      * floor_next for the next one. */
@@ -265,11 +264,9 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
 bool participant_take_daemon_over(struct shard *shard);
 /* Returns whether this incarnation of a SQL daemon has an open transaction in the shard. */
 bool participant_has_daemon(const struct shard *shard, uint32_t incarnation);
-/* participant_await marks all open transactions, for a schema change that must wait for them.
- * participant_has_awaited returns whether a marked transaction has written to the table and is
- * still open. */
-void participant_await(struct shard *shard);
-bool participant_has_awaited(const struct shard *shard, uint32_t table_id);
+/* Returns whether one of the first `opened_count` transactions that the shard has opened has
+ * written to the table and is still open. */
+bool participant_has_writer(const struct shard *shard, uint64_t opened_count, uint32_t table_id);
 /* Frees all prepared transactions, because the replica's rows are being discarded. */
 void participant_forget(struct shard *shard);
 /* Ends this replica's work as primary. It refuses all waiting requests and drops the unconfirmed

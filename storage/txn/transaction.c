@@ -100,6 +100,7 @@ struct shard_txn *txn_new(struct shard *shard, struct writer_id id) {
     list_open(&txn->queued);
     list_open(&txn->waiters);
     arena_open(&txn->transaction_arena, shard->store->options.source, 0);
+    txn->ordinal = participants->opened_count++;
     list_push_last(&participants->transactions, &txn->link);
     CHECK(participant_find(shard, id) == NULL);
     txn->next_hash = map_find(&participants->by_hash, txn_hash(id));
@@ -181,16 +182,10 @@ void txn_note_table(struct shard_txn *txn, struct shard_table *table) {
     table->use_count++;
 }
 
-void participant_await(struct shard *shard) {
-    LIST_EACH(link, &shard->participants->transactions) {
-        CONTAINER_OF(link, struct shard_txn, link)->is_awaited = true;
-    }
-}
-
-bool participant_has_awaited(const struct shard *shard, uint32_t table_id) {
+bool participant_has_writer(const struct shard *shard, uint64_t opened_count, uint32_t table_id) {
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (txn->is_awaited && txn_has_table(txn, table_id)) return true;
+        if (txn->ordinal < opened_count && txn_has_table(txn, table_id)) return true;
     }
     return false;
 }

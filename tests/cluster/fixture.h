@@ -17,7 +17,7 @@
 #include "tests/storage/fake_disk.h"
 
 #define TEST_CLUSTER_NODES_MAX  8
-#define TEST_CLUSTER_FIBERS_MAX 16
+#define TEST_CLUSTER_FIBERS_MAX 48
 #define TEST_CLUSTER_MEMORY     (48u << 20)
 
 enum test_cluster_kind { TEST_CLUSTER_META, TEST_CLUSTER_STORE, TEST_CLUSTER_SQL };
@@ -62,6 +62,7 @@ struct test_cluster_fiber {
     struct cluster *cluster;
     void *argument;
     struct arena arena; /* Serves as the statement's arena. */
+    struct schema_pins pins;
     bool is_done;
 };
 

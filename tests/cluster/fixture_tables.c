@@ -85,6 +85,16 @@ const struct table *test_cluster_table(struct cluster *cluster, const char *name
     return table;
 }
 
+void test_cluster_pin(struct test_cluster_fiber *fiber, const char *name, enum pin_kind kind) {
+    fiber->pins.arena = &fiber->arena;
+    CHECK(schema_pin(fiber->cluster, &fiber->pins, test_cluster_table(fiber->cluster, name), kind));
+}
+
+void test_cluster_unpin(struct test_cluster_fiber *fiber) {
+    schema_unpin(fiber->cluster, &fiber->pins, 0);
+    fiber->pins = (struct schema_pins){0};
+}
+
 struct slice test_cluster_row(struct test_cluster_fiber *fiber, const struct table *table,
                               int64_t id, int64_t value) {
     struct value values[2] = {integer(id), integer(value)};

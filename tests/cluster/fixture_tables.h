@@ -19,6 +19,9 @@ MUST_USE enum status test_cluster_add_index(struct test_cluster_fiber *fiber, co
                                             const char *name, enum test_cluster_table_kind kind);
 /* Returns a table of the newest dictionary. Fails the test if it does not exist. */
 const struct table *test_cluster_table(struct cluster *cluster, const char *name);
+/* Pins the newest definition of a table, as a statement does, until test_cluster_unpin. */
+void test_cluster_pin(struct test_cluster_fiber *fiber, const char *name, enum pin_kind kind);
+void test_cluster_unpin(struct test_cluster_fiber *fiber);
 
 struct slice test_cluster_row(struct test_cluster_fiber *fiber, const struct table *table,
                               int64_t id, int64_t value);

@@ -8,6 +8,7 @@ cluster_tests = [
     'dictionary/ddl',
     'dictionary/dictionary',
     'dictionary/exchange',
+    'dictionary/jobs',
     'rpc/sql_peer',
     'temp_table/temp_table',
     'txn/named_lock',

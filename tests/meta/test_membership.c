@@ -195,7 +195,7 @@ static void say_learned(uint16_t node, uint32_t version) {
     struct message message = {.header = {.kind = MESSAGE_LEARNED,
                                          .from_node = node,
                                          .from_incarnation = meta_world_incarnation(&world, node)}};
-    message.learned = (struct learned){.node = node, .version = version, .in_use = version};
+    message.learned = (struct learned){.node = node, .version = version};
     meta_world_send(&world, &message);
 }
 

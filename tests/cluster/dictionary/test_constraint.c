@@ -223,10 +223,12 @@ Test(constraint, is_validated_after_earlier_writers_and_their_overlapping_writer
     }
 }
 
-/* Holds a dictionary version until the fiber is cancelled, like a slow statement. */
-static void hold_version(struct test_cluster_fiber *fiber) {
+/* Pins the table t until the fiber is cancelled, like a slow statement. */
+static void use_table(struct test_cluster_fiber *fiber) {
     struct schema *schema = schema_hold(fiber->cluster);
+    test_cluster_pin(fiber, "t", PIN_DEFINITION);
     while (waiter_wait(&fiber->waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
+    test_cluster_unpin(fiber);
     schema_release(fiber->cluster, schema);
 }
 
@@ -239,7 +241,7 @@ Test(constraint, is_removed_before_its_cancellation_is_reported) {
         struct writing writing = {"p", 0};
         test_cluster->ddl_wait_s = i / 2 % 2;
         struct test_cluster_fiber *slow =
-            begin(test_cluster, i < 4 ? write_and_stay : hold_version, &writing);
+            begin(test_cluster, i < 4 ? write_and_stay : use_table, &writing);
         struct test_cluster_fiber *requester = request(test_cluster, &adding);
         cr_assert_eq(adding.status, STATUS_BUSY);
         if (test_cluster->ddl_wait_s == 0) waiter_cancel(&requester->waiter, CANCEL_QUERY);
@@ -359,6 +361,7 @@ static bool keeps_the_death_secret(struct test_cluster *test_cluster,
 /* Plans an insert, and executes the old plan after the fiber is cancelled. */
 static void insert_later(struct test_cluster_fiber *fiber) {
     struct schema *schema = schema_hold(fiber->cluster);
+    test_cluster_pin(fiber, "t", PIN_DEFINITION);
     const struct table *table = test_cluster_table(fiber->cluster, "t");
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     while (waiter_wait(&fiber->waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
@@ -366,6 +369,7 @@ static void insert_later(struct test_cluster_fiber *fiber) {
     enum status inserted = test_cluster_insert(fiber, txn, table, 1, 1),
                 committed = test_cluster_commit(txn);
     *(enum status *)fiber->argument = inserted != STATUS_OK ? inserted : committed;
+    test_cluster_unpin(fiber);
     schema_release(fiber->cluster, schema);
 }
 

@@ -269,6 +269,7 @@ static void expect_unique(struct test_cluster_fiber *fiber) {
 static void write_meanwhile(struct test_cluster_fiber *fiber) {
     for (int64_t i = 0; i < 100; i++) {
         struct schema *schema = schema_hold(fiber->cluster);
+        test_cluster_pin(fiber, "t", PIN_DEFINITION);
         const struct table *table = schema_table(schema, TEST_CLUSTER_DATABASE, SLICE_LITERAL("t"));
         struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
         enum status status = test_cluster_delete(fiber, txn, table, i);
@@ -280,6 +281,7 @@ static void write_meanwhile(struct test_cluster_fiber *fiber) {
             txn_rollback(txn, &floor);
         CHECK(status == STATUS_OK || status == STATUS_OLD_SCHEMA || status == STATUS_DEADLOCK ||
               status == STATUS_ABORTED);
+        test_cluster_unpin(fiber);
         schema_release(fiber->cluster, schema);
     }
 }
@@ -539,8 +541,10 @@ static void insert_patiently(struct test_cluster_fiber *fiber, struct txn *txn,
     for (uint32_t i = 0; i < 2000 && status == STATUS_OLD_SCHEMA; i++) {
         if (i > 0) rest(fiber, 5000);
         struct schema *schema = schema_hold(fiber->cluster);
+        test_cluster_pin(fiber, "t", PIN_DEFINITION);
         status = test_cluster_insert(fiber, txn, test_cluster_table(fiber->cluster, "t"),
                                      steady->next_id, 1);
+        test_cluster_unpin(fiber);
         schema_release(fiber->cluster, schema);
     }
     cr_assert_eq(status, STATUS_OK, "%s", status_name(status));

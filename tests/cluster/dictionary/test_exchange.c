@@ -137,15 +137,17 @@ Test(exchange, is_atomic_if_its_daemon_dies) {
     }
 }
 
-/* Both tables refuse writes while a statement still holds the old dictionary (EXCHANGE-2). */
+/* Both tables refuse writes while a statement still uses an old definition (EXCHANGE-2). */
 static void exchange_beside_a_reader(struct test_cluster_fiber *fiber) {
     const struct ddl_copying copying = prepare(fiber);
     struct schema *older = schema_hold(fiber->cluster);
+    test_cluster_pin(fiber, "parted", PIN_DEFINITION);
     CHECK(cluster_ddl_copied(fiber->cluster, &fiber->waiter, &copying, STATUS_OK) == STATUS_OK);
     CHECK(test_cluster_insert_now(fiber, test_cluster_table(fiber->cluster, "plain"), 3, 3) ==
           STATUS_OLD_SCHEMA);
     CHECK(test_cluster_insert_now(fiber, test_cluster_table(fiber->cluster, "parted"), 3, 3) ==
           STATUS_OLD_SCHEMA);
+    test_cluster_unpin(fiber);
     schema_release(fiber->cluster, older);
 }
 

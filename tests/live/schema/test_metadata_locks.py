@@ -104,14 +104,12 @@ def test_later_statements_queue_until_a_kill(ports):
 
 def test_accounts_change_while_a_table_change_waits(ports):
     sleeper, changer, watcher = fresh(ports)
-    slept = sleeper.start("DO SLEEP(60)")
-    assert wait_until(lambda: watcher.rows("SELECT 1 FROM information_schema.processlist WHERE info = 'DO SLEEP(60)'")), \
-        "it does not run"
-    changed = changer.start("ALTER TABLE t ADD KEY (v, id)")
-    watcher.do("SET lock_wait_timeout = 1")
+    sleeper.do("CREATE TABLE elder (id INT PRIMARY KEY)", "INSERT INTO elder VALUES (1)")
+    slept = sleeper.start("DELETE FROM elder WHERE GET_LOCK('asleep', 0) AND SLEEP(60)")
+    assert wait_until(lambda: watcher.rows("SELECT IS_USED_LOCK('asleep')")[0][0]), "it does not run"
+    changed = changer.start("CREATE TABLE junior (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES elder (id))")
     try:
-        assert wait_until(lambda: watcher.error("CREATE OR REPLACE VIEW queued AS SELECT 1") == 1205), \
-            "no change is under way"
+        assert wait_until(lambda: watcher.rows("SHOW TABLES LIKE 'junior'")), "no change is under way"
         error = watcher.error("SET lock_wait_timeout = 10", "CREATE USER intruder", "GRANT ALL ON d.* TO intruder",
                               "ALTER USER intruder ACCOUNT LOCK", "REVOKE ALL ON d.* FROM intruder", "DROP USER intruder")
         assert error is None and not changed.done(), f"the accounts cannot be changed: {error}"

@@ -1,0 +1,250 @@
+/* claim.c: decides which DDL requests may run beside the schema change jobs in progress.
+ *
+ * This is conservative two-phase locking (Bernstein, Hadzilacos and Goodman, "Concurrency Control
+ * and Recovery in Database Systems", section 3.4). A request claims all names that it depends on
+ * before it starts, and a job keeps its claims until it ends. Jobs therefore never wait for each
+ * other once they have started. Claims are derived from the job, so they need not be stored.
+ *
+ *     request                  exclusive                        shared
+ *     any job                  its tables, their constraints    their parents, the databases of all
+ *                                                               these, and the whole dictionary
+ *     DROP and RENAME TABLE    old and new names, constraints   the parents
+ *     CREATE and ALTER VIEW    its name
+ *     DROP DATABASE            the database
+ *     a table lock             a locked database or dictionary  the locked tables
+ *
+ *   (CLAIM-1) A job writes back definitions that it read when it began. That is safe because no
+ *       other request changes them meanwhile. Renaming a parent or its columns rewrites the
+ *       children, so the job of a child claims its parents.
+ *   (CLAIM-2) A SQL daemon checks a new definition against its parents and against the constraint
+ *       names of other tables. If one of these names has changed since the dictionary version of
+ *       that check, the request is refused with OLD_SCHEMA and the daemon checks again.
+ *   (CLAIM-3) A claim is a hash of the name. A collision only causes a needless wait or check.
+ */
+#include <stdlib.h>
+
+#include "base/grow.h"
+#include "base/hash.h"
+#include "meta/job_private.h"
+#include "row/table/object_name.h"
+
+enum claim_space { OF_DICTIONARY, OF_DATABASE, OF_TABLE, OF_CHECK, OF_FOREIGN_KEY };
+
+/* A set of claims under construction. */
+struct claimant {
+    const struct meta_dictionary *dictionary;
+    struct arena *arena;
+    struct claims claims;
+    uint32_t capacity;
+};
+
+static uint64_t key_of(enum claim_space space, struct slice database, struct slice name) {
+    return hash_bytes_seeded(name, hash_bytes_seeded(database, space));
+}
+
+static void claim(struct claimant *claimant, uint64_t key, uint8_t flags) {
+    struct claims *claims = &claimant->claims;
+    claims->items = array_grow(claimant->arena, claims->items, claims->count, &claimant->capacity,
+                               sizeof *claims->items);
+    claims->items[claims->count++] = (struct claim){key, flags};
+}
+
+static int claim_order(const void *a, const void *b) {
+    uint64_t first = ((const struct claim *)a)->key, second = ((const struct claim *)b)->key;
+    return (first > second) - (first < second);
+}
+
+/* Sorts the claims, and merges those of the same name. */
+static struct claims claimant_finish(struct claimant *claimant) {
+    struct claims claims = claimant->claims;
+    uint32_t count = 0;
+    if (claims.count > 0) qsort(claims.items, claims.count, sizeof *claims.items, claim_order);
+    for (uint32_t i = 0; i < claims.count; i++) {
+        if (count > 0 && claims.items[count - 1].key == claims.items[i].key)
+            claims.items[count - 1].flags |= claims.items[i].flags;
+        else
+            claims.items[count++] = claims.items[i];
+    }
+    claims.count = count;
+    return claims;
+}
+
+/* ---- the claims of a table ---- */
+
+/* Constraint names are compared without regard to the case of ASCII letters. */
+static void claim_constraint(struct claimant *claimant, enum claim_space space,
+                             struct slice database, struct slice name) {
+    uint8_t *lower = arena_alloc(claimant->arena, name.size + 1);
+    for (size_t i = 0; i < name.size; i++) {
+        bool is_upper = name.data[i] >= 'A' && name.data[i] <= 'Z';
+        lower[i] = is_upper ? (uint8_t)(name.data[i] + 32) : name.data[i];
+    }
+    claim(claimant, key_of(space, database, slice_of(lower, name.size)),
+          CLAIM_EXCLUSIVE | CLAIM_CHECKED);
+}
+
+/* Claims the parents of an encoded definition, and the names of its constraints in `database`. */
+static void claim_constraints(struct claimant *claimant, struct slice database,
+                              struct slice bytes) {
+    struct table_definition table;
+    /* A malformed definition needs no claims, because its request is refused. */
+    if (table_read_constraints(bytes, claimant->arena, &table) != STATUS_OK) return;
+    for (uint32_t i = 0; i < table.check_count; i++)
+        claim_constraint(claimant, OF_CHECK, database, table.checks[i].name);
+    for (uint32_t i = 0; i < table.foreign_key_count; i++) {
+        const struct foreign_key_definition *key = &table.foreign_keys[i];
+        claim_constraint(claimant, OF_FOREIGN_KEY, database, key->name);
+        claim(claimant, key_of(OF_TABLE, key->database, key->table), CLAIM_CHECKED);
+        claim(claimant, key_of(OF_DATABASE, key->database, SLICE_EMPTY), CLAIM_CHECKED);
+    }
+}
+
+/* Claims a name, and whatever the table that has this name now depends on. */
+static void claim_table(struct claimant *claimant, struct slice database, struct slice name) {
+    const struct meta_table *table = dictionary_table(claimant->dictionary, database, name);
+    claim(claimant, key_of(OF_TABLE, database, name), CLAIM_EXCLUSIVE);
+    claim(claimant, key_of(OF_DATABASE, database, SLICE_EMPTY), 0);
+    claim(claimant, key_of(OF_DICTIONARY, SLICE_EMPTY, SLICE_EMPTY), 0);
+    if (table != NULL) claim_constraints(claimant, database, table->definition_bytes);
+}
+
+static void claim_definition(struct claimant *claimant, struct slice bytes) {
+    struct table_head head;
+    if (bytes.size == 0 || table_read_head(bytes, &head) != STATUS_OK) return;
+    claim_table(claimant, head.database, head.name);
+    claim_constraints(claimant, head.database, bytes);
+}
+
+struct claims claims_of_job(const struct meta_dictionary *dictionary, const struct job *job,
+                            struct arena *arena) {
+    struct claimant claimant = {.dictionary = dictionary, .arena = arena};
+    claim_definition(&claimant, job->current);
+    claim_definition(&claimant, job->target);
+    claim_definition(&claimant, job->partitioned);
+    return claimant_finish(&claimant);
+}
+
+/* ---- the claims of a request ---- */
+
+static void claim_renames(struct claimant *claimant, struct slice renames) {
+    struct reader reader = reader_of(renames);
+    struct pack_rename rename;
+    while (unpack_rename(&reader, &rename)) {
+        const struct meta_table *table =
+            dictionary_table(claimant->dictionary, rename.database, rename.name);
+        claim_table(claimant, rename.database, rename.name);
+        claim_table(claimant, rename.new_database, rename.new_name);
+        if (table != NULL)
+            claim_constraints(claimant, rename.new_database, table->definition_bytes);
+    }
+}
+
+static void claim_partitioned(struct claimant *claimant, struct slice request) {
+    struct reader reader = reader_of(request);
+    const struct meta_table *table = map_find(&claimant->dictionary->tables, reader_u32(&reader));
+    if (table != NULL) claim_table(claimant, table->database, table->name);
+}
+
+/* Claims the names that a table lock covers, so that it is not granted in the middle of a job. */
+static void claim_locked(struct claimant *claimant, struct slice names) {
+    struct reader reader = reader_of(names);
+    while (!reader.failed && reader_left(&reader) > 0) {
+        struct slice database = reader_slice(&reader);
+        struct slice name = reader_slice(&reader);
+        enum claim_space space = database.size > 0 ? OF_DATABASE : OF_DICTIONARY;
+        if (name.size > 0)
+            claim(claimant, key_of(OF_TABLE, database, name), 0);
+        else
+            claim(claimant, key_of(space, database, name), CLAIM_EXCLUSIVE | CLAIM_WIDE);
+    }
+}
+
+static void claim_request(struct claimant *claimant, const struct ddl *ddl) {
+    struct slice view;
+    switch ((enum ddl_kind)ddl->ddl_kind) {
+    case DDL_CREATE_TABLE:
+    case DDL_ALTER_TABLE:
+    case DDL_REBUILD_TABLE:
+        claim_table(claimant, ddl->database, ddl->name);
+        claim_constraints(claimant, ddl->database, ddl->definition);
+        return;
+    case DDL_EXCHANGE_PARTITION:
+        claim_table(claimant, ddl->database, ddl->name);
+        claim_partitioned(claimant, ddl->definition);
+        return;
+    case DDL_TRUNCATE_TABLE:
+    case DDL_DROP_TABLE: claim_table(claimant, ddl->database, ddl->name); return;
+    case DDL_RENAME_TABLE: claim_renames(claimant, ddl->definition); return;
+    case DDL_DROP_DATABASE:
+        claim(claimant, key_of(OF_DATABASE, ddl->database, SLICE_EMPTY),
+              CLAIM_EXCLUSIVE | CLAIM_WIDE);
+        return;
+    case DDL_ADD_OBJECT:
+    case DDL_PUT_OBJECT:
+        if (object_is_view(ddl->name, &view))
+            claim(claimant, key_of(OF_TABLE, ddl->database, view), CLAIM_EXCLUSIVE);
+        return;
+    case DDL_LIST:
+    case DDL_REQUIRE_TABLE:
+    case DDL_CREATE_DATABASE:
+    case DDL_DROP_OBJECT:
+    case DDL_FILLED:
+    case DDL_UNFILLABLE: return;
+    }
+}
+
+struct claims claims_of_request(const struct meta_dictionary *dictionary, const struct ddl *ddl,
+                                struct arena *arena) {
+    struct claimant claimant = {.dictionary = dictionary, .arena = arena};
+    struct ddl_parts parts = ddl_parts_of(ddl);
+    struct ddl part;
+    while (ddl_parts_next(&parts, &part)) claim_request(&claimant, &part);
+    claim_renames(&claimant, ddl->rename);
+    claim_locked(&claimant, ddl->locked_names);
+    return claimant_finish(&claimant);
+}
+
+/* ---- conflicts ---- */
+
+bool claims_conflict(const struct claims *wanted, const struct claims *held) {
+    for (uint32_t i = 0; i < wanted->count && held->count > 0; i++) {
+        const struct claim *own = &wanted->items[i];
+        const struct claim *other =
+            bsearch(own, held->items, held->count, sizeof *held->items, claim_order);
+        if (other != NULL && ((own->flags | other->flags) & CLAIM_EXCLUSIVE) != 0) return true;
+    }
+    return false;
+}
+
+void claims_add_wide(struct claims *to, const struct claims *from, struct arena *arena) {
+    struct claimant claimant = {.arena = arena, .claims = *to, .capacity = to->count};
+    for (uint32_t i = 0; i < from->count; i++) {
+        struct claims one = {&from->items[i], 1};
+        if ((one.items->flags & CLAIM_WIDE) != 0 && !claims_conflict(&one, to))
+            claim(&claimant, one.items->key, one.items->flags);
+    }
+    if (claimant.claims.count > to->count) *to = claimant_finish(&claimant);
+}
+
+/* ---- names that have changed (CLAIM-2) ---- */
+
+void claims_note_change(struct changes *changes, const struct claims *claims, uint32_t version) {
+    for (uint32_t i = 0; i < claims->count; i++)
+        if ((claims->items[i].flags & CLAIM_EXCLUSIVE) != 0)
+            changes->name_versions[claims->items[i].key % NAME_VERSION_COUNT] = version;
+}
+
+void claims_forget_changes(struct changes *changes, uint32_t version) {
+    for (uint32_t i = 0; i < NAME_VERSION_COUNT; i++) changes->name_versions[i] = version;
+}
+
+bool claims_have_changed(const struct changes *changes, const struct claims *claims,
+                         uint32_t since_version) {
+    for (uint32_t i = 0; i < claims->count; i++) {
+        const struct claim *one = &claims->items[i];
+        if ((one->flags & CLAIM_CHECKED) != 0 &&
+            changes->name_versions[one->key % NAME_VERSION_COUNT] > since_version)
+            return true;
+    }
+    return false;
+}
