@@ -80,6 +80,7 @@ static bool has_newer_child(const struct decision *decision, uint32_t based_on,
                             const struct slice_map *dropped) {
     uint64_t cursor = 0;
     if (based_on == 0 || dropped->count == 0) return false;
+    if (based_on >= decision->state->dictionary.child_version_max) return false;
     for (const struct meta_table *table;
          (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
         struct table_definition child;

@@ -104,7 +104,7 @@ uint64_t foreign_keys_rename_bytes(const struct decision *decision,
 bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl) {
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
     uint64_t cursor = 0;
-    if (ddl->based_on == 0 || ddl->based_on >= dictionary->version) return false;
+    if (ddl->based_on == 0 || ddl->based_on >= dictionary->child_version_max) return false;
     for (const struct meta_table *table;
          (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;) {
         struct table_definition child;

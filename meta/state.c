@@ -327,6 +327,8 @@ static enum status apply_table(struct meta_state *state, uint64_t id, struct rea
     table->id = (uint32_t)id;
     table->version = version;
     table->next_index_id = next_index_id;
+    if (head.foreign_key_count > 0)
+        state->dictionary.child_version_max = MAX(state->dictionary.child_version_max, version);
     table_forget(state, id);
     map_put(&state->dictionary.tables, id, table);
     slice_map_put(&state->dictionary.by_name, table->key, table);

@@ -122,6 +122,9 @@ struct meta_done {
 
 struct meta_dictionary {
     uint32_t version, next_table_id;
+    /* No table with a foreign key has changed after this version. Most requests thus need not
+     * search the tables for a child that is newer than their plan. */
+    uint32_t child_version_max;
     struct slice_map databases; /* Maps a name to its struct meta_database. */
     struct map tables;          /* Maps a table id to its struct meta_table. */
     struct slice_map by_name;   /* Maps meta_table.key to its struct meta_table. */
