@@ -24,6 +24,8 @@ static bool members_are_kept(const struct column_type *from, const struct column
     return true;
 }
 
+/* Returns whether the values of `from` have the same stored bytes and the same index keys in `to`.
+ */
 static bool type_is_kept(const struct column_type *from, const struct column_type *to) {
     return from->kind == to->kind && from->flags == to->flags && from->precision == to->precision &&
            from->scale == to->scale && from->collation == to->collation && from->srid == to->srid &&
@@ -37,19 +39,72 @@ static bool fixed_width_is_kept(const struct column_type *from, const struct col
     return true;
 }
 
-enum status alter_check(const struct table_definition *now, const struct table_definition *target) {
-    if (target->column_count < now->column_count) return STATUS_UNSUPPORTED;
-    if (target->column_count > now->column_count && table_row_id_column(now) >= 0)
-        return STATUS_UNSUPPORTED; /* The hidden row id column must stay last. */
-    for (uint32_t i = 0; i < now->column_count; i++) {
-        const struct column_type *from = &now->columns[i].type, *to = &target->columns[i].type;
-        if (!type_is_kept(from, to) || !fixed_width_is_kept(from, to)) return STATUS_UNSUPPORTED;
+/* Returns whether a column of `now` is part of an index or chooses the partition. */
+static bool column_is_keyed(const struct table_definition *now, uint32_t column) {
+    for (uint32_t i = 0; i < now->index_count; i++)
+        for (uint32_t p = 0; p < now->indexes[i].part_count; p++)
+            if (now->indexes[i].parts[p].column == column) return true;
+    return partitioning_has_column(now->partitioning, column);
+}
+
+/* Returns whether the stored values of a column are valid for the type `to`. A column without index
+ * keys may also become nullable, because the rows of each row version have their own null bitmap.
+ */
+static bool column_is_kept(const struct table_definition *now, uint32_t column,
+                           const struct column_type *to) {
+    struct column_type from = now->columns[column].type;
+    if (column_type_is_nullable(to) && !column_is_keyed(now, column))
+        from.flags &= (uint8_t)~COLUMN_NOT_NULL;
+    return type_is_kept(&from, to) && fixed_width_is_kept(&from, to);
+}
+
+/* Returns whether `target` can read the stored rows. A column that has an index cannot be dropped,
+ * because the index must be maintained until the last step, in case the change is rolled back. */
+static bool columns_are_kept(const struct table_definition *now,
+                             const struct table_definition *target, struct arena *arena) {
+    int32_t *sources = arena_array(arena, int32_t, target->column_count);
+    for (uint32_t i = 0; i < target->column_count; i++) {
+        sources[i] = table_same_column(target, i, now);
+        const struct column_definition *column = &target->columns[i];
+        bool is_readable =
+            sources[i] >= 0
+                ? column_is_kept(now, (uint32_t)sources[i], &column->type)
+                : column_type_is_nullable(&column->type) || !value_is_null(&column->absent_value);
+        if (!is_readable) return false;
     }
-    const struct index_definition *from = &now->indexes[0], *to = &target->indexes[0];
-    if (from->part_count != to->part_count ||
+    for (uint32_t i = 0; i < now->column_count; i++)
+        if (table_same_column(now, i, target) < 0 && column_is_keyed(now, i)) return false;
+    struct table_definition expected = *target;
+    return table_inherit_slots(&expected, now, sources, arena) == STATUS_OK &&
+           table_same_slots(&expected, target);
+}
+
+/* Returns the index of `now` with its columns numbered as in `target`, which must have them. */
+static struct index_definition index_in_target(const struct index_definition *index,
+                                               const struct table_definition *now,
+                                               const struct table_definition *target,
+                                               struct arena *arena) {
+    struct index_definition moved = *index;
+    struct index_part *parts = arena_array(arena, struct index_part, index->part_count);
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        int32_t column = table_same_column(now, index->parts[i].column, target);
+        CHECK(column >= 0);
+        parts[i] = index->parts[i];
+        parts[i].column = (uint16_t)column;
+    }
+    moved.parts = parts;
+    return moved;
+}
+
+enum status alter_check(const struct table_definition *now, const struct table_definition *target,
+                        struct arena *arena) {
+    if (!columns_are_kept(now, target, arena)) return STATUS_UNSUPPORTED;
+    const struct index_definition from = index_in_target(table_primary(now), now, target, arena);
+    const struct index_definition *to = table_primary(target);
+    if (from.part_count != to->part_count ||
         now->partition_part_count != target->partition_part_count)
         return STATUS_UNSUPPORTED;
-    return memcmp(from->parts, to->parts, from->part_count * sizeof *from->parts) == 0
+    return memcmp(from.parts, to->parts, from.part_count * sizeof *from.parts) == 0
                ? STATUS_OK
                : STATUS_UNSUPPORTED;
 }
@@ -110,7 +165,7 @@ bool alter_next(const struct table_definition *now, const struct table_definitio
         uint8_t state;
         is_changed = true;
         if (!state_away(&now->indexes[i], &state)) continue;
-        indexes[count] = now->indexes[i];
+        indexes[count] = index_in_target(&now->indexes[i], now, target, arena);
         indexes[count++].state = state;
     }
     *next_out = *target;

@@ -255,6 +255,15 @@ void decision_put_drop(struct decision *decision, uint32_t table_id, const uint3
     decision->is_dictionary_changed = true;
 }
 
+void decision_put_reclaim(struct decision *decision, uint32_t table_id) {
+    struct buffer value = buffer_of(decision->arena);
+    pack_u32(&value, decision->dictionary_version);
+    buffer_append_byte(&value, 1);
+    decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, table_id),
+                 buffer_slice(&value));
+    decision->is_dictionary_changed = true;
+}
+
 void decision_end_drop(struct decision *decision, uint32_t table_id) {
     decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, table_id), SLICE_EMPTY);
     decision->is_dictionary_changed = true;

@@ -334,8 +334,9 @@ static void drop_begin(struct controller *controller, const struct meta_drop *dr
     struct changes *changes = &controller->changes;
     /* Send the drop to every shard. A shard that never had the table answers OK. */
     run_begin(controller, &changes->drop_run, MAP_DEFAULT);
-    struct schema_item item = {
-        .change = SCHEMA_DROP, .table_id = drop->table_id, .version = drop->version};
+    struct schema_item item = {.change = drop->is_of_columns ? SCHEMA_RECLAIM : SCHEMA_DROP,
+                               .table_id = drop->table_id,
+                               .version = drop->version};
     run_add(&changes->drop_run, &item);
     for (uint32_t i = 0; i < drop->index_table_count; i++) {
         item.table_id = drop->index_tables[i];
@@ -523,8 +524,13 @@ void dictionary_decide(struct controller *controller, struct decision *decision)
 
 void dictionary_on_decided(struct controller *controller) {
     struct changes *changes = &controller->changes;
-    if (changes->drop_table_id != 0 &&
-        map_find(&controller->state.dictionary.drops, changes->drop_table_id) == NULL) {
+    const struct meta_drop *drop =
+        changes->drop_table_id == 0
+            ? NULL
+            : map_find(&controller->state.dictionary.drops, changes->drop_table_id);
+    /* A later drop of more columns, or of the whole table, replaces the record that is being sent.
+     */
+    if (drop == NULL || drop->version != changes->drop_run.items[0].version) {
         changes->drop_table_id = 0;
         changes->drop_run.is_active = false;
     }

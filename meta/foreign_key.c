@@ -15,9 +15,16 @@ static bool foreign_key_names(const struct foreign_key_definition *foreign_key,
     return slice_equal(foreign_key->database, database) && slice_equal(foreign_key->table, name);
 }
 
+/* Returns the name that a column of `before` has in `after`, or an empty slice if it is dropped.
+ * Both must be definitions of the same stored rows. */
+static struct slice name_after(const struct table_definition *before, uint32_t column,
+                               const struct table_definition *after) {
+    int32_t place = table_same_column(before, column, after);
+    return place < 0 ? SLICE_EMPTY : after->columns[place].name;
+}
+
 /* Updates the names in one foreign key after its parent table's definition has changed from
- * `before` to `after`. Returns whether the key references that parent. The columns must have the
- * same positions in both definitions. */
+ * `before` to `after`. Returns whether the key references that parent. */
 static bool foreign_key_follow(struct foreign_key_definition *foreign_key,
                                const struct table_definition *before,
                                const struct table_definition *after, struct arena *arena) {
@@ -25,8 +32,8 @@ static bool foreign_key_follow(struct foreign_key_definition *foreign_key,
     struct slice *columns = arena_array(arena, struct slice, foreign_key->part_count);
     for (uint16_t i = 0; i < foreign_key->part_count; i++) {
         int32_t place = table_find_column(before, foreign_key->parent_columns[i]);
-        bool is_there = place >= 0 && place < after->column_count;
-        columns[i] = is_there ? after->columns[place].name : foreign_key->parent_columns[i];
+        struct slice name = place < 0 ? SLICE_EMPTY : name_after(before, (uint32_t)place, after);
+        columns[i] = name.size > 0 ? name : foreign_key->parent_columns[i];
     }
     foreign_key->database = after->database;
     foreign_key->table = after->name;
@@ -38,8 +45,10 @@ static bool has_other_names(const struct table_definition *before,
                             const struct table_definition *after) {
     if (!slice_equal(before->database, after->database) || !slice_equal(before->name, after->name))
         return true;
-    for (uint32_t i = 0; i < MIN(before->column_count, after->column_count); i++)
-        if (!slice_equal(before->columns[i].name, after->columns[i].name)) return true;
+    for (uint32_t i = 0; i < before->column_count; i++) {
+        struct slice name = name_after(before, i, after);
+        if (name.size > 0 && !slice_equal(before->columns[i].name, name)) return true;
+    }
     return false;
 }
 

@@ -115,7 +115,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     target->name = now->name;
     target->creation_version = now->creation_version;
     target->options = now->options;
-    enum status status = alter_check(now, target);
+    enum status status = alter_check(now, target, decision->arena);
     if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
     if (status != STATUS_OK) return status;
     if (!index_ids_suffice(table, target)) return STATUS_FULL;

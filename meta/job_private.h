@@ -186,7 +186,7 @@ bool job_requester_is_live(const struct controller *controller, const struct job
 /* Returns STATUS_OK if the stored rows are also valid under `target`. Returns STATUS_UNSUPPORTED if
  * they would have to be rewritten. */
 MUST_USE enum status alter_check(const struct table_definition *now,
-                                 const struct table_definition *target);
+                                 const struct table_definition *target, struct arena *arena);
 /* Computes in the arena the table definition for the next step of an online ALTER TABLE from `now`
  * to `target`. Returns false if no index or constraint changes its state in that step. */
 bool alter_next(const struct table_definition *now, const struct table_definition *target,

@@ -344,6 +344,7 @@ static enum status apply_drop(struct meta_state *state, uint64_t id, struct read
     drop = state->source->take(state->source, sizeof *drop);
     *drop = (struct meta_drop){.table_id = (uint32_t)id};
     drop->version = reader_u32(reader);
+    if (reader_left(reader) == 1) drop->is_of_columns = reader_u8(reader) != 0;
     while (reader_left(reader) > 0 && drop->index_table_count < TABLE_INDEX_COUNT_MAX)
         drop->index_tables[drop->index_table_count++] = reader_u32(reader);
     map_put(drops, id, drop);

@@ -24,6 +24,7 @@
  *     owner/KIND KEY      the account that is charged for that entry (meta/owner.h)
  *     job, job/00001      the schema changes in progress in slots 0, 1, .. (meta/job.c)
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
+ *                         or: u32 first version without some of the table's columns, u8 1
  *     done/00017          a recent DDL result: u64 sequence number, u64 nonce, u8 status,
  *                         u32 version, u32 table
  *     done                the results that an older release has stored, without sequence numbers
@@ -106,12 +107,14 @@ struct meta_object {
     struct slice bytes;
     uint32_t version;
 };
-/* A dropped table whose rows the shards still have to delete. */
+/* A dropped table whose rows the shards still have to delete, or a table whose dropped columns they
+ * may free. */
 struct meta_drop {
     uint32_t table_id;
     uint32_t version;
     uint32_t index_tables[TABLE_INDEX_COUNT_MAX];
     uint32_t index_table_count;
+    bool is_of_columns; /* The table stays, and only its dropped columns are freed. */
 };
 /* The result of a finished DDL request, kept so that a repeated request gets the same reply. */
 struct meta_done {
@@ -216,6 +219,8 @@ void decision_put_drop(struct decision *decision, uint32_t table_id, const uint3
  * NULL, all are dropped (stored.c). */
 void stored_drop(struct decision *decision, const struct table_definition *before,
                  const struct table_definition *after);
+/* Schedules the message that lets the shards free the dropped columns of a physical table. */
+void decision_put_reclaim(struct decision *decision, uint32_t table_id);
 void decision_end_drop(struct decision *decision, uint32_t table_id);
 /* Remembers the text of an accepted request until decision_put_done ends that request. If it ends
  * with STATUS_OK, the text becomes a row of the dictionary's history. */

@@ -11,6 +11,9 @@
  *   (STORED-3) A change that only adds or drops partitions leaves the definitions of the other
  *       partitions in the shards unchanged. This works because a shard accepts requests with a
  *       later schema version than its own.
+ *   (STORED-4) The shards get a definition before it is published, and a rollback needs the values
+ *       of the columns that it drops. So they get it marked as provisional, and the decision that
+ *       publishes it schedules the SCHEMA_RECLAIM that removes the mark (V8).
  */
 #include <stdlib.h>
 
@@ -103,6 +106,7 @@ void stored_clear_ids(struct table_definition *definition, struct arena *arena) 
         indexes[i].index_table_id = 0;
     }
     definition->indexes = indexes;
+    definition->slots = NULL; /* The new physical tables have no rows of earlier definitions. */
     if (definition->partitioning == NULL) return;
     struct partition_definition *items = stored_own_partitions(definition, arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++) items[i].table_id = 0;
@@ -164,12 +168,15 @@ static bool has_new_unique(const struct table_definition *after) {
 
 /* Returns whether two partitioning schemes map rows to partitions in the same way. For HASH and
  * KEY, that also depends on the number of partitions. */
-static bool levels_are_alike(const struct partitioning *old, const struct partitioning *new) {
+static bool levels_are_alike(const struct table_definition *before, const struct partitioning *old,
+                             const struct table_definition *after, const struct partitioning *new) {
     if (old == NULL || new == NULL) return old == new;
     if (new->kind < PARTITION_BY_RANGE && old->count != new->count) return false;
-    return old->kind == new->kind && old->column_count == new->column_count &&
-           ((old->flags ^ new->flags) & PARTITIONING_LINEAR) == 0 &&
-           memcmp(old->columns, new->columns, old->column_count * sizeof(uint16_t)) == 0;
+    if (old->kind != new->kind || old->column_count != new->column_count) return false;
+    for (uint32_t i = 0; i < old->column_count; i++)
+        if (table_slot_of(before, old->columns[i]) != table_slot_of(after, new->columns[i]))
+            return false;
+    return ((old->flags ^ new->flags) & PARTITIONING_LINEAR) == 0;
 }
 
 bool stored_may_change(const struct table_definition *before,
@@ -177,7 +184,9 @@ bool stored_may_change(const struct table_definition *before,
     const struct partitioning *old = before->partitioning, *new = after->partitioning;
     if (old == NULL || new == NULL) return old == new;
     if (has_new_unique(after)) return false;
-    if (!levels_are_alike(old, new) || !levels_are_alike(old->sub, new->sub)) return false;
+    if (!levels_are_alike(before, old, after, new) ||
+        !levels_are_alike(before, old->sub, after, new->sub))
+        return false;
     for (uint32_t i = 0; i < new->count; i++) {
         const struct partition_definition *item = &new->items[i];
         const struct partition_definition *same = partition_by_id(before, item->table_id);
@@ -219,36 +228,72 @@ bool stored_fit(const struct table_definition *definition, struct arena *arena) 
     return stored_bytes(definition, arena) <= STORED_BYTES_MAX;
 }
 
+static bool begins_row_version(const struct table_definition *before,
+                               const struct table_definition *after) {
+    return before != NULL && after != NULL && table_row_version(after) > table_row_version(before);
+}
+
+/* Returns whether a unique index's internal table needs a new definition, because one of its
+ * columns accepts more values than before. */
+static bool index_table_widens(const struct stored_change *change, uint32_t index,
+                               struct arena *arena) {
+    const uint16_t *columns;
+    const struct table_definition *after =
+        table_of_unique_index(change->definition, index, arena, &columns);
+    for (uint32_t i = 0; i < after->column_count; i++) {
+        int32_t old = table_same_column(change->definition, columns[i], change->before);
+        const struct column_type *type = &after->columns[i].type;
+        if (old < 0 || change->before->columns[old].type.length != type->length ||
+            change->before->columns[old].type.member_count != type->member_count)
+            return true;
+    }
+    return false;
+}
+
 /* Adds the SCHEMA messages for a changed table definition to the list `run`. New physical tables
  * come before altered ones, so that a shard that runs out of memory has altered nothing (STORED-2).
  */
 void stored_enter(struct schema_run *run, const struct stored_change *change) {
     const struct stored_ids before = ids_of(change->before, &run->run_arena);
+    struct table_definition altered = *change->definition;
+    struct table_slots provisional;
+    if (begins_row_version(change->before, &altered)) { /* STORED-4 */
+        provisional = *altered.slots;
+        provisional.is_provisional = 1;
+        altered.slots = &provisional;
+    }
+    bool is_altered[TABLE_INDEX_COUNT_MAX] = {change->alter != 0};
+    for (uint32_t i = 1; i < altered.index_count && change->before != NULL && is_altered[0]; i++)
+        is_altered[i] = altered.indexes[i].kind == INDEX_UNIQUE &&
+                        index_table_widens(change, i, &run->run_arena);
     for (int pass = 0; pass < 2; pass++) {
         struct stored_table stored = {0};
         while (table_next_stored(change->definition, &stored)) {
             bool is_there = ids_have(&before, stored.id);
             if (!is_there && pass == 0) enter_one(run, change->definition, &stored, change->make);
-            if (is_there && pass == 1 && stored.index == 0 && change->alter != 0)
-                enter_one(run, change->definition, &stored, change->alter);
+            if (is_there && pass == 1 && is_altered[stored.index])
+                enter_one(run, &altered, &stored, change->alter);
         }
     }
 }
 
 /* Schedules the drop of the physical tables that `before` has and `after` lacks. One drop record
  * covers a table or partition together with the internal tables of its unique indexes. Such an
- * internal table gets its own record if it is dropped alone. */
+ * internal table gets its own record if it is dropped alone. A table that only loses columns gets a
+ * record that frees their space (STORED-4). */
 void stored_drop(struct decision *decision, const struct table_definition *before,
                  const struct table_definition *after) {
     uint32_t index_tables[TABLE_INDEX_COUNT_MAX], count = 0;
     /* The dropped table or partition to which the ids in `index_tables` belong. */
     uint32_t rows_id = 0;
     const struct stored_ids kept = ids_of(after, decision->arena);
+    bool loses_columns = begins_row_version(before, after);
     struct stored_table stored = {0};
     while (table_next_stored(before, &stored)) {
         bool is_gone = !ids_have(&kept, stored.id);
         if (stored.index == 0) {
             if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
+            if (!is_gone && loses_columns) decision_put_reclaim(decision, (uint32_t)stored.id);
             rows_id = is_gone ? (uint32_t)stored.id : 0;
             count = 0;
         } else if (is_gone && rows_id != 0) {

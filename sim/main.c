@@ -56,6 +56,7 @@ static const struct {
     [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, SCENARIO_LOCK_ORDER},
     [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
+    [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
 };
 
 struct totals {
@@ -81,6 +82,7 @@ struct totals {
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \
     T(changes, "schema changes")                                                                   \
+    T(dropped_columns, "columns dropped")                                                          \
     T(table_locks, "table locks")                                                                  \
     T(daemon_pauses, "paused daemons declared dead")                                               \
     T(comparisons, "index comparisons")                                                            \
@@ -240,6 +242,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "xa") == 0) return SCENARIO_XA;
     if (strcmp(name, "named-locks") == 0) return SCENARIO_NAMED_LOCKS;
     if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
+    if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -257,7 +260,7 @@ static const char usage[] =
     "  --seed SEED     Run one seed twice, and check that both runs have the same trace.\n"
     "  --trace         With --seed, print every event to stderr.\n"
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
-    "                  limits. xa, named-locks, lock-order: that workload in every seed.\n"
+    "                  limits. xa, named-locks, lock-order, columns: that workload in every seed.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

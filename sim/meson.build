@@ -1,5 +1,6 @@
 sim_sources = files(
     'checker.c',
+    'column_client.c',
     'config_store.c',
     'cycle_client.c',
     'daemon_pause.c',

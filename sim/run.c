@@ -416,6 +416,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
         .snapshots = history->snapshots,
         .events = counts->events};
     const struct order_history *order = sim_cluster_order_history(run->sim_cluster);
+    result_out->dropped_columns = sim_cluster_column_history(run->sim_cluster)->drop_count;
     result_out->ordered_commits = order->commit_count;
     result_out->retractions = order->retract_count;
     result_out->prepared_scans = order->prepared_count;

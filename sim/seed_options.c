@@ -111,6 +111,27 @@ static void add_order_clients(struct random *random, enum scenario scenario,
     sim_cluster->faults.slow_unlock_rate = 50 * (uint32_t)random_below(random, 4);
 }
 
+/* Adds the clients that change columns. A step handles few rows, so that faults strike in the
+ * middle of the pass that frees a dropped column. The generator is passed by value, so that these
+ * draws do not shift the seed's other choices. */
+static void add_column_clients(struct random random, enum scenario scenario,
+                               struct sim_cluster_options *sim_cluster) {
+    random_open(&random, ~random_u64(&random));
+    bool has_others = sim_cluster->oltp_client_count > 0 || sim_cluster->has_ddl_clients ||
+                      sim_cluster->has_xa_clients || sim_cluster->has_lock_clients ||
+                      sim_cluster->has_order_clients;
+    if (scenario == SCENARIO_NARROW ? has_others || !random_chance(&random, 0.15)
+                                    : scenario != SCENARIO_COLUMNS)
+        return;
+    sim_cluster->has_column_clients = true;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+    sim_cluster->step_rows = doubled(&random, 8, 3);
+    sim_cluster->row_bytes_max = 14u << 10;
+    sim_cluster->value_part_bytes = doubled(&random, 4000, 2);
+    if (sim_cluster->part_bytes != 0) sim_cluster->part_bytes *= 8;
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
@@ -154,9 +175,10 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     if (scenario == SCENARIO_NARROW) add_ddl_clients(*random, &sim_cluster);
     if (scenario == SCENARIO_WIDE)
         draw_wide_limits(random, &sim_cluster);
-    else if (scenario != SCENARIO_LOCK_ORDER)
+    else if (scenario != SCENARIO_LOCK_ORDER && scenario != SCENARIO_COLUMNS)
         add_xa_and_locks(&side_random, scenario, &sim_cluster);
     add_order_clients(&side_random, scenario, &sim_cluster);
+    add_column_clients(side_random, scenario, &sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too
      * large for one message. */

@@ -14,6 +14,7 @@ enum scenario {
     SCENARIO_XA,
     SCENARIO_NAMED_LOCKS,
     SCENARIO_LOCK_ORDER,
+    SCENARIO_COLUMNS,
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

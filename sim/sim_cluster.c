@@ -37,6 +37,7 @@ struct sim_cluster {
     struct xa_history xa_history;
     struct lock_history lock_history;
     struct order_history order_history;
+    struct column_history column_history;
     struct checker checker;
     struct dictionary_checker dictionary_checker;
     struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX],
@@ -164,6 +165,7 @@ struct sql_node_machine {
     struct xa_client xa_clients[XA_ROLE_COUNT];
     struct lock_client lock_clients[LOCK_CLIENT_COUNT];
     struct order_client order_clients[ORDER_CLIENT_COUNT];
+    struct column_client column_clients[COLUMN_CLIENT_COUNT];
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -209,7 +211,8 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
     bool has_others = options->has_ddl_clients || options->has_xa_clients ||
-                      options->has_lock_clients || options->has_order_clients;
+                      options->has_lock_clients || options->has_order_clients ||
+                      options->has_column_clients;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
@@ -247,6 +250,12 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         lock_client_open(&sql_node->lock_clients[i], &sql_client, &sim_cluster->lock_history);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lock_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_column_clients && i < COLUMN_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct column_client *client = &sql_node->column_clients[i];
+        column_client_open(client, &sql_client, &sim_cluster->column_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }
     for (uint32_t i = 0; options->has_order_clients && i < ORDER_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
@@ -493,6 +502,9 @@ const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cl
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->lock_history;
 }
+const struct column_history *sim_cluster_column_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->column_history;
+}
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->order_history;
 }
@@ -574,6 +586,8 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
         return false;
     if (sim_cluster->options.has_order_clients && !sim_cluster->order_history.is_audited)
         return false;
+    if (sim_cluster->options.has_column_clients && !sim_cluster->column_history.is_audited)
+        return false;
     bool is_oltp_audited =
         sim_cluster->options.oltp_client_count == 0 || sim_cluster->oltp_history.is_audited;
     bool is_bulk_audited =
@@ -636,6 +650,11 @@ static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_
         history_violation(&sim_cluster->history, FOUND_MEMORY,
                           "idle shard %u keeps %lu bytes of old row versions", replica->shard,
                           (unsigned long)replica->garbage_bytes);
+    }
+    if (replica->dropped_bytes > 0) {
+        history_violation(&sim_cluster->history, FOUND_MEMORY,
+                          "idle shard %u keeps %lu bytes of dropped columns", replica->shard,
+                          (unsigned long)replica->dropped_bytes);
     }
     if (replica->schema_work_count > 0) {
         history_violation(&sim_cluster->history, FOUND_REST,

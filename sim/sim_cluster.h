@@ -12,6 +12,7 @@
 #include "meta/meta.h"
 #include "sim/bulk_client.h"
 #include "sim/checker.h"
+#include "sim/column_client.h"
 #include "sim/cycle_client.h"
 #include "sim/ddl_client.h"
 #include "sim/dictionary_checker.h"
@@ -39,7 +40,7 @@ struct sim_cluster_options {
     /* The numbers of key-value clients (sim/workload.h), OLTP clients and bulk clients in each SQL
      * daemon. */
     uint16_t client_count, oltp_client_count, bulk_client_count;
-    bool has_xa_clients, has_lock_clients, has_order_clients;
+    bool has_xa_clients, has_lock_clients, has_order_clients, has_column_clients;
     bool has_link_cuts; /* Enables long cuts of single links (sim/link_cut.h). */
     enum durability durability;
     enum planted_fault fault;
@@ -77,6 +78,7 @@ const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *si
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
+const struct column_history *sim_cluster_column_history(const struct sim_cluster *sim_cluster);
 /* Returns the checker that observes every step of the storage nodes. Its counters tell what the
  * nodes have done so far. */
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);

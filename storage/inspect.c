@@ -68,13 +68,15 @@ static void count_parts(const struct fragment *fragment, struct arena *scratch,
     bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
     for (; more; more = ordered_next(&cursor)) {
         const struct slice bytes = committed_bytes(fragment, ordered_row(&cursor));
-        counts->part_count += row_is_part(bytes);
+        const struct row_anchor *anchor = row_at(fragment_memory(fragment), ordered_row(&cursor));
+        counts->part_count +=
+            row_is_part(bytes) && !stub_part_is_dropped(fragment->schema->row, row_key(anchor));
         if (!row_is_stub(bytes)) continue;
         const struct stub stub = stub_open(bytes);
-        const struct row_anchor *anchor = row_at(fragment_memory(fragment), ordered_row(&cursor));
         for (struct stub_part part = {0}; stub_next_part(&stub, &part); key.size = 0) {
             stub_part_key(&stub, row_key(anchor), &part, &key);
             const struct slice name = buffer_slice(&key);
+            if (stub_part_is_dropped(fragment->schema->row, name)) continue; /* STUB-4 */
             uint32_t row = fragment_row_find(fragment, name, hash_bytes(name));
             counts->named_part_count++;
             counts->found_part_count += stub_has_part(&stub, name, committed_bytes(fragment, row));
@@ -82,11 +84,22 @@ static void count_parts(const struct fragment *fragment, struct arena *scratch,
     }
 }
 
+/* Returns a row in the newest row version, or nothing for a part of a dropped column. Replicas free
+ * dropped columns at their own pace, so only this form is the same on all of them. */
+static struct slice newest_form(const struct fragment *fragment, struct slice key,
+                                struct slice stored, struct arena *scratch) {
+    const struct row_layout *layout = fragment->schema->row;
+    if (row_is_part(stored)) return stub_part_is_dropped(layout, key) ? SLICE_EMPTY : stored;
+    return row_is_outdated(layout, stored) ? stub_renew(layout, stored, scratch) : stored;
+}
+
 uint64_t inspect_fragment_digest(const struct fragment *fragment) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     const struct memory *memory = fragment_memory(fragment);
     uint64_t digest = fragment->table_id;
     struct ordered_cursor cursor;
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
     bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
     for (; more; more = ordered_next(&cursor)) {
         const struct row_anchor *anchor = row_at(memory, ordered_row(&cursor));
@@ -96,12 +109,34 @@ uint64_t inspect_fragment_digest(const struct fragment *fragment) {
         if (at == MEMORY_NONE) continue;
         const struct version *version = version_at(memory, at);
         if (version_is_tombstone(version)) continue;
+        arena_reset(&scratch);
+        struct slice bytes = newest_form(fragment, row_key(anchor), version_row(version), &scratch);
+        if (bytes.size == 0) continue;
         digest = hash_bytes_seeded(row_key(anchor), digest);
-        digest = hash_bytes_seeded(version_row(version), digest);
+        digest = hash_bytes_seeded(bytes, digest);
         digest =
             hash_pair(digest, hash_pair(version_timestamp(version), version_position(version)));
     }
+    arena_close(&scratch);
     return digest;
+}
+
+uint64_t inspect_dropped_bytes(const struct fragment *fragment, struct arena *scratch) {
+    const struct memory *memory = fragment_memory(fragment);
+    uint64_t total = 0;
+    struct ordered_cursor cursor;
+    bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
+    for (; more; more = ordered_next(&cursor)) {
+        const struct slice key = row_key(row_at(memory, ordered_row(&cursor)));
+        const struct slice stored = committed_bytes(fragment, ordered_row(&cursor));
+        if (stored.size == 0) continue;
+        const struct arena_mark mark = arena_mark(scratch);
+        size_t kept = row_without_dropped(fragment, key, stored, scratch).size;
+        arena_release(scratch, &mark);
+        total += row_bytes_needed(key.size, stored.size);
+        total -= kept == 0 ? 0 : row_bytes_needed(key.size, kept);
+    }
+    return total;
 }
 
 /* ---- verification of one fragment ---- */
@@ -350,6 +385,7 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
         if (schema_find(&shard->schema, fragment->table_id) == NULL) continue;
         inspect_fragment_verify(fragment, scratch);
         count_parts(fragment, scratch, shard_out);
+        shard_out->dropped_bytes += inspect_dropped_bytes(fragment, scratch);
     }
     shard_out->digest = shard_digest(&shard->schema);
     return true;

@@ -26,8 +26,11 @@ bool inspect_row_next(const struct fragment *fragment, struct slice after,
                       struct inspect_row *row_out);
 
 /* Returns a hash of the newest committed version of every row (key, bytes, timestamp and position),
- * in key order and without tombstones. Equal replicas have equal digests. */
+ * in key order and without tombstones or dropped columns. Equal replicas have equal digests. */
 uint64_t inspect_fragment_digest(const struct fragment *fragment);
+/* Returns the memory that the newest committed versions would free by losing their dropped columns.
+ */
+uint64_t inspect_dropped_bytes(const struct fragment *fragment, struct arena *scratch);
 /* CHECKs that the fragment's hash index, ordered indexes and row versions agree with each other. It
  * takes O(n log n) time. */
 void inspect_fragment_verify(const struct fragment *fragment, struct arena *scratch);
@@ -53,10 +56,11 @@ struct inspect_shard {
     uint64_t applied, appended; /* log positions */
     /* hash of all tables and rows; replicas with equal `applied` must agree on it */
     uint64_t digest;
-    /* dropped tables that are not freed yet, plus running index backfills */
+    /* dropped tables that are not freed yet, plus running backfills and reclaiming passes */
     uint32_t schema_work_count;
     uint64_t transaction_count, lock_count;
     uint64_t garbage_bytes;
+    uint64_t dropped_bytes; /* memory that dropped columns still occupy */
     /* A row that is too long for one log record is stored as a short stub plus separate parts.
      * These fields count the committed parts that exist, the parts that a stub refers to, and the
      * parts that both exist and are referred to. The three counts are equal unless a transaction is

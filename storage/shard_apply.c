@@ -84,6 +84,9 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         store_want_turn_end(shard->store);
         if (record->schema.schema_change == SCHEMA_DROP)
             system_drop_sequence(shard, record->schema.table_id);
+        if (record->schema.schema_change == SCHEMA_RECLAIM && !shard_is_primary(shard) &&
+            store_has_fault(shard->store, FAULT_KEEP_DROPPED))
+            return STATUS_OK;
         return schema_apply(&shard->schema, &record->schema);
     case RECORD_LOW_WATERMARK:
         return outcome_low_watermark(&shard->outcomes, record->low_watermark.incarnation,

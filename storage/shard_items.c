@@ -18,6 +18,8 @@
  *   (SHARD-ITEMS-3) Only a replica that has discarded its data (COPY_EMPTY) has a log position
  *       without a term. A replica that loads such a checkpoint therefore knows that it needs a
  *       copy.
+ *   (SHARD-ITEMS-4) A table that is altered while its rows are read gets another TABLE item. The
+ *       later rows may have columns or a row version that the earlier definition cannot read.
  */
 #include "storage/log/redo.h"
 #include "storage/replica/backup.h"
@@ -58,8 +60,9 @@ struct shard_items {
     struct slice head; /* the part of the header that is not emitted yet */
     struct items_open *open;
     uint32_t open_count, open_next;
-    uint32_t table_id;    /* the table being scanned, or a lower bound for the next table's id */
-    struct buffer resume; /* the key after which the row scan resumes */
+    uint32_t table_id;      /* the table being scanned, or a lower bound for the next table's id */
+    uint32_t table_version; /* the schema version in that table's last TABLE item */
+    struct buffer resume;   /* the key after which the row scan resumes */
 };
 
 struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard) {
@@ -203,6 +206,15 @@ static void items_append_open(struct shard_items *scan, struct buffer *items) {
     scan->open_next++;
 }
 
+static void items_append_definition(struct shard_items *scan, const struct shard_table *table,
+                                    struct buffer *items) {
+    struct item item = {.kind = ITEM_TABLE,
+                        .table = {table->table_id, table->version,
+                                  schema_definition_of(&scan->shard->schema, table)}};
+    item_append(items, &item);
+    scan->table_version = table->version;
+}
+
 static void items_append_table(struct shard_items *scan, struct buffer *items) {
     CHECK(scan->stage == ITEMS_TABLES);
     const struct shard_table *table = schema_next(&scan->shard->schema, scan->table_id);
@@ -216,10 +228,7 @@ static void items_append_table(struct shard_items *scan, struct buffer *items) {
         scan->stage = ITEMS_DONE;
         return;
     }
-    struct item item = {.kind = ITEM_TABLE,
-                        .table = {table->table_id, table->version,
-                                  schema_definition_of(&scan->shard->schema, table)}};
-    item_append(items, &item);
+    items_append_definition(scan, table, items);
     scan->table_id = table->table_id;
     scan->resume.size = 0;
     scan->stage = ITEMS_ROWS;
@@ -250,6 +259,10 @@ static void items_append_batch(struct shard_items *scan, const struct fragment_b
 static bool items_append_rows(struct shard_items *scan, struct buffer *items, size_t room) {
     const struct shard_table *table = schema_peek(&scan->shard->schema, scan->table_id);
     if (table == NULL) return false; /* the table was dropped during the scan */
+    if (table->version != scan->table_version) {
+        items_append_definition(scan, table, items); /* SHARD-ITEMS-4 */
+        return true;
+    }
     struct fragment_row rows[ITEMS_BATCH_ROWS];
     struct fragment_scan rows_scan = {
         .fragment = table->fragment,

@@ -66,6 +66,7 @@ enum planted_fault {
     FAULT_SKIP_CHANGES, /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     /* In the `replicated` mode, a dictionary change counts as stored before its sync (V7). */
     FAULT_UNSYNCED_DICTIONARY,
+    FAULT_KEEP_DROPPED, /* a backup never frees the values of dropped columns (V8) */
     FAULT_COUNT
 };
 

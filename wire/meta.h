@@ -153,6 +153,9 @@ enum schema_change {
      * From then on the shard refuses the SQL daemons that were declared dead by that revision (V5).
      */
     SCHEMA_FENCE = 8,
+    /* Says that the table's definitions up to `version` are published, so that the shard may free
+     * the values of their dropped columns (V8). It waits for no transaction. */
+    SCHEMA_RECLAIM = 9,
 };
 #define SCHEMA_FIELDS(F)                                                                           \
     F(u8, schema_change)                                                                           \

@@ -97,7 +97,8 @@ static enum status part_fetch(const struct overflow *overflow, const struct stub
  * the scan's projection, which may be as large again. */
 static enum status overflow_check_room(const struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
-    size_t size = stub_whole_bytes(&overflow->stub, scan->own_program.program);
+    size_t size =
+        stub_whole_bytes(&overflow->stub, scan->spec.table->layout, scan->own_program.program);
     if (size > ROW_BYTES_MAX + overflow->stub.row.size) return STATUS_CORRUPT;
     return arena_has_room(scan->arena, 2 * size) ? STATUS_OK : STATUS_FULL;
 }

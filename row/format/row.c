@@ -3,18 +3,18 @@
  *   | u16 count, top bit: wide | null bitmap | fixed part | end offsets | variable part |
  *   0                          2             f            e             v
  *
- *   f = 2 + bytes for null_before[count] bits
- *   e = f + fixed_before[count]
- *   v = e + variable_before[count] * the size of an end offset
+ *   f = 2 + bytes for shapes[count].null_count bits
+ *   e = f + shapes[count].fixed_bytes
+ *   v = e + shapes[count].variable_count * the size of an end offset
  *
- * The layout keeps these three prefix sums for every column count. So the same code reads an old
- * row that ends before the columns that were added later.
+ * The layout keeps a shape for every slot count (row_layout.c). So the same code reads an old row
+ * that lacks the columns that were added later, or still has those that were dropped.
  *
- *   (ROW-1) The encoding is canonical. Trailing columns that equal their absent_value are omitted.
- *       A NULL has zeroed or no bytes. The wide flag is set only if the variable part exceeds
- *       65,535 bytes.
- *   (ROW-2) A NOT NULL column without an absent_value is always stored, and so are all columns
- *       before it.
+ *   (ROW-1) The encoding is canonical within a row version, and the encoder always writes the
+ *       newest version. Trailing columns that equal their absent_value are omitted. A NULL has
+ *       zeroed or no bytes. The wide flag is set only if the variable part exceeds 65,535 bytes.
+ *   (ROW-2) A NOT NULL column without an absent_value is always stored, and so are all slots before
+ *       it.
  *   (ROW-3) The reading functions trust a row, which must come from row_encode or have passed
  *       row_verify.
  */
@@ -29,130 +29,6 @@
 #define ROW_NARROW_BYTES_MAX 65535u
 #define PROJECT_STACK_COUNT  64
 #define YEAR_BASE            1900
-
-static_assert(TABLE_COLUMN_COUNT_MAX <= ROW_COUNT_MASK, "the header's count has 13 bits");
-
-/* --- layouts --- */
-
-static uint8_t integer_width(uint8_t kind) {
-    switch (kind) {
-    case COLUMN_TINYINT: return 1;
-    case COLUMN_SMALLINT: return 2;
-    case COLUMN_MEDIUMINT: return 3;
-    case COLUMN_INT: return 4;
-    default: return 8;
-    }
-}
-
-static void column_reads(struct row_column *column, enum row_read read, uint32_t width) {
-    column->read = (uint8_t)read;
-    column->width = (uint8_t)width;
-}
-
-void row_column_of_type(struct row_column *column, const struct column_type *type) {
-    bool has_fraction = type->scale > 0;
-    *column = (struct row_column){.read = READ_NULL};
-    column->type = *type;
-    column->scale = type->scale;
-    column->collation = type->collation;
-    column->is_nullable = column_type_is_nullable(type);
-    if (column_kind_is_integer(type->kind)) {
-        enum row_read read = column_type_is_unsigned(type) ? READ_UINT : READ_INT;
-        column_reads(column, read, integer_width(type->kind));
-        return;
-    }
-    switch (type->kind) {
-    case COLUMN_FLOAT: column_reads(column, READ_FLOAT, 4); return;
-    case COLUMN_DOUBLE: column_reads(column, READ_DOUBLE, 8); return;
-    case COLUMN_DECIMAL: {
-        uint32_t width = decimal_bytes(type->precision);
-        column_reads(column, width <= 8 ? READ_DECIMAL : READ_DECIMAL_LARGE, width);
-        return;
-    }
-    case COLUMN_DATE: column_reads(column, READ_DATE, 3); return;
-    case COLUMN_TIME:
-        column_reads(column, has_fraction ? READ_TIME_US : READ_TIME_S, has_fraction ? 6 : 3);
-        return;
-    case COLUMN_DATETIME:
-        column_reads(column, has_fraction ? READ_DATETIME_US : READ_DATETIME_S,
-                     has_fraction ? 8 : 5);
-        return;
-    case COLUMN_TIMESTAMP:
-        column_reads(column, has_fraction ? READ_TIMESTAMP_US : READ_TIMESTAMP_S,
-                     has_fraction ? 8 : 4);
-        return;
-    case COLUMN_YEAR: column_reads(column, READ_YEAR, 1); return;
-    case COLUMN_BIT: column_reads(column, READ_BIT, (type->length + 7) / 8); return;
-    case COLUMN_ENUM: column_reads(column, READ_ENUM, type->member_count > 255 ? 2 : 1); return;
-    case COLUMN_SET: column_reads(column, READ_SET, (type->member_count + 7u) / 8); return;
-    case COLUMN_BINARY: column_reads(column, READ_BINARY, type->length); return;
-    case COLUMN_JSON: column_reads(column, READ_JSON, 0); return;
-    case COLUMN_NULL:
-        column_reads(column, READ_NULL, 0);
-        column->is_nullable = true;
-        return;
-    default: column_reads(column, READ_STRING, 0); return;
-    }
-}
-
-static struct row_layout *layout_new(uint32_t count, struct arena *arena,
-                                     struct row_column **columns_out) {
-    CHECK(count <= TABLE_COLUMN_COUNT_MAX);
-    struct row_layout *layout = arena_new(arena, struct row_layout);
-    *columns_out = arena_alloc_zeroed(arena, (count + 1) * sizeof(struct row_column));
-    layout->column_count = count;
-    layout->columns = *columns_out;
-    return layout;
-}
-
-/* Computes the prefix sums that locate each column. Call it after all columns are set. */
-static void layout_finish(struct row_layout *layout, struct row_column *columns) {
-    struct row_column *column = columns;
-    for (uint32_t i = 0; i < layout->column_count; i++, column++) {
-        bool is_variable = row_read_is_variable(column->read);
-        column[1].null_before = (uint16_t)(column->null_before + column->is_nullable);
-        column[1].variable_before = (uint16_t)(column->variable_before + is_variable);
-        column[1].fixed_before = column->fixed_before + (is_variable ? 0u : column->width);
-        bool must_store = !column->is_nullable && column->absent_value.kind == VALUE_NULL;
-        /* This column and all before it are stored in every row (ROW-2). */
-        if (must_store) layout->stored_count_min = i + 1;
-    }
-    layout->null_count = column->null_before;
-    layout->variable_count = column->variable_before;
-    layout->fixed_bytes = column->fixed_before;
-}
-
-struct row_layout *row_layout_of_table(const struct table_definition *table, struct arena *arena) {
-    struct row_column *columns;
-    struct row_layout *layout = layout_new(table->column_count, arena, &columns);
-    for (uint32_t i = 0; i < table->column_count; i++) {
-        row_column_of_type(&columns[i], &table->columns[i].type);
-        columns[i].absent_value = value_copy(&table->columns[i].absent_value, arena);
-    }
-    layout_finish(layout, columns);
-    return layout;
-}
-
-struct row_layout *row_layout_of_types(const struct column_type *types, uint32_t count,
-                                       struct arena *arena) {
-    struct row_column *columns;
-    struct row_layout *layout = layout_new(count, arena, &columns);
-    for (uint32_t i = 0; i < count; i++) row_column_of_type(&columns[i], &types[i]);
-    layout_finish(layout, columns);
-    return layout;
-}
-
-struct row_layout *row_layout_project(const struct row_layout *layout, const uint16_t *columns,
-                                      uint32_t count, struct arena *arena) {
-    struct row_column *projected;
-    struct row_layout *result = layout_new(count, arena, &projected);
-    for (uint32_t i = 0; i < count; i++) {
-        CHECK(columns[i] < layout->column_count);
-        row_column_of_type(&projected[i], &layout->columns[columns[i]].type);
-    }
-    layout_finish(result, projected);
-    return result;
-}
 
 /* --- stored integers --- */
 
@@ -349,8 +225,9 @@ struct value row_value(const struct row_layout *layout, struct slice row, uint32
 bool row_is_null(const struct row_layout *layout, struct slice row, uint32_t column) {
     CHECK(column < layout->column_count);
     struct row_parts parts = row_open(layout, row.data);
-    if (column >= parts.count) return layout->columns[column].absent_value.kind == VALUE_NULL;
-    return null_bit(&layout->columns[column], parts.nulls);
+    const struct row_column *read = &layout->columns[column];
+    if (read->slot >= parts.count) return read->absent_value.kind == VALUE_NULL;
+    return null_bit(&parts.places[column], parts.nulls);
 }
 
 void row_values(const struct row_layout *layout, struct slice row, struct arena *arena,
@@ -373,13 +250,38 @@ bool row_stored_bytes(const struct row_layout *layout, struct slice row, uint32_
     CHECK(index < layout->column_count);
     const struct row_column *column = &layout->columns[index];
     struct row_parts parts = row_open(layout, row.data);
+    const struct row_place *place = &parts.places[index];
     *out = SLICE_EMPTY;
-    if (index >= parts.count) return false;
-    if (null_bit(column, parts.nulls)) return true;
+    if (column->slot >= parts.count) return false;
+    if (null_bit(place, parts.nulls)) return true;
     if (row_read_is_variable(column->read)) {
-        *out = variable_bytes(&parts, column->variable_before);
+        *out = variable_bytes(&parts, place->variable_before);
     } else {
-        *out = slice_of(parts.fixed + column->fixed_before, column->width);
+        *out = slice_of(parts.fixed + place->fixed_before, column->width);
+    }
+    return true;
+}
+
+bool row_is_outdated(const struct row_layout *layout, struct slice row) {
+    return layout->version_count_min > 0 &&
+           (load_le16(row.data) & ROW_COUNT_MASK) < layout->version_count_min;
+}
+
+static bool values_equal(const struct row_column *column, const struct value *a,
+                         const struct value *b, struct waiter *waiter) {
+    bool are_bytes = row_read_is_variable(column->read) && !value_is_null(a) && !value_is_null(b);
+    if (!are_bytes) return row_same_stored_bytes(column, a, b);
+    return yielding_equal(waiter, slice_of(a->bytes, a->size), slice_of(b->bytes, b->size));
+}
+
+bool row_equal(const struct row_layout *layout, struct slice a, struct slice b,
+               struct waiter *waiter, struct arena *arena) {
+    if (!row_is_outdated(layout, a) && !row_is_outdated(layout, b))
+        return yielding_equal(waiter, a, b); /* ROW-1 */
+    for (uint32_t i = 0; i < layout->column_count; i++) {
+        const struct value left = row_value(layout, a, i, arena);
+        const struct value right = row_value(layout, b, i, arena);
+        if (!values_equal(&layout->columns[i], &left, &right, waiter)) return false;
     }
     return true;
 }
@@ -392,11 +294,11 @@ static bool row_shape_legal(const struct row_layout *layout, struct slice row, u
                             struct row_parts *parts) {
     if (row.size < ROW_HEADER_BYTES || row.size > ROW_BYTES_MAX) return false;
     uint32_t header = load_le16(row.data), count = header & ~(ROW_WIDE | marks);
-    if (count > layout->column_count || count < layout->stored_count_min) return false;
-    const struct row_column *sums = &layout->columns[count];
+    if (count > layout->slot_count || count < layout->required_count) return false;
+    const struct row_shape *shape = &layout->shapes[count];
     size_t end_bytes = header & ROW_WIDE ? 4 : 2;
-    size_t head = ROW_HEADER_BYTES + null_bytes(sums->null_before) + (size_t)sums->fixed_before +
-                  end_bytes * sums->variable_before;
+    size_t head = ROW_HEADER_BYTES + null_bytes(shape->null_count) + (size_t)shape->fixed_bytes +
+                  end_bytes * shape->variable_count;
     if (row.size < head) return false;
     *parts = row_open(layout, row.data);
     size_t variable_size = row.size - head;
@@ -404,21 +306,22 @@ static bool row_shape_legal(const struct row_layout *layout, struct slice row, u
      * that each row has only one encoding (ROW-1). */
     if (parts->wide != (variable_size > ROW_NARROW_BYTES_MAX)) return false;
     uint32_t before = 0;
-    for (uint32_t i = 0; i < sums->variable_before; i++) {
+    for (uint32_t i = 0; i < shape->variable_count; i++) {
         uint32_t end = row_end(parts, i);
         if (end < before || end > variable_size) return false;
         before = end;
     }
     if (before != variable_size) return false;
-    uint32_t spare = sums->null_before % 8;
-    return spare == 0 || parts->nulls[sums->null_before / 8] >> spare == 0;
+    uint32_t spare = shape->null_count % 8;
+    return spare == 0 || parts->nulls[shape->null_count / 8] >> spare == 0;
 }
 
-static bool row_null_legal(const struct row_column *column, const struct row_parts *parts) {
+static bool row_null_legal(const struct row_column *column, const struct row_place *place,
+                           const struct row_parts *parts) {
     if (row_read_is_variable(column->read)) {
-        return variable_bytes(parts, column->variable_before).size == 0;
+        return variable_bytes(parts, place->variable_before).size == 0;
     }
-    const uint8_t *at = parts->fixed + column->fixed_before;
+    const uint8_t *at = parts->fixed + place->fixed_before;
     for (uint32_t i = 0; i < column->width; i++) {
         if (at[i] != 0) return false;
     }
@@ -432,16 +335,18 @@ enum status row_verify(const struct row_layout *layout, struct slice row) {
 enum status row_verify_marked(const struct row_layout *layout, struct slice row, uint32_t marks) {
     struct row_parts parts;
     if (!row_shape_legal(layout, row, marks, &parts)) return STATUS_CORRUPT;
-    for (uint32_t i = 0; i < parts.count; i++) {
+    for (uint32_t i = 0; i < layout->column_count; i++) {
         const struct row_column *column = &layout->columns[i];
-        if (null_bit(column, parts.nulls)) {
-            if (!row_null_legal(column, &parts)) return STATUS_CORRUPT;
+        const struct row_place *place = &parts.places[i];
+        if (column->slot >= parts.count) continue;
+        if (null_bit(place, parts.nulls)) {
+            if (!row_null_legal(column, place, &parts)) return STATUS_CORRUPT;
             continue;
         }
         if (column->read == READ_NULL) return STATUS_CORRUPT;
         if (column->read == READ_DECIMAL_LARGE) {
             struct decimal decimal;
-            enum status status = decimal_load(parts.fixed + column->fixed_before, column->width,
+            enum status status = decimal_load(parts.fixed + place->fixed_before, column->width,
                                               column->scale, &decimal);
             if (status != STATUS_OK || decimal_digits(&decimal) > column->type.precision) {
                 return STATUS_CORRUPT;
@@ -473,14 +378,15 @@ bool row_same_stored_bytes(const struct row_column *column, const struct value *
 }
 
 size_t row_size_max(const struct row_layout *layout, const struct value *values) {
-    size_t size = ROW_HEADER_BYTES + null_bytes(layout->null_count) + (size_t)layout->fixed_bytes;
+    size_t size =
+        ROW_HEADER_BYTES + null_bytes(layout->whole.null_count) + (size_t)layout->whole.fixed_bytes;
     size_t variable = 0;
-    for (uint32_t i = 0; i < layout->column_count && layout->variable_count > 0; i++) {
+    for (uint32_t i = 0; i < layout->column_count && layout->whole.variable_count > 0; i++) {
         bool counts = row_read_is_variable(layout->columns[i].read) && values[i].kind != VALUE_NULL;
         if (counts) variable += values[i].size;
     }
     size_t end_bytes = variable > ROW_NARROW_BYTES_MAX ? 4 : 2;
-    return size + end_bytes * layout->variable_count + variable;
+    return size + end_bytes * layout->whole.variable_count + variable;
 }
 
 /* Returns whether a value has a size but no bytes. The encoder reserves space for such a value, and
@@ -490,13 +396,14 @@ static bool is_hole(const struct row_column *column, const struct value *value) 
            value->bytes == NULL;
 }
 
-/* Returns how many columns the row stores. Trailing columns are omitted if they equal their
+/* Returns how many slots the row stores. Trailing columns are omitted if they equal their
  * absent_value, which is what a reader gets for a column that is not stored (ROW-1). */
 static uint32_t stored_count(const struct row_layout *layout, const struct value *values) {
-    uint32_t count = layout->column_count;
-    while (count > layout->stored_count_min) {
-        const struct row_column *column = &layout->columns[count - 1];
-        const struct value *value = &values[count - 1];
+    uint32_t count = layout->slot_count;
+    while (count > MAX(layout->required_count, layout->version_count_min)) {
+        uint32_t last = layout->slot_columns[count - 1]; /* it is a column (TABLE-SLOTS-2) */
+        const struct row_column *column = &layout->columns[last];
+        const struct value *value = &values[last];
         if (is_hole(column, value) || !row_same_stored_bytes(column, value, &column->absent_value))
             break;
         count--;
@@ -512,6 +419,11 @@ static void put_end(uint8_t *ends, uint32_t index, size_t end, uint32_t end_byte
     }
 }
 
+static inline void set_null_bit(const struct row_place *place, uint8_t *nulls) {
+    CHECK(place->null_bit != ROW_NO_NULL_BIT);
+    nulls[place->null_bit / 8] |= (uint8_t)(1u << place->null_bit % 8);
+}
+
 static inline void put_variable(struct waiter *waiter, const struct value *value, uint8_t *at) {
     if (value->bytes == NULL) return;
     if (value->size <= YIELDING_COPY_CHUNK_BYTES)
@@ -523,7 +435,7 @@ static inline void put_variable(struct waiter *waiter, const struct value *value
 struct slice row_encode_fitting(const struct row_layout *layout, const struct value *values,
                                 struct waiter *waiter, struct buffer *out) {
     const uint32_t count = stored_count(layout, values);
-    const struct row_column *sums = &layout->columns[count];
+    const struct row_shape *shape = &layout->shapes[count];
     size_t size_max = row_size_max(layout, values);
     buffer_reserve(out, size_max);
     uint8_t *data = out->data + out->size;
@@ -533,36 +445,39 @@ struct slice row_encode_fitting(const struct row_layout *layout, const struct va
     bool wide = false;
     if (variable_max > ROW_NARROW_BYTES_MAX) {
         size_t variable = 0;
-        for (uint32_t i = 0; i < count; i++) {
-            bool counts =
-                row_read_is_variable(layout->columns[i].read) && values[i].kind != VALUE_NULL;
-            if (counts) variable += values[i].size;
+        for (uint32_t i = 0; i < layout->column_count; i++) {
+            const struct row_column *column = &layout->columns[i];
+            bool counts = row_read_is_variable(column->read) && values[i].kind != VALUE_NULL;
+            if (counts && column->slot < count) variable += values[i].size;
         }
         wide = variable > ROW_NARROW_BYTES_MAX;
     }
     store_le16(data, (uint16_t)(count | (wide ? ROW_WIDE : 0)));
     uint32_t end_bytes = wide ? 4 : 2;
     uint8_t *nulls = data + ROW_HEADER_BYTES;
-    uint8_t *fixed = nulls + null_bytes(sums->null_before);
-    uint8_t *ends = fixed + sums->fixed_before;
-    uint8_t *variable = ends + (size_t)sums->variable_before * end_bytes, *at = variable;
+    uint8_t *fixed = nulls + null_bytes(shape->null_count);
+    uint8_t *ends = fixed + shape->fixed_bytes;
+    uint8_t *variable = ends + (size_t)shape->variable_count * end_bytes, *at = variable;
     memset(nulls, 0, (size_t)(fixed - nulls));
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t slot = 0; slot < count; slot++) {
+        const uint32_t i = layout->slot_columns[slot];
+        if (i == ROW_NO_COLUMN) continue;
         const struct row_column *column = &layout->columns[i];
+        const struct row_place *place = &shape->places[i];
         bool is_null = values[i].kind == VALUE_NULL;
-        if (is_null) nulls[column->null_before / 8] |= (uint8_t)(1u << column->null_before % 8);
+        if (is_null) set_null_bit(place, nulls);
         if (!row_read_is_variable(column->read)) {
             if (is_null)
-                memset(fixed + column->fixed_before, 0, column->width);
+                memset(fixed + place->fixed_before, 0, column->width);
             else
-                store_fixed(column, &values[i], fixed + column->fixed_before);
+                store_fixed(column, &values[i], fixed + place->fixed_before);
             continue;
         }
         if (!is_null && values[i].size > 0) {
             put_variable(waiter, &values[i], at);
             at += values[i].size;
         }
-        put_end(ends, column->variable_before, (size_t)(at - variable), end_bytes);
+        put_end(ends, place->variable_before, (size_t)(at - variable), end_bytes);
     }
     size_t size = (size_t)(at - data);
     CHECK(size <= size_max);
@@ -595,35 +510,36 @@ static bool project_bytes(const struct row_layout *layout, const struct row_part
                           const uint16_t *columns, const struct row_layout *projected,
                           struct buffer *out) {
     const uint32_t count = projected->column_count;
-    const size_t fixed = ROW_HEADER_BYTES + null_bytes(projected->null_count);
-    const size_t ends = fixed + projected->fixed_bytes;
-    const size_t variable = ends + 2 * (size_t)projected->variable_count;
+    const size_t fixed = ROW_HEADER_BYTES + null_bytes(projected->whole.null_count);
+    const size_t ends = fixed + projected->whole.fixed_bytes;
+    const size_t variable = ends + 2 * (size_t)projected->whole.variable_count;
     size_t size = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (columns[i] >= parts->count) return false;
-        const struct row_column *from = &layout->columns[columns[i]];
-        if (row_read_is_variable(from->read))
-            size += variable_bytes(parts, from->variable_before).size;
+        const struct row_column *column = &layout->columns[columns[i]];
+        if (column->slot >= parts->count) return false;
+        if (row_read_is_variable(column->read))
+            size += variable_bytes(parts, parts->places[columns[i]].variable_before).size;
     }
     if (count == 0 || size > ROW_NARROW_BYTES_MAX) return false;
-    if (null_bit(&layout->columns[columns[count - 1]], parts->nulls)) return false;
+    if (null_bit(&parts->places[columns[count - 1]], parts->nulls)) return false;
     buffer_reserve(out, variable + size);
     uint8_t *data = out->data + out->size, *nulls = data + ROW_HEADER_BYTES;
     out->size += variable + size;
     store_le16(data, (uint16_t)count);
     for (size_t i = 0, end = 0; i < count; i++) {
-        const struct row_column *from = &layout->columns[columns[i]], *to = &projected->columns[i];
-        if (to->is_nullable && to->null_before % 8 == 0) nulls[to->null_before / 8] = 0;
-        if (null_bit(from, parts->nulls))
-            nulls[to->null_before / 8] |= (uint8_t)(1u << to->null_before % 8);
-        if (row_read_is_variable(from->read)) {
+        const struct row_column *column = &layout->columns[columns[i]];
+        const struct row_place *from = &parts->places[columns[i]],
+                               *to = &projected->whole.places[i];
+        if (to->null_bit != ROW_NO_NULL_BIT && to->null_bit % 8 == 0) nulls[to->null_bit / 8] = 0;
+        if (null_bit(from, parts->nulls)) set_null_bit(to, nulls);
+        if (row_read_is_variable(column->read)) {
             struct slice bytes = variable_bytes(parts, from->variable_before);
             copy_short(data + variable + end, bytes.data, bytes.size);
             end += bytes.size;
             put_end(data + ends, to->variable_before, end, 2);
         } else {
             copy_short(data + fixed + to->fixed_before, parts->fixed + from->fixed_before,
-                       from->width);
+                       column->width);
         }
     }
     return true;

@@ -1,16 +1,20 @@
 /* row.h: the row format.
  *
- *   | u16 column count, top bit: wide | null bitmap | fixed part | end offsets | variable part |
+ *   | u16 slot count, top bit: wide | null bitmap | fixed part | end offsets | variable part |
  *
- *   - The count says how many leading columns are stored. Each later column has its absent_value,
- *     so ADD COLUMN does not have to rewrite rows.
+ *   - A slot is the physical position of a column. It equals the column's number, unless an instant
+ *     ALTER TABLE has moved or dropped columns (struct table_slots).
+ *   - The count says how many leading slots are stored. The column of each later slot has its
+ *     absent_value, so ADD COLUMN does not have to rewrite rows. The count also tells which dropped
+ *     columns the row still has bytes for.
  *   - The null bitmap has one bit for each stored nullable column.
- *   - The fixed part holds the fixed-width columns in order. A NULL is stored as zeros.
+ *   - The fixed part holds the fixed-width columns in slot order. A NULL is stored as zeros.
  *   - Each variable-width column has an end offset, relative to the start of the variable part. The
  *     offsets are u16, or u32 in a wide row.
  *
  * A column's position follows from the layout and the stored count, so row_value takes constant
- * time. The same values in the same layout always give the same bytes.
+ * time. Encoding the same values in the same layout always gives the same bytes. A stored row may
+ * be of an earlier row version, so compare it with row_equal.
  *
  * Fixed-width values are little endian. Their sizes in bytes are:
  *
@@ -47,23 +51,39 @@ struct row_column {
     uint8_t is_nullable;
     uint8_t scale;
     uint16_t collation;
-    uint16_t null_before;     /* number of nullable columns before this one */
-    uint16_t variable_before; /* number of variable-width columns before this one */
-    uint32_t fixed_before;    /* this column's offset in the fixed part */
+    uint16_t slot;
     struct column_type type;
     /* The column's value in a row that does not store it, such as a row from before the column was
      * added. */
     struct value absent_value;
 };
+#define ROW_NO_NULL_BIT UINT16_MAX
+#define ROW_NO_COLUMN   UINT16_MAX
+
+/* The position of a column in the rows of one row version. */
+struct row_place {
+    uint32_t fixed_before;    /* the column's offset in the fixed part */
+    uint16_t variable_before; /* the number of variable-width slots before the column's */
+    uint16_t null_bit;        /* the column's bit in the null bitmap, or ROW_NO_NULL_BIT */
+};
+/* The sections of the rows that store a certain number of slots. */
+struct row_shape {
+    const struct row_place *places; /* one for each column */
+    uint32_t fixed_bytes;
+    uint16_t null_count, variable_count;
+};
 /* Describes where each column is in a row. It is built from a table definition or a list of types,
  * and is immutable. */
 struct row_layout {
     uint32_t column_count;
-    uint32_t fixed_bytes;      /* size of the fixed part in a row that stores all columns */
-    uint32_t stored_count_min; /* number of leading columns that every row stores */
-    uint16_t null_count;       /* number of nullable columns */
-    uint16_t variable_count;
-    const struct row_column *columns; /* column_count + 1 entries; the last one holds the totals */
+    uint16_t slot_count;
+    uint16_t required_count; /* the number of leading slots that every row stores (ROW-2) */
+    /* A row that stores fewer slots is of an earlier row version. It is 0 if there is none. */
+    uint16_t version_count_min;
+    struct row_shape whole; /* the shape of a row that stores all slots */
+    const struct row_column *columns;
+    const struct row_shape *shapes; /* one for each count from 0 to slot_count */
+    const uint16_t *slot_columns;   /* the column of each slot, or ROW_NO_COLUMN */
 };
 
 struct row_layout *row_layout_of_table(const struct table_definition *table, struct arena *arena);
@@ -117,6 +137,13 @@ void row_scatter(const struct row_layout *layout, struct slice row, const uint32
  * ends before the column. */
 bool row_stored_bytes(const struct row_layout *layout, struct slice row, uint32_t column,
                       struct slice *out);
+/* Returns whether the row was written before its table's newest row version began. It may then hold
+ * the values of dropped columns. */
+bool row_is_outdated(const struct row_layout *layout, struct slice row);
+/* Returns whether two rows have the same stored bytes in every column, even if they are of
+ * different row versions. It yields while it compares long values, unless `waiter` is NULL. */
+bool row_equal(const struct row_layout *layout, struct slice a, struct slice b,
+               struct waiter *waiter, struct arena *arena);
 /* Appends a row in a form such as "(1, 'a', NULL)", for traces. */
 void row_print(const struct row_layout *layout, struct slice row, struct buffer *out);
 

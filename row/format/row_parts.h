@@ -15,6 +15,7 @@
 struct row_parts {
     uint32_t count;
     bool wide;
+    const struct row_place *places;
     const uint8_t *nulls, *fixed, *ends, *variable;
 };
 
@@ -25,11 +26,12 @@ static inline struct row_parts row_open(const struct row_layout *layout, const u
     uint32_t header = load_le16(data);
     parts.count = header & ROW_COUNT_MASK;
     parts.wide = (header & ROW_WIDE) != 0;
-    const struct row_column *sums = &layout->columns[parts.count];
+    const struct row_shape *shape = &layout->shapes[parts.count];
+    parts.places = shape->places;
     parts.nulls = data + ROW_HEADER_BYTES;
-    parts.fixed = parts.nulls + null_bytes(sums->null_before);
-    parts.ends = parts.fixed + sums->fixed_before;
-    parts.variable = parts.ends + ((size_t)sums->variable_before << (parts.wide ? 2 : 1));
+    parts.fixed = parts.nulls + null_bytes(shape->null_count);
+    parts.ends = parts.fixed + shape->fixed_bytes;
+    parts.variable = parts.ends + ((size_t)shape->variable_count << (parts.wide ? 2 : 1));
     return parts;
 }
 
@@ -43,9 +45,9 @@ static inline struct slice variable_bytes(const struct row_parts *parts, uint32_
     return slice_of(parts->variable + from, row_end(parts, index) - from);
 }
 
-static inline bool null_bit(const struct row_column *column, const uint8_t *nulls) {
-    return column->is_nullable &&
-           (nulls[column->null_before / 8] >> column->null_before % 8 & 1) != 0;
+static inline bool null_bit(const struct row_place *place, const uint8_t *nulls) {
+    return place->null_bit != ROW_NO_NULL_BIT &&
+           (nulls[place->null_bit / 8] >> place->null_bit % 8 & 1) != 0;
 }
 
 /* Decodes the value of any fixed-width column from its bytes at `at`. */
@@ -72,17 +74,18 @@ static inline void row_read_fixed(const struct row_column *column, const uint8_t
 static inline void row_read(const struct row_layout *layout, const struct row_parts *parts,
                             uint32_t index, struct arena *arena, struct value *out) {
     const struct row_column *column = &layout->columns[index];
-    if (index >= parts->count) {
+    const struct row_place *place = &parts->places[index];
+    if (column->slot >= parts->count) {
         *out = column->absent_value;
-    } else if (null_bit(column, parts->nulls)) {
+    } else if (null_bit(place, parts->nulls)) {
         *out = value_null();
     } else if (row_read_is_variable(column->read)) {
-        struct slice bytes = variable_bytes(parts, column->variable_before);
+        struct slice bytes = variable_bytes(parts, place->variable_before);
         uint64_t head = value_head_of(column->read == READ_STRING ? VALUE_STRING : VALUE_JSON, 0);
         head |= (uint64_t)column->collation << 16 | (uint64_t)bytes.size << 32;
         value_put(out, head, (uintptr_t)bytes.data);
     } else {
-        row_read_fixed(column, parts->fixed + column->fixed_before, arena, out);
+        row_read_fixed(column, parts->fixed + place->fixed_before, arena, out);
     }
 }
 

@@ -75,8 +75,7 @@ struct slice row_encode_fitting(const struct row_layout *layout, const struct va
 MUST_USE enum status row_verify_marked(const struct row_layout *layout, struct slice row,
                                        uint32_t marks);
 
-/* Initialises a column from its type. The caller sets the fields that locate the column in a row,
- * and its absent_value. */
+/* Initialises a column from its type. The caller sets its slot and its absent_value. */
 void row_column_of_type(struct row_column *column, const struct column_type *type);
 /* Returns the integer that the column stores for a value. The value must fit the column. */
 uint64_t row_stored_integer(const struct row_column *column, const struct value *value);

@@ -23,7 +23,7 @@ static_assert(STUB_PARTS_MAX <= UINT16_MAX, "numbers of parts are 16 bits");
 static_assert(ROW_BYTES_MAX / FULL_PARTS_MAX < STUB_PART_BYTES, "no part exceeds STUB_PART_BYTES");
 
 struct cut {
-    uint16_t column;
+    uint16_t slot;
     uint32_t size;
 };
 
@@ -34,6 +34,12 @@ static uint32_t cut_count(const struct stub *stub) {
 static struct cut cut_at(const struct stub *stub, uint32_t place) {
     const uint8_t *at = stub->cuts.data + (size_t)place * CUT_BYTES;
     return (struct cut){load_le16(at), load_le32(at + 2)};
+}
+
+/* Returns the column whose value is cut, or ROW_NO_COLUMN if it has been dropped (STUB-4). */
+static uint32_t cut_column(const struct row_layout *layout, const struct stub *stub,
+                           uint32_t place) {
+    return layout->slot_columns[cut_at(stub, place).slot];
 }
 
 /* ---- creating stubs ---- */
@@ -69,11 +75,12 @@ struct slice stub_of_row(const struct stub_options *options, struct slice row,
     uint32_t stored_count = row_open(layout, row.data).count;
     uint16_t count = 0;
     row_values(layout, row, arena, values);
-    for (uint32_t i = 0; i < stored_count; i++) {
+    for (uint32_t slot = 0; slot < stored_count; slot++) {
+        const uint32_t i = layout->slot_columns[slot];
         /* A column that lists the row's keys for a full-text or multi-valued index is never
          * truncated, because the index needs all of them (STUB-1). */
-        if (!is_long(&values[i]) || is_key_list(options->table, i)) continue;
-        writer_u16(&trailer, (uint16_t)i);
+        if (i == ROW_NO_COLUMN || !is_long(&values[i]) || is_key_list(options->table, i)) continue;
+        writer_u16(&trailer, (uint16_t)slot);
         writer_u32(&trailer, values[i].size);
         values[i].size = STUB_KEPT_BYTES;
         count++;
@@ -109,9 +116,31 @@ void stub_project(const struct row_layout *layout, struct slice row, const uint1
     row_encode_fitting(projected, values, NULL, out);
 }
 
-void stub_inherit_parts(struct slice stub, struct buffer *bytes, struct slice *row_io) {
+void stub_inherit_parts(const struct row_layout *layout, struct slice stub, struct buffer *bytes,
+                        struct slice *row_io) {
     CHECK(row_io->data + row_io->size == bytes->data + bytes->size);
-    *row_io = mark_stub(bytes, row_io->size, slice_part(stub, stub_open(stub).row.size, stub.size));
+    const struct stub old = stub_open(stub);
+    uint16_t count = 0;
+    for (uint32_t i = 0; i < cut_count(&old); i++) {
+        if (cut_column(layout, &old, i) == ROW_NO_COLUMN) continue;
+        buffer_append(bytes, slice_part(old.cuts, (size_t)i * CUT_BYTES, CUT_BYTES));
+        count++;
+    }
+    if (count == 0) return;
+    uint8_t tail[TAIL_BYTES];
+    memcpy(tail, stub.data + stub.size - TAIL_BYTES, TAIL_BYTES);
+    store_le16(tail + TAIL_BYTES - 2, count);
+    *row_io =
+        mark_stub(bytes, row_io->size + (size_t)count * CUT_BYTES, slice_of(tail, TAIL_BYTES));
+}
+
+struct slice stub_renew(const struct row_layout *layout, struct slice stored, struct arena *arena) {
+    struct value *values = arena_array(arena, struct value, layout->column_count);
+    struct buffer bytes = buffer_of(arena);
+    row_values(layout, stored, arena, values);
+    struct slice row = row_encode_fitting(layout, values, NULL, &bytes);
+    if (row_is_stub(stored)) stub_inherit_parts(layout, stored, &bytes, &row);
+    return row;
 }
 
 /* ---- reading ---- */
@@ -133,10 +162,12 @@ static bool cuts_legal(const struct row_layout *layout, const struct stub *stub)
     uint64_t part_count = 0;
     for (uint32_t i = 0; i < cut_count(stub); i++) {
         const struct cut cut = cut_at(stub, i);
-        if (cut.column >= layout->column_count || cut.size <= STUB_KEPT_BYTES) return false;
-        if (i > 0 && cut.column <= cut_at(stub, i - 1).column) return false;
-        if (!row_read_is_variable(layout->columns[cut.column].read)) return false;
-        if (row_value(layout, stub->row, cut.column, NULL).size != STUB_KEPT_BYTES) return false;
+        if (cut.slot >= layout->slot_count || cut.size <= STUB_KEPT_BYTES) return false;
+        if (i > 0 && cut.slot <= cut_at(stub, i - 1).slot) return false;
+        uint32_t column = cut_column(layout, stub, i);
+        if (column == ROW_NO_COLUMN || !row_read_is_variable(layout->columns[column].read))
+            return false;
+        if (row_value(layout, stub->row, column, NULL).size != STUB_KEPT_BYTES) return false;
         part_count += (cut.size - 1) / stub->part_bytes + 1;
     }
     return part_count > 0 && part_count <= STUB_PARTS_MAX;
@@ -155,20 +186,24 @@ enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
 bool stub_lacks_used_value(struct slice bytes, const struct program *program,
                            enum program_section section) {
     const struct stub stub = stub_open(bytes);
-    for (uint32_t i = 0; i < cut_count(&stub); i++)
-        if (program_uses_value(program, section, cut_at(&stub, i).column)) return true;
+    for (uint32_t i = 0; i < cut_count(&stub); i++) {
+        uint32_t column = cut_column(program_input_layout(program), &stub, i);
+        if (column != ROW_NO_COLUMN && program_uses_value(program, section, column)) return true;
+    }
     return false;
 }
 
 static bool is_read(const struct program *program, uint32_t column) {
+    if (column == ROW_NO_COLUMN) return false;
     return program == NULL || program_uses_value(program, SECTION_FILTER, column) ||
            program_uses_value(program, SECTION_OUTPUT, column);
 }
 
-size_t stub_whole_bytes(const struct stub *stub, const struct program *program) {
+size_t stub_whole_bytes(const struct stub *stub, const struct row_layout *layout,
+                        const struct program *program) {
     size_t size = stub->row.size;
     for (uint32_t i = 0; i < cut_count(stub); i++)
-        if (is_read(program, cut_at(stub, i).column)) size += cut_at(stub, i).size;
+        if (is_read(program, cut_column(layout, stub, i))) size += cut_at(stub, i).size;
     return size;
 }
 
@@ -177,10 +212,10 @@ struct slice stub_expand(const struct stub *stub, const struct row_layout *layou
     struct value *values = arena_array(arena, struct value, layout->column_count);
     row_values(layout, stub->row, arena, values);
     for (uint32_t i = 0; i < cut_count(stub); i++) {
-        const struct cut cut = cut_at(stub, i);
-        if (!is_read(program, cut.column)) continue;
-        values[cut.column].bytes = NULL;
-        values[cut.column].size = cut.size;
+        uint32_t column = cut_column(layout, stub, i);
+        if (!is_read(program, column)) continue;
+        values[column].bytes = NULL;
+        values[column].size = cut_at(stub, i).size;
     }
     struct buffer bytes = buffer_of(arena);
     return row_encode_fitting(layout, values, NULL, &bytes);
@@ -191,7 +226,7 @@ struct slice stub_expand(const struct stub *stub, const struct row_layout *layou
 static struct stub_part part_at(const struct stub *stub, uint32_t place, uint16_t number) {
     const struct cut cut = cut_at(stub, place);
     uint32_t offset = (uint32_t)MIN((uint64_t)number * stub->part_bytes, (uint64_t)cut.size);
-    return (struct stub_part){place + 1, cut.column, number, offset,
+    return (struct stub_part){place + 1, cut.slot, number, offset,
                               MIN(stub->part_bytes, cut.size - offset)};
 }
 
@@ -206,7 +241,7 @@ void stub_part_key(const struct stub *stub, struct slice row_key, const struct s
                    struct buffer *out) {
     uint8_t suffix[STUB_KEY_SUFFIX_BYTES];
     store_be64(suffix, stub->tag);
-    store_be16(suffix + 8, part->column);
+    store_be16(suffix + 8, part->slot);
     store_be16(suffix + 10, part->number);
     buffer_append(out, row_key);
     buffer_append(out, slice_of(suffix, sizeof suffix));
@@ -216,19 +251,27 @@ struct slice stub_row_key(struct slice part_key) {
     return slice_part(part_key, 0, part_key.size - MIN(part_key.size, STUB_KEY_SUFFIX_BYTES));
 }
 
+bool stub_part_is_dropped(const struct row_layout *layout, struct slice part_key) {
+    CHECK(part_key.size > STUB_KEY_SUFFIX_BYTES);
+    uint32_t slot = load_be16(part_key.data + part_key.size - STUB_KEY_SUFFIX_BYTES + 8);
+    return slot < layout->slot_count && layout->slot_columns[slot] == ROW_NO_COLUMN;
+}
+
 bool stub_has_part(const struct stub *stub, struct slice part_key, struct slice part) {
     if (part_key.size <= STUB_KEY_SUFFIX_BYTES || part.size <= ROW_HEADER_BYTES) return false;
     const uint8_t *suffix = part_key.data + part_key.size - STUB_KEY_SUFFIX_BYTES;
     if (load_be64(suffix) != stub->tag || load_le16(part.data) != ROW_PART) return false;
     for (uint32_t i = 0; i < cut_count(stub); i++)
-        if (cut_at(stub, i).column == load_be16(suffix + 8))
+        if (cut_at(stub, i).slot == load_be16(suffix + 8))
             return part_at(stub, i, load_be16(suffix + 10)).size == stub_part_bytes(part).size;
     return false;
 }
 
 struct slice stub_part_place(const struct row_layout *layout, struct slice row,
                              const struct stub_part *part) {
-    const struct value value = row_value(layout, row, part->column, NULL);
+    uint32_t column = layout->slot_columns[part->slot];
+    if (column == ROW_NO_COLUMN) return SLICE_EMPTY;
+    const struct value value = row_value(layout, row, column, NULL);
     if (value.size <= STUB_KEPT_BYTES) return SLICE_EMPTY;
     return slice_part(value_slice(&value), part->offset, part->size);
 }

@@ -4,9 +4,9 @@
  * truncated ("cut"). The parts hold the complete bytes of those values, in chunks of about 1 MiB.
  *
  *   stub      | row flagged ROW_STUB | cut | cut .. | tag: u64 | part size: u32 | cut count: u16 |
- *   cut       | column: u16 | size of the complete value: u32 |
+ *   cut       | slot of the column: u16 | size of the complete value: u32 |
  *   part      | ROW_PART: u16 | bytes of the value |
- *   part key  | the row's primary key | tag: u64 | column: u16 | part number: u16 |
+ *   part key  | the row's primary key | tag: u64 | slot: u16 | part number: u16 |
  *
  *   (STUB-1) A stub can be read as a row and has the same index keys as the complete row. A
  *       truncated value is still as long as the longest index prefix, and key lists (key_list.h)
@@ -15,6 +15,8 @@
  *       (key.h).
  *   (STUB-3) Parts are immutable. New values get a new tag, so a part that is found by its key
  *       always belongs to the stub that the reader has.
+ *   (STUB-4) Readers ignore the cut of a dropped column, so a shard may remove that column's parts
+ *       and the cut in any order.
  *
  * README.md in this folder describes the design.
  */
@@ -77,7 +79,11 @@ void stub_project(const struct row_layout *layout, struct slice row, const uint1
  * truncated. It marks the updated row as a stub that refers to the same stored chunks (parts) of
  * those values. The row *row_io must be at the end of `bytes`, and the update must not have changed
  * a truncated value. */
-void stub_inherit_parts(struct slice stub, struct buffer *bytes, struct slice *row_io);
+void stub_inherit_parts(const struct row_layout *layout, struct slice stub, struct buffer *bytes,
+                        struct slice *row_io);
+/* Encodes a row or a stub again in the newest row version, which omits the dropped columns. A stub
+ * keeps the parts of its other columns, and becomes a plain row if there are none. */
+struct slice stub_renew(const struct row_layout *layout, struct slice stored, struct arena *arena);
 
 /* --- reading: these functions trust the stub, so verify untrusted bytes first --- */
 
@@ -95,15 +101,16 @@ bool stub_lacks_used_value(struct slice stub, const struct program *program,
  * It reserves the full size for each such value that the pushed-down `program` reads, or for all of
  * them if `program` is NULL. The caller then copies the stored chunks (parts) into that space
  * (stub_part_place). stub_whole_bytes returns an upper bound on the size of this row. */
-size_t stub_whole_bytes(const struct stub *stub, const struct program *program);
+size_t stub_whole_bytes(const struct stub *stub, const struct row_layout *layout,
+                        const struct program *program);
 struct slice stub_expand(const struct stub *stub, const struct row_layout *layout,
                          const struct program *program, struct arena *arena);
 
 /* --- parts --- */
 
 struct stub_part {
-    uint32_t cut; /* the 1-based index of the truncated value; 0 before the first part */
-    uint16_t column, number;
+    uint32_t cut;          /* the 1-based index of the truncated value; 0 before the first part */
+    uint16_t slot, number; /* the slot of the value's column (row.h), and the part's number */
     uint32_t offset, size; /* the part's byte range within the value */
 };
 /* Advances *part_io to the next part (stored chunk) of the long values that are truncated in the
@@ -116,11 +123,14 @@ void stub_part_key(const struct stub *stub, struct slice row_key, const struct s
 /* Takes the key of a part (one chunk of a long value), and returns the primary key of the row that
  * owns it. Returns an empty slice if the key is too short to be a part's. */
 struct slice stub_row_key(struct slice part_key);
+/* Returns whether the part with this key belongs to a column that has been dropped. */
+bool stub_part_is_dropped(const struct row_layout *layout, struct slice part_key);
 /* Returns whether `part_key` names one of the parts (chunks of long values) that the stub refers
  * to, and `part` has that part's size. */
 bool stub_has_part(const struct stub *stub, struct slice part_key, struct slice part);
 /* Returns the bytes that a part (one chunk of a long value) covers in a complete row, or in a row
- * from stub_expand. Returns an empty slice if the value is still truncated in that row. */
+ * from stub_expand. Returns an empty slice if the value is still truncated in that row, or if its
+ * column has been dropped. */
 struct slice stub_part_place(const struct row_layout *layout, struct slice row,
                              const struct stub_part *part);
 /* Appends the stored form of a part (one chunk of a long value): the ROW_PART header, then `bytes`.

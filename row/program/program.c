@@ -335,6 +335,9 @@ bool program_only_counts(const struct program *program) {
            program->filter == OPERAND_NONE && output->start == output->end;
 }
 uint32_t program_param_count(const struct program *program) { return program->param_count; }
+const struct row_layout *program_input_layout(const struct program *program) {
+    return program->input;
+}
 const struct row_layout *program_output_layout(const struct program *program) {
     return program->output;
 }

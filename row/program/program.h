@@ -229,6 +229,7 @@ bool program_is_collected(const struct program *program);
  * program_count and skip reading the rows. */
 bool program_only_counts(const struct program *program);
 uint32_t program_param_count(const struct program *program);
+const struct row_layout *program_input_layout(const struct program *program);
 /* Returns the layout of the output rows. This is the input layout if the program has no outputs,
  * groups or aggregates. */
 const struct row_layout *program_output_layout(const struct program *program);

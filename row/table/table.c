@@ -425,6 +425,7 @@ enum status table_check(const struct table_definition *table) {
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (!column_legal(table, i)) return STATUS_INVALID;
     }
+    if (!table_slots_legal(table)) return STATUS_INVALID;
     for (uint32_t i = 0; i < table->index_count; i++) {
         if (!index_legal(table, i)) return STATUS_INVALID;
     }

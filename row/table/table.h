@@ -13,6 +13,9 @@
  * hidden generated column. Columns are in this order:
  *
  *   | declared columns | hidden generated columns | $row_id |
+ *
+ * That is the logical order, by which everything outside row/format/ numbers columns. The order in
+ * a stored row may differ (struct table_slots).
  */
 #ifndef ROW_TABLE_TABLE_H
 #define ROW_TABLE_TABLE_H
@@ -258,6 +261,41 @@ static inline uint32_t partitioning_width(const struct partitioning *partitionin
  * NULL. */
 bool partitioning_has_column(const struct partitioning *partitioning, uint32_t column);
 
+/* The most row versions (struct table_slots) that a table may add to its first one, as in InnoDB.
+ */
+#define TABLE_ROW_VERSIONS_MAX 64
+#define TABLE_SLOT_COUNT_MAX   8191 /* what the header of a row can count */
+
+/* The form in which the rows of earlier row versions store a slot. */
+struct former_slot {
+    uint16_t slot;
+    uint16_t until; /* the form applies to the rows that store fewer slots than this */
+    uint8_t is_nullable, is_variable;
+    uint8_t width; /* the bytes of a fixed-width value */
+};
+/* The physical order of a table's columns. A slot is a position in the stored row. A column keeps
+ * its slot when it is moved, a new column gets a slot at the end, and no slot is ever reused. Such
+ * changes therefore leave all stored rows valid.
+ *
+ * An ALTER TABLE that drops columns, or lets them be NULL, begins a new row version. It appends one
+ * slot without content, which all later rows store. The number of slots in a row's header thus also
+ * tells its version, and only the rows of earlier versions have bytes for a dropped column:
+ *
+ *   slot                0    1   2   3   4
+ *   CREATE (id, a, b) | id | a | b |
+ *   DROP a            | id |   | b |   |          former: slot 1, until 4
+ *   ADD c FIRST       | id |   | b |   | c |      of_column: 4, 0, 2
+ */
+struct table_slots {
+    uint16_t count;
+    uint16_t former_count;
+    /* Set only in the copy that a shard gets before the newest row version is published. The change
+     * may still be rolled back, so the shard must keep the values of the dropped columns. */
+    uint8_t is_provisional;
+    const uint16_t *of_column;        /* the slot of each column */
+    const struct former_slot *former; /* in ascending order of `until` */
+};
+
 /* The flags of a table. */
 enum table_option {
     /* An internal table that users do not see: the entries of a unique index, a partition, or a
@@ -306,6 +344,7 @@ struct table_definition {
     const struct check_definition *checks;
     const struct foreign_key_definition *foreign_keys;
     const struct partitioning *partitioning; /* NULL if the table is not partitioned */
+    const struct table_slots *slots; /* NULL if the rows store the columns in their logical order */
 };
 
 /* These two generate the name of an unnamed constraint: <table>_chk_<ordinal> or
@@ -351,6 +390,38 @@ static inline const struct index_definition *table_primary(const struct table_de
 /* Returns the number of columns that are not COLUMN_HIDDEN. They come first in `columns`, and
  * include INVISIBLE ones. */
 uint32_t table_visible_column_count(const struct table_definition *table);
+
+/* ---- the physical order of columns (table_slots.c) ---- */
+
+static inline uint32_t table_slot_count(const struct table_definition *table) {
+    return table->slots == NULL ? table->column_count : table->slots->count;
+}
+static inline uint32_t table_slot_of(const struct table_definition *table, uint32_t column) {
+    return table->slots == NULL ? column : table->slots->of_column[column];
+}
+/* Takes two definitions of the same stored rows. Returns the position in `to` of the column that
+ * has position `column` in `from`, or -1 if `to` lacks it. */
+int32_t table_same_column(const struct table_definition *from, uint32_t column,
+                          const struct table_definition *to);
+/* Returns the number of row versions that the table has added to its first one. */
+uint32_t table_row_version(const struct table_definition *table);
+/* Sets table->slots so that the table can read the rows that were stored for `old`. sources[i] is
+ * the position in `old` of column i, or -1 for a new column. The function does not compare the
+ * types of the columns. Returns FULL if the table has no row version or slot left. */
+MUST_USE enum status table_inherit_slots(struct table_definition *table,
+                                         const struct table_definition *old, const int32_t *sources,
+                                         struct arena *arena);
+/* Returns whether two definitions have the same slots for their columns and the same row versions.
+ */
+bool table_same_slots(const struct table_definition *a, const struct table_definition *b);
+/* Returns whether a request that was planned with `old` means the same with `table`. It does if
+ * `table` has at most appended columns. */
+bool table_keeps_positions(const struct table_definition *table,
+                           const struct table_definition *old);
+/* Returns whether table->slots is safe for building a row layout. table_check calls it. */
+bool table_slots_legal(const struct table_definition *table);
+
+/* ---- derived definitions ---- */
 
 /* Adds the hidden $row_id column and its primary key to a definition that has no primary key. It
  * leaves any other definition unchanged. */

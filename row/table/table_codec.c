@@ -1,6 +1,6 @@
 /* table_codec.c: serialisation of table definitions, for the dictionary and for messages.
  *
- *   | format | table fields | constraints | columns | indexes and their parts | partitions |
+ *   | format | table fields | constraints | columns | slots | indexes | partitions |
  *
  * Numbers are LEB128 varints, and strings and values carry their sizes. The decoder is safe on
  * untrusted bytes. It never reads past the end, it bounds every count before allocating memory, and
@@ -13,6 +13,9 @@
  * written in format 4. */
 #define TABLE_FORMAT        5
 #define TABLE_FORMAT_OLDEST 4
+/* This bit in the serialised table options says that the physical order of the columns follows
+ * them (struct table_slots). */
+#define HAS_SLOTS (1u << 24)
 /* This bit in the serialised partitioning flags says that a subpartitioning clause follows. Each
  * item then has a subpartition name, and only a partition's first item has the partition's name and
  * values. */
@@ -37,6 +40,20 @@ static void put_column(struct buffer *out, const struct column_definition *colum
     value_encode(&column->absent_value, out);
     put_text(out, column->default_text);
     put_text(out, column->comment);
+}
+
+static void put_slots(struct buffer *out, const struct table_definition *table) {
+    const struct table_slots *slots = table->slots;
+    put_varint(out, slots->count);
+    put_varint(out, slots->is_provisional);
+    for (uint32_t i = 0; i < table->column_count; i++) put_varint(out, slots->of_column[i]);
+    put_varint(out, slots->former_count);
+    for (uint32_t i = 0; i < slots->former_count; i++) {
+        put_varint(out, slots->former[i].slot);
+        put_varint(out, slots->former[i].until);
+        put_varint(out, slots->former[i].is_nullable + 2u * slots->former[i].is_variable);
+        put_varint(out, slots->former[i].width);
+    }
 }
 
 static void put_index(struct buffer *out, const struct index_definition *index) {
@@ -130,13 +147,14 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     if (table->storage_options.size > 0) put_text(out, table->storage_options);
     put_varint(out, table->auto_increment);
     put_varint(out, table->created_epoch_s);
-    put_varint(out, table->options);
+    put_varint(out, table->options | (table->slots != NULL ? HAS_SLOTS : 0));
     put_varint(out, table->collation);
     put_varint(out, table->collation_weights_version);
     put_varint(out, table->partition_part_count);
     put_constraints(out, table);
     put_varint(out, table->column_count);
     for (uint32_t i = 0; i < table->column_count; i++) put_column(out, &table->columns[i]);
+    if (table->slots != NULL) put_slots(out, table);
     put_varint(out, table->index_count + (uint64_t)table->spatial_key_count);
     for (uint32_t i = 0; i < table->index_count; i++) put_index(out, &table->indexes[i]);
     for (uint32_t i = 0; i < table->spatial_key_count; i++) put_index(out, &table->spatial_keys[i]);
@@ -186,6 +204,32 @@ static void take_column(struct decoder *decoder, struct column_definition *colum
     column->absent_value = take_value(decoder);
     column->default_text = take_text(decoder);
     column->comment = take_text(decoder);
+}
+
+static void take_slots(struct decoder *decoder, struct table_definition *table) {
+    if ((table->options & HAS_SLOTS) == 0) return;
+    table->options &= ~HAS_SLOTS;
+    struct table_slots *slots = arena_new(decoder->arena, struct table_slots);
+    uint16_t *of_column = arena_array(decoder->arena, uint16_t, table->column_count);
+    slots->count = (uint16_t)take_number(decoder, TABLE_SLOT_COUNT_MAX);
+    slots->is_provisional = (uint8_t)take_number(decoder, 1);
+    for (uint32_t i = 0; i < table->column_count; i++)
+        of_column[i] = (uint16_t)take_number(decoder, TABLE_SLOT_COUNT_MAX);
+    /* A slot has at most two former forms: NOT NULL, and nullable before it was dropped. */
+    slots->former_count = take_count(decoder, 2 * TABLE_SLOT_COUNT_MAX);
+    struct former_slot *former =
+        arena_array(decoder->arena, struct former_slot, slots->former_count);
+    for (uint32_t i = 0; i < slots->former_count; i++) {
+        former[i].slot = (uint16_t)take_number(decoder, TABLE_SLOT_COUNT_MAX);
+        former[i].until = (uint16_t)take_number(decoder, TABLE_SLOT_COUNT_MAX);
+        uint64_t flags = take_number(decoder, 3);
+        former[i].is_nullable = (flags & 1) != 0;
+        former[i].is_variable = (flags & 2) != 0;
+        former[i].width = (uint8_t)take_number(decoder, UINT8_MAX);
+    }
+    slots->of_column = of_column;
+    slots->former = former;
+    table->slots = slots;
 }
 
 static void take_index(struct decoder *decoder, struct index_definition *index) {
@@ -353,7 +397,7 @@ enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     if (format >= 5) (void)reader_slice(&reader); /* skip the table's storage options */
     (void)reader_varint(&reader);
     (void)reader_varint(&reader);
-    head_out->options = (uint32_t)reader_varint(&reader);
+    head_out->options = (uint32_t)reader_varint(&reader) & ~HAS_SLOTS;
     for (int skipped = 3; skipped > 0; skipped--) (void)reader_varint(&reader);
     head_out->check_count = (uint32_t)reader_varint(&reader);
     head_out->foreign_key_count = (uint32_t)reader_varint(&reader);
@@ -367,6 +411,7 @@ enum status table_read_constraints(struct slice bytes, struct arena *arena,
     uint64_t format = take_number(&decoder, TABLE_FORMAT);
     if (format < TABLE_FORMAT_OLDEST) return STATUS_CORRUPT;
     take_head(&decoder, out, format);
+    out->options &= ~HAS_SLOTS;
     take_constraints(&decoder, out);
     return decoder.reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
@@ -386,6 +431,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
         take_column(&decoder, &columns[i]);
     }
     table->columns = columns;
+    take_slots(&decoder, table);
     table->index_count = take_count(&decoder, TABLE_INDEX_COUNT_MAX);
     struct index_definition *indexes =
         arena_array(arena, struct index_definition, table->index_count);

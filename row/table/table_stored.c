@@ -86,7 +86,8 @@ static struct slice stored_form(const struct table_definition *table, struct are
                                     .partition_part_count = table->partition_part_count,
                                     .column_count = table->column_count,
                                     .index_count = table->index_count,
-                                    .check_count = table->check_count};
+                                    .check_count = table->check_count,
+                                    .slots = table->slots};
     struct column_definition *columns =
         arena_array(arena, struct column_definition, form.column_count);
     struct index_definition *indexes =

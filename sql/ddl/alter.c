@@ -204,6 +204,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_clause
     if (status == STATUS_OK) status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
+    if (status == STATUS_OK) status = alter_inherit_slots(alter, clauses, definition);
     return status == STATUS_OK ? alter_by_best_method(alter, clauses, definition) : status;
 }
 

@@ -34,6 +34,15 @@ MUST_USE enum status alter_by_best_method(struct ddl_alter *alter,
                                           const struct alter_clauses *clauses,
                                           struct table_definition *definition);
 
+/* ---- alter_slots.c ---- */
+
+/* Gives the columns of the finished definition the physical positions that they have in the stored
+ * rows, or sets needs_copy if it cannot. Fails with ER_INNODB_MAX_ROW_VERSION (4092) if the table
+ * has no row version left and the statement demands ALGORITHM=INSTANT. */
+MUST_USE enum status alter_inherit_slots(struct ddl_alter *alter,
+                                         const struct alter_clauses *clauses,
+                                         struct table_definition *definition);
+
 /* ---- alter_install.c ---- */
 
 /* Changes the definition and builds new indexes, without rewriting rows. Returns without an error

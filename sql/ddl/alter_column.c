@@ -1,9 +1,10 @@
 /* alter_column.c: the column actions of ALTER TABLE.
  *
- * Appending a column rewrites no rows. Existing rows read it as its absent_value, which is the
- * default at the time of the ALTER and never changes. Dropping, moving or computing a column sets
- * needs_copy, and `sources` then maps each new column to the old one that fills it. For a change of
- * type, the controller decides whether the stored values can stay.
+ * Adding, moving or dropping a column rewrites no rows, because the other columns keep their
+ * physical positions (alter_slots.c). Existing rows read a new column as its absent_value, which is
+ * the default at the time of the ALTER and never changes. A column that must be computed for each
+ * row sets needs_copy. `sources` maps each new column to the old one that has its values. For a
+ * change of type, the controller decides whether the stored values can stay.
  */
 #include "row/text/collation.h"
 #include "row/type/convert.h"
@@ -85,9 +86,7 @@ static enum status add_column(struct ddl_alter *alter, const struct ast_alter *a
     bool is_counter = (column->options & COLUMN_AUTO_INCREMENT) != 0;
     bool is_computed = column->default_kind == DEFAULT_EXPRESSION ||
                        (column->options & COLUMN_GENERATED_STORED) != 0;
-    bool is_instant = to == place && !is_counter && !is_computed &&
-                      !may_be_refused(table->session, column) &&
-                      table_visible_column_count(alter->old) == alter->old->column_count;
+    bool is_instant = !is_counter && !is_computed && !may_be_refused(table->session, column);
     alter->sources[place] = -1;
     if (is_instant)
         fill_absent(alter, column);
@@ -160,8 +159,6 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
                            made.type.collation != table->columns[place].type.collation;
     alter->needs_copy |= has_other_words;
     table->columns[place] = made;
-    if (to == (uint32_t)place) return STATUS_OK;
-    alter->needs_copy = true;
     ddl_place_move(alter, (uint32_t)place, to);
     return STATUS_OK;
 }
@@ -175,7 +172,6 @@ static enum status drop_column(struct ddl_alter *alter, const struct ast_alter *
     enum status status = ddl_foreign_key_check_drop(alter, (uint32_t)place);
     if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
     if (status != STATUS_OK) return status;
-    alter->needs_copy = true;
     ddl_place_drop(alter, (uint32_t)place);
     return STATUS_OK;
 }

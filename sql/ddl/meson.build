@@ -3,6 +3,7 @@ sources = files(
     'alter_column.c',
     'alter_install.c',
     'alter_method.c',
+    'alter_slots.c',
     'check.c',
     'column.c',
     'copy.c',

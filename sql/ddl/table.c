@@ -280,6 +280,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (!has_primary && table->session->settings->require_primary_key)
         return diagnostics_error(table->diagnostics, ER_TABLE_WITHOUT_PK);
     *definition = table->definition;
+    definition->slots = NULL; /* An ALTER that keeps the stored rows sets them afterwards. */
     definition->columns = table->columns;
     definition->column_count = (uint16_t)table->column_count;
     if (table->expression_count > 0) place_expressions(table, indexes, definition);

@@ -170,7 +170,8 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     enum status status = fire_before(execution, update);
     if (status == STATUS_OK) status = encode(execution, update);
     if (status != STATUS_OK) return status;
-    update->is_changed = !yielding_equal(execution->context->waiter, update->row, update->old_row);
+    update->is_changed = !row_equal(update->table->base->layout, update->row, update->old_row,
+                                    execution->context->waiter, execution->eval->arena);
     if (!update->is_changed) return STATUS_OK;
     if (touch_times(execution, update)) status = encode(execution, update);
     if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);

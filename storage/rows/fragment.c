@@ -520,9 +520,7 @@ static void apply_chain(struct fragment *fragment, const struct write_parts *par
         garbage_note(fragment, parts->row, image->timestamp, parts->garbage);
 }
 
-enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image) {
-    CHECK(fragment->state == FRAGMENT_OPEN);
-    CHECK(image->timestamp <= TIMESTAMP_MAX);
+static enum status apply_image(struct fragment *fragment, const struct fragment_image *image) {
     struct memory *memory = fragment_memory(fragment);
     struct write_parts parts = {.need = MEMORY_APPLY};
     uint32_t above = MEMORY_NONE;
@@ -550,6 +548,20 @@ enum status fragment_apply(struct fragment *fragment, const struct fragment_imag
     }
     apply_chain(fragment, &parts, above, image);
     return STATUS_OK;
+}
+
+enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image) {
+    CHECK(fragment->state == FRAGMENT_OPEN);
+    CHECK(image->timestamp <= TIMESTAMP_MAX);
+    if (image->is_delete || !fragment->schema->may_reclaim) return apply_image(fragment, image);
+    /* The image may be older than a DROP COLUMN, and no pass would find it (FRAGMENT-RECLAIM-3). */
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    struct fragment_image kept = *image;
+    kept.row = row_without_dropped(fragment, image->key.bytes, image->row, &scratch);
+    enum status status = kept.row.size == 0 ? STATUS_OK : apply_image(fragment, &kept);
+    arena_close(&scratch);
+    return status;
 }
 
 /* ---- statistics ---- */

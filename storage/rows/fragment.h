@@ -19,8 +19,8 @@
  *       including pending versions. An index scan therefore finds the same rows as a table scan at
  *       every readable snapshot (V2). An entry may lead to a row whose visible version has another
  *       key, and scans skip such entries.
- *   - A row with an entry in the garbage queue is never removed, so a queued row handle is never
- *     stale.
+ *   - A row with an entry in the garbage queue is never removed or moved, so a queued row handle is
+ *     never stale.
  *   - Returned slices point into row memory and are valid only briefly (VERSION-3).
  *   - A scan resumes by key in the next step. It keeps no position in a tree, which may have
  *     changed.
@@ -95,6 +95,8 @@ struct fragment_schema {
      * an inverted index. */
     const struct key_layout *const *parts;
     const struct key_layout *const *entries; /* like `parts`, followed by the primary key */
+    /* Whether the table has earlier row versions, whose dropped columns may be freed (V8). */
+    bool may_reclaim;
 };
 /* Computes the layouts in `arena`. The result borrows `definition`, which must live as long. */
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
@@ -130,6 +132,11 @@ void fragment_load_schema(struct fragment *fragment, const struct fragment_schem
  * FULL. After FULL, retry when there is memory or drop the index. */
 MUST_USE enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_t budget,
                                        enum memory_need need, struct buffer *resume);
+/* Frees the space of dropped columns in about `budget` rows after the primary key in `resume`, and
+ * stores the last row's key there. The schema must have may_reclaim. Returns END after the last
+ * row, OK if rows remain, or FULL. After FULL, retry when there is memory. */
+MUST_USE enum status fragment_reclaim(struct fragment *fragment, uint32_t budget,
+                                      struct buffer *resume);
 /* Frees up to `budget` nodes of the trees of dropped indexes. Returns true if none is left. */
 MUST_USE bool fragments_empty(struct fragments *fragments, uint32_t budget);
 
@@ -224,9 +231,10 @@ struct fragment_image {
     uint64_t timestamp, position;
 };
 /* Adds a committed version to a row, using the memory reserve if needed. Does nothing if the row
- * already has this version or a newer one (D4). Returns FULL or TOO_LARGE if it cannot be stored.
- * Images can arrive out of order while a replica receives a full copy beside the log. The shard
- * must not collect garbage then, or an older image could revive a row whose tombstone is gone. */
+ * already has this version or a newer one (D4). Dropped columns are not stored. Returns FULL or
+ * TOO_LARGE if it cannot be stored. Images can arrive out of order while a replica receives a full
+ * copy beside the log. The shard must not collect garbage then, or an older image could revive a
+ * row whose tombstone is gone. */
 MUST_USE enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image);
 
 /* ---- garbage collection ---- */

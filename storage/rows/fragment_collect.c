@@ -320,12 +320,14 @@ static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
     CHECK((anchor->inline_units & flag) != 0);
     row_clear_flag(anchor, flag);
     struct leftover leftover = collect_row(fragment, row, horizon);
+    uint32_t work = MAX(leftover.dropped_count, 1u);
+    bool is_due = !leftover.is_gone && (anchor->inline_units & ROW_RECLAIM_DUE) != 0;
     if (!leftover.is_gone) row_move_version_inline(fragment, row);
     if (leftover.waits_for_horizon || leftover.waits_for_snapshot)
         entry_requeue(fragments, fragment, handle, &leftover);
     else
         entry_finish(fragments, fragment, handle);
-    return MAX(leftover.dropped_count, 1u);
+    return is_due ? work + row_reclaim_due(fragment, row) : work;
 }
 
 static bool horizon_holds(const struct fragment_horizon *horizon, uint64_t snapshot) {

@@ -162,9 +162,11 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
     }
     if (entry->garbage == MEMORY_NONE) return;
     /* Garbage collection skips a tombstone that lies under an uncommitted version. If the rollback
-     * has exposed such a tombstone, queue the row for collection again. */
+     * has exposed such a tombstone, queue the row for collection again. The same holds for a row
+     * that still has dropped columns (FRAGMENT-RECLAIM-2). */
     const struct version *below = version_at(fragments->memory, anchor->newest);
-    if (!version_is_pending(below) && version_is_tombstone(below))
+    bool is_due = version_is_tombstone(below) || (anchor->inline_units & ROW_RECLAIM_DUE) != 0;
+    if (!version_is_pending(below) && is_due)
         garbage_note(fragment, entry->row, version_timestamp(below), entry->garbage);
     else
         garbage_give(fragments, entry->garbage);

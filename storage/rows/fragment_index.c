@@ -48,6 +48,7 @@ struct fragment_schema *fragment_schema_make(const struct table_definition *defi
     schema->primary = parts[0];
     schema->parts = parts;
     schema->entries = entries;
+    schema->may_reclaim = table_row_version(definition) > 0 && !definition->slots->is_provisional;
     CHECK(schema->primary != NULL);
     return schema;
 }

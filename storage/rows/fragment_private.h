@@ -18,7 +18,9 @@ enum { KEYS_PER_WORK_ROW = 16, VERSIONS_PER_WORK_ROW = 64 };
 /* ---- the inline version, which is stored in the same allocation as the row's anchor ---- */
 
 enum {
-    ROW_INLINE_UNITS_MASK = 0x0fff, /* the size bits of row_anchor.inline_units */
+    ROW_INLINE_UNITS_MASK = 0x07ff, /* the size bits of row_anchor.inline_units */
+    /* The row may hold dropped columns, but was in use when its turn came (FRAGMENT-RECLAIM-2). */
+    ROW_RECLAIM_DUE = 0x0800,
     /* The record is not a table row, but holds a piece of a long row's values (FRAGMENT-ROW-2). */
     ROW_IS_PART = 0x1000,
     ROW_INLINE_USED = 0x2000, /* a version is stored in the row's own allocation */
@@ -181,6 +183,11 @@ static inline struct memory *fragment_memory(const struct fragment *fragment) {
  * FULL or TOO_LARGE, no row was created. */
 MUST_USE enum status row_make(struct fragment *fragment, const struct fragment_key *key,
                               size_t size, enum memory_need need, uint32_t *row_out);
+/* Allocates only the anchor of a row, with the same space as row_make, and adds it to no index. */
+MUST_USE enum status row_allocate(struct fragment *fragment, struct slice key, size_t size,
+                                  enum memory_need need, uint32_t *row_out);
+/* Returns the memory that a row occupies if its only version has `size` bytes. */
+size_t row_bytes_needed(size_t key_size, size_t size);
 /* Removes a row without versions from the hash index and the primary ordered index. Its memory is
  * freed when the current event has been handled. */
 void row_remove(struct fragment *fragment, uint32_t row);
@@ -257,6 +264,16 @@ bool inverted_is_same(const struct fragment *fragment, uint32_t index, const str
                       const struct version *b);
 bool inverted_has_entry(const struct fragment *fragment, uint32_t index, struct slice row,
                         struct slice entry);
+
+/* ---- fragment_reclaim.c: the space of dropped columns ---- */
+
+/* Removes the dropped columns from a row with ROW_RECLAIM_DUE, unless it is still in use. The row
+ * may move or disappear. Returns the work done, in rows. */
+uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row);
+/* Returns what a fragment needs to keep of a stored row, stub or part. That is a shorter form in
+ * `scratch`, the same bytes, or nothing for a part of a dropped column. */
+struct slice row_without_dropped(const struct fragment *fragment, struct slice key,
+                                 struct slice stored, struct arena *scratch);
 
 /* ---- fragment_collect.c: the garbage queue ---- */
 

@@ -73,21 +73,30 @@ void fragments_free_retired(struct fragments *fragments) {
 
 /* ---- rows ---- */
 
-static enum status row_allocate(struct fragment *fragment, const struct fragment_key *key,
-                                size_t size, enum memory_need need, uint32_t *row_out) {
+/* Returns the size of the allocation for an anchor and, unless it is too large, one version. */
+static size_t anchor_allocation_bytes(size_t key_size, size_t size) {
+    size_t bytes = (size_t)row_anchor_units((uint32_t)key_size) * MEMORY_UNIT_BYTES;
+    return memory_class_bytes(bytes + (size <= INLINE_BYTES_MAX ? VERSION_HEADER_BYTES + size : 0));
+}
+
+size_t row_bytes_needed(size_t key_size, size_t size) {
+    size_t apart = size <= INLINE_BYTES_MAX ? 0 : memory_class_bytes(VERSION_HEADER_BYTES + size);
+    return anchor_allocation_bytes(key_size, size) + apart;
+}
+
+enum status row_allocate(struct fragment *fragment, struct slice key, size_t size,
+                         enum memory_need need, uint32_t *row_out) {
     struct memory *memory = fragment_memory(fragment);
-    uint32_t anchor_bytes = row_anchor_units((uint32_t)key->bytes.size) * MEMORY_UNIT_BYTES;
-    size_t bytes = anchor_bytes;
-    if (size <= INLINE_BYTES_MAX) bytes += VERSION_HEADER_BYTES + size;
-    bytes = memory_class_bytes(bytes);
+    uint32_t anchor_bytes = row_anchor_units((uint32_t)key.size) * MEMORY_UNIT_BYTES;
+    size_t bytes = anchor_allocation_bytes(key.size, size);
     enum status status = memory_take(memory, bytes, need, row_out);
     if (status != STATUS_OK) return status;
     struct row_anchor *anchor = row_at(memory, *row_out);
     *anchor = (struct row_anchor){
-        .key_size = (uint16_t)key->bytes.size,
+        .key_size = (uint16_t)key.size,
         .inline_units = (uint16_t)memory_units(bytes - anchor_bytes),
     };
-    if (key->bytes.size > 0) memcpy(anchor->key, key->bytes.data, key->bytes.size);
+    if (key.size > 0) memcpy(anchor->key, key.data, key.size);
     CHECK(row_allocation_bytes(anchor) == bytes);
     fragment->row_bytes += bytes;
     return STATUS_OK;
@@ -111,7 +120,7 @@ enum status row_make(struct fragment *fragment, const struct fragment_key *key, 
         if (opened != STATUS_OK) return opened;
     }
     uint32_t row;
-    enum status status = row_allocate(fragment, key, size, need, &row);
+    enum status status = row_allocate(fragment, key->bytes, size, need, &row);
     if (status != STATUS_OK) return status;
     struct ordered_index *primary = &fragment->indexes[0].tree;
     status = ordered_index_insert(primary, key->bytes, row, need);

@@ -406,3 +406,15 @@ void hash_index_remove(struct row_hash_index *index, uint64_t hash, uint32_t row
     }
     UNREACHABLE(); /* the caller guarantees that the entry exists */
 }
+
+void hash_index_move(struct row_hash_index *index, uint64_t hash, uint32_t row, uint32_t moved) {
+    struct hash_group *group = group_at(index, group_of(index, hash));
+    for (; group != NULL; group = group_overflow(index, group)) {
+        for (uint32_t place = 0; place < GROUP_ENTRIES; place++) {
+            if (group->tags[place] == 0 || group->rows[place] != row) continue;
+            group->rows[place] = moved;
+            return;
+        }
+    }
+    UNREACHABLE(); /* the caller guarantees that the entry exists */
+}

@@ -40,6 +40,8 @@ MUST_USE enum status hash_index_insert(struct row_hash_index *index, uint64_t ha
                                        enum memory_need need);
 /* Removes a row that is in the index. It allocates no memory and cannot fail. */
 void hash_index_remove(struct row_hash_index *index, uint64_t hash, uint32_t row);
+/* Makes the entry of `row`, which must be in the index, lead to `moved` instead. */
+void hash_index_move(struct row_hash_index *index, uint64_t hash, uint32_t row, uint32_t moved);
 
 /* Removes and returns an arbitrary row, to drain an index that is being dropped. Each emptied hash
  * bucket uses one unit of *budget. Returns MEMORY_NONE if the budget or the index is exhausted, and

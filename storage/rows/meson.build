@@ -5,6 +5,7 @@ sources = files(
     'fragment_commit.c',
     'fragment_index.c',
     'fragment_inverted.c',
+    'fragment_reclaim.c',
     'fragment_row.c',
     'fragment_sample.c',
     'fragment_scan.c',

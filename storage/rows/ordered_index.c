@@ -99,18 +99,29 @@ static void path_find(const struct ordered_index *index, const struct ordered_po
     path->leaf = at;
 }
 
-uint32_t ordered_index_find(const struct ordered_index *index, struct slice key) {
+/* Returns the leaf slot of the entry with exactly this key, or NULL. */
+static struct ordered_slot *slot_find(const struct ordered_index *index, struct slice key) {
     CHECK(key.size <= ORDERED_KEY_BYTES_MAX);
-    if (index->root == MEMORY_NONE) return MEMORY_NONE;
+    if (index->root == MEMORY_NONE) return NULL;
     struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
     struct path path;
     path_find(index, &point, &path);
-    const struct ordered_node *leaf = node_at(index, path.leaf);
+    struct ordered_node *leaf = node_at(index, path.leaf);
     CHECK(leaf->level == 0);
     uint32_t at = ordered_node_search(index->memory, leaf, &point);
     if (at == leaf->slot_count || !ordered_slot_equals(index->memory, leaf, &leaf->slots[at], key))
-        return MEMORY_NONE;
-    return leaf->slots[at].child;
+        return NULL;
+    return &leaf->slots[at];
+}
+
+uint32_t ordered_index_find(const struct ordered_index *index, struct slice key) {
+    const struct ordered_slot *slot = slot_find(index, key);
+    return slot == NULL ? MEMORY_NONE : slot->child;
+}
+
+void ordered_index_move(struct ordered_index *index, struct slice key, uint32_t row) {
+    struct ordered_slot *slot = slot_find(index, key);
+    if (slot != NULL) slot->child = row;
 }
 
 /* ---- split ---- */

@@ -63,6 +63,8 @@ MUST_USE enum status ordered_index_insert(struct ordered_index *index, struct sl
 MUST_USE enum status ordered_index_remove(struct ordered_index *index, struct slice key);
 /* Returns the row of the entry with exactly this key, or MEMORY_NONE. */
 uint32_t ordered_index_find(const struct ordered_index *index, struct slice key);
+/* Makes the entry with exactly this key lead to `row`, if there is one. Cursors stay valid. */
+void ordered_index_move(struct ordered_index *index, struct slice key, uint32_t row);
 
 /* These position the cursor on the first entry after the point, or on the last entry before it.
  * They return false if there is none. */

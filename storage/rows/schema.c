@@ -8,6 +8,8 @@
  *                      ALTER stay valid, so it need not wait for writing transactions
  *     SCHEMA_BACKFILL  fills an index that already gets new entries; each replica does this
  *                      itself, a few rows at a time
+ *     SCHEMA_RECLAIM   makes a provisional DROP COLUMN final; each replica then frees the column's
+ *                      space itself, a few rows at a time
  *     SCHEMA_DROP      hides the table at once, and frees its rows incrementally
  *
  * An ALTER first completes any running backfill, so that an index is complete on every replica when
@@ -72,7 +74,7 @@ static void table_load(struct shard_schema *schema, struct shard_table *table) {
 }
 
 static bool table_may_unload(const struct shard_table *table) {
-    return table->use_count == 0 && table->backfill_index_id == 0 &&
+    return table->use_count == 0 && !list_holds(&table->work_link) &&
            fragment_may_unload_schema(table->fragment);
 }
 
@@ -108,6 +110,7 @@ void schema_close(struct shard_schema *schema) {
         table_unload(schema, table);
         memory_give(schema->memory, table->definition_handle, table->definition_bytes);
         arena_close(&table->backfill_arena);
+        arena_close(&table->reclaim_arena);
     }
     map_close(&schema->tables);
     pool_abandon(&schema->pool);
@@ -143,7 +146,8 @@ enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t 
     struct shard_table *table = schema_find(schema, table_id);
     *table_out = table;
     if (table == NULL) return STATUS_OLD_SCHEMA; /* dropped, or truncated under a new id */
-    if (version != 0 && version < table->previous) return STATUS_OLD_SCHEMA;
+    if (version != 0 && version < MAX(table->previous, table->columns_version))
+        return STATUS_OLD_SCHEMA;
     return STATUS_OK;
 }
 
@@ -251,6 +255,15 @@ static enum status schema_check_uses(struct shard_table *table) {
     return table->is_closing ? STATUS_BUSY : STATUS_OK;
 }
 
+/* Returns whether SCHEMA_RECLAIM changes the table. A definition after the request's version
+ * belongs to a later ALTER, which may not be published yet. */
+static bool table_awaits_reclaim(const struct shard_table *table,
+                                 const struct record_schema *change) {
+    if (table == NULL || table->version > change->version) return false;
+    const struct table_slots *slots = table->layout->definition->slots;
+    return slots != NULL && slots->is_provisional;
+}
+
 enum status schema_check(struct shard_schema *schema, const struct record_schema *change,
                          struct arena *scratch) {
     struct shard_table *table = schema_find(schema, change->table_id);
@@ -274,6 +287,11 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
     case SCHEMA_BACKFILL:
         if (table == NULL) return STATUS_NOT_FOUND;
         return table_has_index(table, change->index_id) ? STATUS_OK : STATUS_INVALID;
+    case SCHEMA_RECLAIM:
+        if (!table_awaits_reclaim(table, change)) return STATUS_END;
+        return fragments_have_room(schema->fragments, MEMORY_APPLY, table->definition_bytes)
+                   ? STATUS_OK
+                   : STATUS_BUSY;
     case SCHEMA_FENCE:
     case SCHEMA_AWAIT: break; /* these requests change no schema */
     }
@@ -289,9 +307,8 @@ static enum status definition_keep(struct shard_schema *schema, struct slice byt
     return status;
 }
 
-enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint32_t version,
-                           struct slice definition_bytes) {
-    if (map_find(&schema->tables, table_id) != NULL) return STATUS_DUPLICATE;
+static enum status table_create(struct shard_schema *schema, uint32_t table_id, uint32_t version,
+                                struct slice definition_bytes) {
     struct table_definition *definition = NULL;
     struct arena scratch;
     uint32_t allocation = MEMORY_NONE;
@@ -320,6 +337,7 @@ enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint3
     table->definition_bytes = (uint32_t)definition_bytes.size;
     arena_open(&table->layout_arena, schema->source, 0);
     arena_open(&table->backfill_arena, schema->source, 0);
+    arena_open(&table->reclaim_arena, schema->source, 0);
     map_put(&schema->tables, table_id, table);
     schema->version_max = MAX(schema->version_max, version);
     return STATUS_OK;
@@ -339,23 +357,52 @@ static uint32_t table_ordinal_any(const struct shard_table *table, uint32_t inde
     return 0;
 }
 
-static void table_work_begin(struct shard_schema *schema, struct shard_table *table) {
-    list_push_last(&schema->working, &table->work_link);
-    schema->work_count++;
+/* Keeps the table in schema->working exactly while it has background work. */
+static void table_note_work(struct shard_schema *schema, struct shard_table *table) {
+    bool has_work = table->is_dropped ? table->fragment != NULL
+                                      : table->backfill_index_id != 0 || table->is_reclaiming;
+    if (has_work == list_holds(&table->work_link)) return;
+    if (has_work) {
+        list_push_last(&schema->working, &table->work_link);
+        schema->work_count++;
+    } else {
+        list_remove(&table->work_link);
+        schema->work_count--;
+    }
 }
 
-static void table_work_end(struct shard_schema *schema, struct shard_table *table) {
-    CHECK(schema->work_count > 0);
-    list_remove(&table->work_link);
-    schema->work_count--;
+static void table_backfill_begin(struct shard_schema *schema, struct shard_table *table,
+                                 uint32_t index_id) {
+    table->backfill_index_id = index_id;
+    table->backfill_resume = buffer_of(&table->backfill_arena);
+    table_note_work(schema, table);
 }
 
 static void table_backfill_end(struct shard_schema *schema, struct shard_table *table) {
-    table_work_end(schema, table);
     table->backfill_index_id = 0;
     table->is_backfill_stuck = false;
-    table->backfill_rows = 0;
     arena_close(&table->backfill_arena);
+    table_note_work(schema, table);
+}
+
+static void table_reclaim_end(struct shard_schema *schema, struct shard_table *table) {
+    table->is_reclaiming = false;
+    arena_close(&table->reclaim_arena);
+    table_note_work(schema, table);
+}
+
+/* Starts or stops the pass that frees dropped columns, because the table is about to get the layout
+ * `next`. A provisional drop stops the pass, which would remove that column too. */
+static void table_reclaim_follow(struct shard_schema *schema, struct shard_table *table,
+                                 const struct fragment_schema *next) {
+    const struct fragment_schema *now = table->layout;
+    if (now->may_reclaim == next->may_reclaim &&
+        now->row->version_count_min == next->row->version_count_min)
+        return;
+    table_reclaim_end(schema, table);
+    table->is_reclaiming = next->may_reclaim;
+    table->reclaim_resume = buffer_of(&table->reclaim_arena);
+    table_note_work(schema, table);
 }
 
 /* Continues the table's index backfill for up to `budget` rows. Returns END when the index is
@@ -409,11 +456,11 @@ static enum status table_set_definition(struct shard_schema *schema, struct shar
     memory_give(schema->memory, table->definition_handle, table->definition_bytes);
     table->definition_handle = allocation;
     table->definition_bytes = (uint32_t)bytes.size;
+    table_reclaim_follow(schema, table, layout);
     table_forget_programs(table);
     arena_close(&table->layout_arena);
     table->layout_arena = *arena;
     table->layout = layout;
-    table->is_closing = false;
     return STATUS_OK;
 }
 
@@ -426,6 +473,8 @@ static enum status schema_alter(struct shard_schema *schema, struct shard_table 
     bool is_given_up = status == STATUS_OK && table->backfill_index_id != 0 &&
                        definition_index(definition, table->backfill_index_id) == NULL;
     if (is_given_up) table_backfill_end(schema, table);
+    bool moves_columns =
+        status == STATUS_OK && !table_keeps_positions(definition, table->layout->definition);
     if (status == STATUS_OK) status = table_backfill_finish(schema, table);
     if (status == STATUS_OK && table_gains_index(table, definition)) table->backfilled_rows = 0;
     if (status == STATUS_OK)
@@ -435,17 +484,74 @@ static enum status schema_alter(struct shard_schema *schema, struct shard_table 
         return status;
     }
     if (change->schema_change != SCHEMA_REVERT) table->previous = table->version;
+    if (moves_columns)
+        table->columns_version = change->schema_change == SCHEMA_REVERT ? 0 : change->version;
     table->version = change->version;
+    table->is_closing = false;
     CHECK(table->previous < table->version);
     return STATUS_OK;
 }
 
+/* Makes the table's provisional definition final. The stored bytes change too, so that checkpoints
+ * and copies carry the fact. */
+static enum status schema_reclaim(struct shard_schema *schema, struct shard_table *table) {
+    struct table_definition *definition = NULL;
+    struct arena arena;
+    arena_open(&arena, schema->source, 0);
+    enum status status = table_decode(schema_definition_of(schema, table), &arena, &definition);
+    CHECK(status == STATUS_OK); /* the same bytes were decoded when they were stored */
+    struct table_slots *slots = arena_new(&arena, struct table_slots);
+    *slots = *definition->slots;
+    slots->is_provisional = 0;
+    definition->slots = slots;
+    struct buffer bytes = buffer_of(&arena);
+    table_encode(definition, &bytes);
+    status = table_set_definition(schema, table, definition, &arena, buffer_slice(&bytes));
+    if (status != STATUS_OK) arena_close(&arena);
+    return status;
+}
+
+/* Gives a table whose rows are being loaded a newer definition. The log records of the changes in
+ * between will be skipped, so this fills the indexes that took no entries so far. */
+static enum status table_catch_up(struct shard_schema *schema, struct shard_table *table,
+                                  const struct record_schema *change) {
+    const struct table_definition *definition = table->layout->definition;
+    uint32_t filled[TABLE_INDEX_COUNT_MAX], filled_count = 0;
+    for (uint32_t i = 1; i < definition->index_count; i++)
+        if (definition->indexes[i].state != INDEX_DELETE_ONLY)
+            filled[filled_count++] = definition->indexes[i].id;
+    enum status status = schema_alter(schema, table, change);
+    definition = table->layout->definition;
+    for (uint32_t i = 1; i < definition->index_count && status == STATUS_OK; i++) {
+        bool is_filled = false;
+        for (uint32_t j = 0; j < filled_count; j++)
+            is_filled |= filled[j] == definition->indexes[i].id;
+        if (is_filled) continue;
+        table_backfill_begin(schema, table, definition->indexes[i].id);
+        status = table_backfill_finish(schema, table);
+    }
+    table->previous = table->version;
+    return status;
+}
+
+enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint32_t version,
+                           struct slice definition_bytes) {
+    if (map_find(&schema->tables, table_id) == NULL)
+        return table_create(schema, table_id, version, definition_bytes);
+    struct shard_table *table = schema_find(schema, table_id);
+    if (table == NULL || table->version >= version) return STATUS_DUPLICATE;
+    const struct record_schema change = {SCHEMA_ALTER, table_id, version, 0, definition_bytes};
+    schema->version_max = MAX(schema->version_max, version);
+    return table_catch_up(schema, table, &change);
+}
+
 static void schema_drop(struct shard_schema *schema, struct shard_table *table) {
     CHECK(table->use_count == 0);
-    if (table->backfill_index_id != 0) table_backfill_end(schema, table);
+    table_backfill_end(schema, table);
+    table_reclaim_end(schema, table);
     table->is_dropped = true;
     schema->dropped[schema->dropped_next++ % SCHEMA_DROPPED_KEPT] = table->table_id;
-    table_work_begin(schema, table);
+    table_note_work(schema, table);
 }
 
 enum status schema_apply(struct shard_schema *schema, const struct record_schema *change) {
@@ -457,7 +563,7 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
     case SCHEMA_CREATE:
     case SCHEMA_REPLACE:
         if (map_find(&schema->tables, change->table_id) != NULL) return STATUS_OK;
-        return schema_restore(schema, change->table_id, change->version, change->definition);
+        return table_create(schema, change->table_id, change->version, change->definition);
     case SCHEMA_ALTER:
     case SCHEMA_REVERT:
         if (table == NULL || table->version >= change->version) return STATUS_OK;
@@ -468,31 +574,38 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
     case SCHEMA_BACKFILL:
         if (table == NULL || table->backfill_index_id == change->index_id) return STATUS_OK;
         if (table_backfill_finish(schema, table) != STATUS_OK) return STATUS_FULL;
-        table->backfill_index_id = change->index_id;
-        table->backfill_resume = buffer_of(&table->backfill_arena);
-        table_work_begin(schema, table);
+        table_backfill_begin(schema, table, change->index_id);
         return STATUS_OK;
+    case SCHEMA_RECLAIM:
+        return table_awaits_reclaim(table, change) ? schema_reclaim(schema, table) : STATUS_OK;
     case SCHEMA_FENCE:
     case SCHEMA_AWAIT: break; /* these requests are never logged */
     }
     return STATUS_CORRUPT;
 }
 
-/* Continues the table's drop or backfill. Returns whether more work can be done now. */
+/* Continues the table's drop, its backfill, or else the pass that frees its dropped columns.
+ * Returns whether more work can be done now. A pass that lacks memory is tried again by each later
+ * call. */
 static bool table_work(struct shard_schema *schema, struct shard_table *table, uint32_t budget) {
     if (table->is_dropped) {
         if (!fragment_drop(table->fragment, budget)) return true;
         table->fragment = NULL;
-        table_work_end(schema, table);
+        table_note_work(schema, table);
         table_unload(schema, table);
         table_free(schema, table);
         return false;
     }
     table_load(schema, table);
+    if (table->backfill_index_id == 0) {
+        enum status status = fragment_reclaim(table->fragment, budget, &table->reclaim_resume);
+        if (status == STATUS_END) table_reclaim_end(schema, table);
+        return status == STATUS_OK;
+    }
     if (table_backfill_work(table, budget, MEMORY_GROW) != STATUS_END)
         return !table->is_backfill_stuck;
     table_backfill_end(schema, table);
-    return false;
+    return table->is_reclaiming;
 }
 
 bool schema_work(struct shard_schema *schema, uint32_t budget) {
@@ -512,7 +625,7 @@ bool schema_make_room(struct shard_schema *schema, uint32_t budget) {
     LIST_EACH(link, &schema->working) {
         struct shard_table *table = CONTAINER_OF(link, struct shard_table, work_link);
         if (schema->memory->touch_count > touched_max) return true;
-        if (table->is_dropped) has_more |= table_work(schema, table, budget);
+        if (table->backfill_index_id == 0) has_more |= table_work(schema, table, budget);
     }
     return has_more;
 }

@@ -17,6 +17,9 @@
  *       fragment. A lookup computes its layouts again, and only a bounded number of tables stay
  *       loaded. A table with pending versions or garbage stays loaded, because commit and garbage
  *       collection reach its fragment without a lookup.
+ *   (ROWS-SCHEMA-6) Requests name columns by position. A definition that moves or drops columns
+ *       therefore ends the previous version at once. The ALTER's table lock keeps statements away
+ *       from the table meanwhile (V4).
  */
 #ifndef STORAGE_ROWS_SCHEMA_H
 #define STORAGE_ROWS_SCHEMA_H
@@ -41,8 +44,10 @@ struct table_program {
 
 struct shard_table {
     uint32_t table_id;
-    uint32_t version;   /* the schema version that introduced this definition */
-    uint32_t previous;  /* the oldest version that is still valid (ROWS-SCHEMA-1) */
+    uint32_t version;  /* the schema version that introduced this definition */
+    uint32_t previous; /* the oldest version that is still valid (ROWS-SCHEMA-1) */
+    /* The last version that moved or dropped columns, or 0 (ROWS-SCHEMA-6). */
+    uint32_t columns_version;
     uint32_t use_count; /* open transactions that have written to the table */
     bool is_closing; /* a schema change waits for use_count to reach 0; new writers are refused */
     bool is_dropped; /* hidden from lookups; schema_work frees the fragment */
@@ -56,11 +61,14 @@ struct shard_table {
      * It is NULL before the first use. */
     struct table_program *programs;
     struct list_link loaded_link;
-    struct list_link work_link;    /* in shard_schema.working during a drop or a backfill */
+    struct list_link work_link;    /* in shard_schema.working while it has background work */
     uint32_t backfill_index_id;    /* the index that is being backfilled, or 0 */
     bool is_backfill_stuck;        /* the backfill ran out of memory (ROWS-SCHEMA-4) */
     struct buffer backfill_resume; /* the primary key after which the backfill continues */
     struct arena backfill_arena;
+    bool is_reclaiming;           /* a pass is freeing the space of dropped columns (V8) */
+    struct buffer reclaim_resume; /* the primary key after which that pass continues */
+    struct arena reclaim_arena;
     /* The rows that the running backfill has passed, and those of the finished backfills since the
      * table last gained an index. They serve only to report progress. */
     uint64_t backfill_rows, backfilled_rows;
@@ -76,7 +84,7 @@ struct shard_schema {
     struct pool pool;    /* allocates struct shard_table */
     struct map tables;   /* table id -> struct shard_table */
     struct list loaded;  /* the loaded tables, next eviction candidate first (ROWS-SCHEMA-5) */
-    struct list working; /* tables with a running backfill, or dropped but not yet freed */
+    struct list working; /* tables that are being backfilled, reclaimed or freed */
     uint32_t loaded_count, work_count;
     uint32_t version_max;                  /* the highest schema version applied so far */
     uint32_t dropped[SCHEMA_DROPPED_KEPT]; /* ring buffer of recently dropped table ids */
@@ -123,13 +131,14 @@ MUST_USE enum status schema_check(struct shard_schema *schema, const struct reco
  * exhausted, or BUSY if dropped tables still occupy all fragment slots. */
 MUST_USE enum status schema_apply(struct shard_schema *schema, const struct record_schema *change);
 /* Creates a table with an empty fragment from an encoded definition, such as one in a checkpoint.
- */
+ * A checkpoint or copy repeats a table that was altered while its rows were read. The table then
+ * keeps its rows and gets the newer definition (SHARD-ITEMS-4). */
 MUST_USE enum status schema_restore(struct shard_schema *schema, uint32_t table_id,
                                     uint32_t version, struct slice definition);
-/* Continues the running drops and backfills for about `budget` rows. Returns whether more work can
- * be done now. */
+/* Continues the running drops, backfills and reclaiming passes for about `budget` rows. Returns
+ * whether more work can be done now. */
 bool schema_work(struct shard_schema *schema, uint32_t budget);
-/* Like schema_work, but only continues drops, because backfills would consume memory. */
+/* Like schema_work, but continues no backfill, because that would consume memory. */
 bool schema_make_room(struct shard_schema *schema, uint32_t budget);
 /* Drops all tables incrementally, about `budget` rows per call. Returns true when none is left. */
 bool schema_empty(struct shard_schema *schema, uint32_t budget);

@@ -1,10 +1,11 @@
 /* storage/rows/version.h: multi-version concurrency control (MVCC): version chains, visibility, and
  * the table of writing transactions.
  *
- * A row is an anchor, which holds the primary key and the handle of the newest version. The anchor
- * never moves, and indexes point to it. The versions form a chain from newest to oldest. A pending
- * version belongs to a transaction that has not yet been stamped as committed. A writer is such a
- * transaction's slot in this shard. version.c describes the memory layout.
+ * A row is an anchor, which holds the primary key and the handle of the newest version. Indexes
+ * point to the anchor, which moves only after a DROP COLUMN (fragment_reclaim.c). The versions form
+ * a chain from newest to oldest. A pending version belongs to a transaction that has not yet been
+ * stamped as committed. A writer is such a transaction's slot in this shard. version.c describes
+ * the memory layout.
  *
  *   (VERSION-1) From newest to oldest, a row's committed versions have decreasing log positions
  *       (T5), and their timestamps never increase.

@@ -332,7 +332,8 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
     if (!result.changed) return SCAN_STOP_NONE;
     write->row = result.row;
-    if (row_is_stub(row)) stub_inherit_parts(row, &work->row, &write->row);
+    if (row_is_stub(row))
+        stub_inherit_parts(scan->table->layout->row, row, &work->row, &write->row);
     bool skip;
     enum scan_stop stop = change_pass_ranges(scan, write, row, &skip);
     if (skip) write->row = SLICE_EMPTY;

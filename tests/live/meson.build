@@ -35,6 +35,7 @@ live_tests = {
     'schema/dictionary': [],
     'schema/exchange_partition': [],
     'schema/foreign_keys': ['extended'],
+    'schema/instant_columns': [],
     'schema/metadata_locks': [],
     'security/fuzz': ['extended'],
     'security/hardening': [],

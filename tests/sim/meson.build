@@ -53,6 +53,7 @@ foreach fault : [
     'forget-escalation',
     'skip-changes',
     'unsynced-dictionary',
+    'keep-dropped',
 ]
     test('fault/' + fault, sim_executable, args: ['--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)

@@ -5,6 +5,7 @@ foreach name : [
     'fragment_collect',
     'fragment_commit',
     'fragment_inverted',
+    'fragment_reclaim',
     'fragment_scan',
     'hash_index',
     'lock',

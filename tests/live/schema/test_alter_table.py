@@ -224,14 +224,14 @@ def test_a_table_copy_survives_load_kills_and_crashes(cluster, cursor, check):
     for client in clients:
         client.start()
     try:
-        check("a copy under load succeeds", run_while(port, "ALTER TABLE t ADD x INT FIRST", lambda _: None) is None)
+        check("a copy under load succeeds", run_while(port, "ALTER TABLE t ADD x INT FIRST, ALGORITHM=COPY", lambda _: None) is None)
         check("the copy adds its column", columns(cursor) == ["x", "id", "a"], columns(cursor))
-        number = run_while(port, "ALTER TABLE t DROP COLUMN x", lambda thread: kill(cursor, thread))
+        number = run_while(port, "ALTER TABLE t DROP COLUMN x, ALGORITHM=COPY", lambda thread: kill(cursor, thread))
         check("a killed copy is interrupted or has finished", number in (1317, None), number)
         check("an interrupted copy leaves the table unchanged", columns(cursor) == (["x", "id", "a"] if number else ["id", "a"]))
         for store in ("store1", "store2"):
             before = columns(cursor)
-            error = run_while(port, f"ALTER TABLE t ADD {store} INT FIRST", lambda _: cluster.tool("kill", store))
+            error = run_while(port, f"ALTER TABLE t ADD {store} INT FIRST, ALGORITHM=COPY", lambda _: cluster.tool("kill", store))
             check(f"a copy survives the crash of {store}", error is None, error)
             check("the copy adds its column", columns(cursor) == [store] + before, columns(cursor))
             cluster.tool("start", store)

@@ -97,6 +97,74 @@ Test(row, columns_added_later_read_as_their_default) {
     fixture_close(&fixture);
 }
 
+/* Returns `old` with some columns dropped, moved or made nullable, and one added. */
+static struct table_definition *altered(struct random *random, const struct table_definition *old,
+                                        int32_t *sources, struct arena *arena) {
+    struct column_type types[EVERY_TYPE_COUNT_MAX];
+    uint32_t type_count =
+        every_type(types, random_chance(random, 0.5) ? COLUMN_NOT_NULL : 0, arena);
+    struct column_definition *columns =
+        arena_array(arena, struct column_definition, old->column_count + 1u);
+    uint32_t count = 1;
+    columns[0] = column_named("added", types[random_below(random, type_count)]);
+    columns[0].absent_value = random_value(random, &columns[0].type, arena);
+    sources[0] = -1;
+    for (int32_t i = 0; i < old->column_count; i++) {
+        if (random_chance(random, 0.1)) continue;
+        uint32_t at = (uint32_t)random_below(random, count + 1);
+        columns[count] = columns[at];
+        sources[count++] = sources[at];
+        columns[at] = old->columns[i];
+        sources[at] = i;
+        if (random_chance(random, 0.05)) columns[at].type.flags &= (uint8_t)~COLUMN_NOT_NULL;
+    }
+    struct table_definition *table = arena_new(arena, struct table_definition);
+    *table = (struct table_definition){.columns = columns, .column_count = (uint16_t)count};
+    cr_assert_eq(table_inherit_slots(table, old, sources, arena), STATUS_OK);
+    cr_assert(table_slots_legal(table));
+    return table;
+}
+
+enum { CHANGES = 40 };
+
+/* TABLE-SLOTS-1 */
+Test(row, rows_of_all_earlier_definitions_stay_readable, .timeout = 100) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct random random;
+    random_open(&random, 12);
+    for (int round = 0; round < 30; round++) {
+        struct slice rows[CHANGES];
+        struct value *values[CHANGES];
+        int32_t sources[CHANGES + 2] = {0};
+        const struct table_definition *table = &(struct table_definition){0};
+        for (uint32_t change = 0; change < CHANGES; change++) {
+            table = altered(&random, table, sources, arena);
+            const struct row_layout *layout = row_layout_of_table(table, arena);
+            for (uint32_t r = 0; r <= change; r++) {
+                struct value *next = arena_array(arena, struct value, table->column_count);
+                for (uint32_t i = 0; i < table->column_count; i++) {
+                    const struct column_definition *column = &table->columns[i];
+                    next[i] = r == change      ? random_value(&random, &column->type, arena)
+                              : sources[i] < 0 ? column->absent_value
+                                               : values[r][sources[i]];
+                }
+                values[r] = next;
+                const struct slice newest = encode(layout, next, arena);
+                if (r == change) rows[r] = newest;
+                cr_assert_eq(row_verify(layout, rows[r]), STATUS_OK);
+                cr_assert(!row_is_outdated(layout, newest));
+                cr_assert(row_equal(layout, rows[r], newest, NULL, arena));
+                for (uint32_t i = 0; i < table->column_count; i++) {
+                    const struct value stored = row_value(layout, rows[r], i, arena);
+                    cr_assert(same(&stored, &next[i]));
+                }
+            }
+        }
+    }
+    fixture_close(&fixture);
+}
+
 Test(row, long_values_use_wide_offsets) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);

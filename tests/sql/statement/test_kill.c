@@ -116,6 +116,7 @@ Test(kill, between_two_attempts_does_not_report_the_error_of_the_first) {
 
 Test(kill, interrupts_schema_changes) {
     expect_no_lock_left("ALTER TABLE t ADD COLUMN z INT FIRST", "ALTER TABLE t DROP COLUMN z");
+    expect_no_lock_left("ALTER TABLE t ADD z INT, ALGORITHM = COPY", "ALTER TABLE t DROP z");
     expect_no_lock_left("CREATE INDEX k ON t (b)", "DROP INDEX k ON t");
     expect_no_lock_left("CREATE TABLE x AS SELECT * FROM t", "DROP TABLE IF EXISTS x");
     expect_no_lock_left("TRUNCATE u", "REPLACE INTO u SELECT * FROM t");

@@ -137,3 +137,101 @@ Test(schema, a_shard_that_is_full_of_tables_reports_it_and_keeps_serving) {
     cr_assert_eq(catalog_apply(&catalog, SCHEMA_CREATE, 5, 5), STATUS_END, "a late repetition");
     catalog_close(&catalog);
 }
+
+/* ---- dropped columns: the table loses `note` and its index ---- */
+
+enum { TABLE_ID = 1, NOTE_BYTES = 200 };
+
+static struct slice catalog_encode(struct catalog *catalog, const struct table_definition *table) {
+    struct buffer bytes = buffer_of(&catalog->arena);
+    table_encode(table, &bytes);
+    return buffer_slice(&bytes);
+}
+
+/* Returns the test table with its primary key only, or also with the index on `k`. */
+static struct table_definition *table_with_note(struct catalog *catalog, uint16_t index_count) {
+    struct table_definition *table;
+    const struct slice bytes = catalog_change(catalog, SCHEMA_CREATE, TABLE_ID, 1).definition;
+    cr_assert_eq(table_decode(bytes, &catalog->arena, &table), STATUS_OK);
+    table->index_count = index_count;
+    return table;
+}
+
+static struct slice without_note(struct catalog *catalog, uint16_t index_count,
+                                 uint8_t is_provisional) {
+    const struct table_definition *old = table_with_note(catalog, index_count);
+    struct table_definition table = *old;
+    table.column_count = 2;
+    cr_assert_eq(table_inherit_slots(&table, old, (int32_t[]){0, 1}, &catalog->arena), STATUS_OK);
+    struct table_slots slots = *table.slots;
+    slots.is_provisional = is_provisional;
+    table.slots = &slots;
+    return catalog_encode(catalog, &table);
+}
+
+/* Creates the table in version 1 with one row, and returns the row's key. */
+static struct fragment_key create_with_row(struct catalog *catalog) {
+    static const uint8_t note[NOTE_BYTES];
+    catalog_open(catalog, (size_t)4 << 20, 64);
+    const struct slice bytes = catalog_encode(catalog, table_with_note(catalog, 1));
+    cr_assert_eq(schema_restore(&catalog->schema, TABLE_ID, 1, bytes), STATUS_OK);
+    const struct shard_table *table = schema_find(&catalog->schema, TABLE_ID);
+    const struct value values[] = {value_of_uint(1), value_of_int(2),
+                                   value_of_string(slice_of(note, sizeof note), COLLATION_BINARY)};
+    struct buffer row = buffer_of(&catalog->arena), key = row;
+    struct fragment_image image = {.timestamp = 1, .position = 1};
+    cr_assert_eq(row_encode(table->layout->row, values, &row, &image.row), STATUS_OK);
+    key_of_row(table->layout->primary, image.row, &key);
+    image.key = fragment_key_of(buffer_slice(&key));
+    cr_assert_eq(fragment_apply(table->fragment, &image), STATUS_OK);
+    return image.key;
+}
+
+static void apply_and_work(struct catalog *catalog, enum schema_change change, uint32_t version,
+                           struct slice definition) {
+    const struct record_schema record = {(uint8_t)change, TABLE_ID, version, 0, definition};
+    cr_assert_eq(schema_apply(&catalog->schema, &record), STATUS_OK);
+    while (schema_work(&catalog->schema, 100)) {}
+}
+
+static size_t stored_size(struct catalog *catalog, const struct fragment_key *key) {
+    const struct version_view view = version_view_newest();
+    struct version_read read;
+    const struct fragment *fragment = schema_find(&catalog->schema, TABLE_ID)->fragment;
+    cr_assert_eq(fragment_read(fragment, key, &view, &read), VERSION_VISIBLE);
+    return version_row(read.version).size;
+}
+
+/* V8 and ROWS-SCHEMA-6 */
+Test(schema, a_dropped_column_keeps_its_values_until_the_drop_is_published) {
+    struct catalog catalog;
+    struct shard_table *table;
+    const struct fragment_key key = create_with_row(&catalog);
+    apply_and_work(&catalog, SCHEMA_ALTER, 2, without_note(&catalog, 1, 1));
+    cr_assert_eq(schema_use(&catalog.schema, TABLE_ID, 1, &table), STATUS_OLD_SCHEMA);
+    apply_and_work(&catalog, SCHEMA_REVERT, 3,
+                   catalog_encode(&catalog, table_with_note(&catalog, 1)));
+    cr_assert_eq(schema_use(&catalog.schema, TABLE_ID, 1, &table), STATUS_OK);
+    cr_assert_gt(stored_size(&catalog, &key), NOTE_BYTES);
+    apply_and_work(&catalog, SCHEMA_ALTER, 5, without_note(&catalog, 1, 1));
+    apply_and_work(&catalog, SCHEMA_RECLAIM, 4, SLICE_EMPTY);
+    cr_assert_gt(stored_size(&catalog, &key), NOTE_BYTES, "the message is for an earlier drop");
+    apply_and_work(&catalog, SCHEMA_RECLAIM, 6, SLICE_EMPTY);
+    cr_assert_lt(stored_size(&catalog, &key), NOTE_BYTES);
+    cr_assert(
+        slice_equal(schema_definition_of(&catalog.schema, table), without_note(&catalog, 1, 0)));
+    catalog_close(&catalog);
+}
+
+/* SHARD-ITEMS-4 */
+Test(schema, a_table_that_a_checkpoint_repeats_gets_the_newer_columns_and_indexes) {
+    struct catalog catalog;
+    const struct fragment_key key = create_with_row(&catalog);
+    const struct slice newer = without_note(&catalog, 2, 0);
+    cr_assert_eq(schema_restore(&catalog.schema, TABLE_ID, 9, newer), STATUS_OK);
+    cr_assert_eq(schema_restore(&catalog.schema, TABLE_ID, 9, newer), STATUS_DUPLICATE);
+    inspect_fragment_verify(schema_find(&catalog.schema, TABLE_ID)->fragment, &catalog.scratch);
+    while (schema_work(&catalog.schema, 100)) {}
+    cr_assert_lt(stored_size(&catalog, &key), NOTE_BYTES);
+    catalog_close(&catalog);
+}

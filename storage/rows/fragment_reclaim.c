@@ -1,0 +1,146 @@
+/* fragment_reclaim.c: frees the space of dropped columns, by one pass over a fragment's rows (V8).
+ *
+ * No reader can see a dropped column, so removing its bytes changes no row. Each replica therefore
+ * does this by itself, without locks or log records, and a version keeps its timestamp and log
+ * position. A small row shares one allocation with its anchor. The pass copies both into a smaller
+ * allocation, and redirects the row's index entries to it.
+ *
+ *   (FRAGMENT-RECLAIM-1) Only a settled row moves. Such a row has one version, which is committed,
+ *       and no entry in a garbage queue. Nothing but the indexes then refers to its anchor.
+ *   (FRAGMENT-RECLAIM-2) The pass marks any other row with ROW_RECLAIM_DUE. Garbage collection is
+ *       the last to visit such a row before it is settled, and finishes the work. So the pass never
+ *       waits for a transaction or a snapshot.
+ *   (FRAGMENT-RECLAIM-3) Rows from a checkpoint, a shard copy or the log lose their dropped columns
+ *       when they are applied. A restarted or new replica therefore needs no position of the pass.
+ *   (FRAGMENT-RECLAIM-4) A row never grows. The newest row version must store the columns that were
+ *       added before the drop, so a row that omits them may be shorter as it is.
+ */
+#include "base/hash.h"
+#include "row/format/stub.h"
+#include "storage/rows/fragment_private.h"
+
+/* Copying this many bytes costs about as much as processing one row. */
+#define BYTES_PER_WORK_ROW 2048
+
+struct slice row_without_dropped(const struct fragment *fragment, struct slice key,
+                                 struct slice stored, struct arena *scratch) {
+    const struct row_layout *layout = fragment->schema->row;
+    if (row_is_part(stored)) return stub_part_is_dropped(layout, key) ? SLICE_EMPTY : stored;
+    if (!row_is_outdated(layout, stored)) return stored;
+    const struct slice renewed = stub_renew(layout, stored, scratch);
+    return renewed.size < stored.size ? renewed : stored; /* FRAGMENT-RECLAIM-4 */
+}
+
+static bool row_is_settled(const struct memory *memory, const struct row_anchor *anchor) {
+    const struct version *newest = version_at(memory, anchor->newest);
+    return (anchor->inline_units & (ROW_QUEUED | ROW_PARKED)) == 0 && !version_is_pending(newest) &&
+           !version_is_tombstone(newest) && version_older(newest) == MEMORY_NONE;
+}
+
+static size_t row_bytes_used(const struct memory *memory, uint32_t row) {
+    const struct row_anchor *anchor = row_at(memory, row);
+    if (row_has_inline(anchor, row, anchor->newest)) return row_allocation_bytes(anchor);
+    return row_allocation_bytes(anchor) +
+           memory_class_bytes(version_bytes(version_at(memory, anchor->newest)));
+}
+
+/* Makes all index entries of `row` lead to its copy `moved`. An index that is being built or
+ * dropped may lack some. Returns the number of entries. */
+static uint32_t indexes_follow(struct fragment *fragment, uint32_t row, uint32_t moved) {
+    const struct memory *memory = fragment_memory(fragment);
+    const struct row_anchor *anchor = row_at(memory, moved);
+    struct buffer *entry = &fragment->owner->key;
+    uint32_t count = 1;
+    hash_index_move(&fragment->hash, hash_bytes(row_key(anchor)), row, moved);
+    ordered_index_move(&fragment->indexes[0].tree, row_key(anchor), moved);
+    for (uint32_t i = 1; i < fragment->index_count; i++) {
+        struct fragment_entries entries = {.fragment = fragment,
+                                           .index = i,
+                                           .key = row_key(anchor),
+                                           .row = version_row(version_at(memory, anchor->newest))};
+        for (; fragment_entries_next(&entries, entry); count++)
+            ordered_index_move(&fragment->indexes[i].tree, buffer_slice(entry), moved);
+    }
+    return count;
+}
+
+/* Replaces a settled row by one with `bytes`, in new allocations. Adds its work to *work_io. After
+ * FULL nothing has changed. */
+static enum status row_move(struct fragment *fragment, uint32_t row, struct slice bytes,
+                            uint32_t *work_io) {
+    struct memory *memory = fragment_memory(fragment);
+    const struct row_anchor *anchor = row_at(memory, row);
+    const struct version *old = version_at(memory, anchor->newest);
+    uint32_t moved, version;
+    enum status status = row_allocate(fragment, row_key(anchor), bytes.size, MEMORY_GROW, &moved);
+    if (status != STATUS_OK) return status;
+    const struct version_make make = {.bytes = bytes, .need = MEMORY_GROW};
+    status = version_make(fragment, moved, &make, &version);
+    if (status != STATUS_OK) {
+        fragment_retire(fragment, moved, row_allocation_bytes(row_at(memory, moved)));
+        return status;
+    }
+    version_set_committed(version_at(memory, version), version_timestamp(old),
+                          version_position(old));
+    row_at(memory, moved)->newest = version;
+    *work_io += indexes_follow(fragment, row, moved) + (uint32_t)(bytes.size / BYTES_PER_WORK_ROW);
+    version_free(fragment, row, anchor->newest);
+    fragment_retire(fragment, row, row_allocation_bytes(anchor));
+    return STATUS_OK;
+}
+
+/* Frees what a settled row does not need. A row that was updated after the drop has no dropped
+ * columns, but its anchor may still have the space for them. */
+static enum status row_reclaim(struct fragment *fragment, uint32_t row, uint32_t *work_io) {
+    struct memory *memory = fragment_memory(fragment);
+    struct row_anchor *anchor = row_at(memory, row);
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    const struct slice kept = row_without_dropped(
+        fragment, row_key(anchor), version_row(version_at(memory, anchor->newest)), &scratch);
+    enum status status = STATUS_OK;
+    if (kept.size == 0) {
+        version_drop(fragment, row, MEMORY_NONE, anchor->newest);
+        row_remove(fragment, row);
+    } else if (anchor_is_part(anchor) ||
+               row_bytes_needed(anchor->key_size, kept.size) >= row_bytes_used(memory, row)) {
+        row_clear_flag(anchor, ROW_RECLAIM_DUE);
+    } else {
+        status = row_move(fragment, row, kept, work_io);
+    }
+    arena_close(&scratch);
+    return status;
+}
+
+uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row) {
+    const struct memory *memory = fragment_memory(fragment);
+    uint32_t work = 0;
+    /* While a further drop is provisional, the row waits for the pass that follows it. */
+    if (!fragment->schema->may_reclaim || !row_is_settled(memory, row_at(memory, row))) return 0;
+    /* Without memory the row keeps its mark, so the collection after its next write tries again. */
+    return row_reclaim(fragment, row, &work) == STATUS_OK ? work : 0;
+}
+
+enum status fragment_reclaim(struct fragment *fragment, uint32_t budget, struct buffer *resume) {
+    CHECK(fragment->schema->may_reclaim);
+    const struct memory *memory = fragment_memory(fragment);
+    for (uint32_t work = 0; work < budget; work++) {
+        /* Seek again for each row, because removing a part changes the tree. */
+        const struct ordered_point from = ordered_point_of(
+            buffer_slice(resume), resume->size == 0 ? ORDERED_BEFORE : ORDERED_AFTER);
+        struct ordered_cursor cursor;
+        if (!ordered_seek_right(&fragment->indexes[0].tree, &from, &cursor)) return STATUS_END;
+        uint32_t row = ordered_row(&cursor);
+        struct row_anchor *anchor = row_at(memory, row);
+        const struct slice primary = row_key(anchor); /* stays readable until the step ends */
+        enum status status = STATUS_OK;
+        if (row_is_settled(memory, anchor))
+            status = row_reclaim(fragment, row, &work);
+        else
+            row_set_flag(anchor, ROW_RECLAIM_DUE);
+        if (status != STATUS_OK) return status;
+        resume->size = 0;
+        buffer_append(resume, primary);
+    }
+    return STATUS_OK;
+}
