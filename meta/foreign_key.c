@@ -2,7 +2,9 @@
  *
  * A foreign key is part of the child's definition and refers to its parent by name. When the parent
  * or its columns are renamed, the same decision rewrites the children, so every dictionary version
- * is consistent. Shards know nothing about foreign keys and keep their definitions.
+ * is consistent. A column is recognized by its id, because the same statement may move it, give its
+ * name to another column, or rebuild the table. Shards know nothing about foreign keys and keep
+ * their definitions.
  *
  * The requesting SQL daemon checks whether the children allow a parent to be dropped, truncated or
  * altered. If a child has changed since that check, the controller refuses the request, and the
@@ -15,45 +17,43 @@ static bool foreign_key_names(const struct foreign_key_definition *foreign_key,
     return slice_equal(foreign_key->database, database) && slice_equal(foreign_key->table, name);
 }
 
-/* Returns the name that a column of `before` has in `after`, or an empty slice if it is dropped.
- * Both must be definitions of the same stored rows. */
-static struct slice name_after(const struct table_definition *before, uint32_t column,
-                               const struct table_definition *after) {
-    int32_t place = table_same_column(before, column, after);
-    return place < 0 ? SLICE_EMPTY : after->columns[place].name;
-}
-
 /* Updates the names in one foreign key after its parent table's definition has changed from
- * `before` to `after`. Returns whether the key references that parent. */
+ * `before` to `after`. Returns whether a name has changed. */
 static bool foreign_key_follow(struct foreign_key_definition *foreign_key,
                                const struct table_definition *before,
                                const struct table_definition *after, struct arena *arena) {
     if (!foreign_key_names(foreign_key, before->database, before->name)) return false;
     struct slice *columns = arena_array(arena, struct slice, foreign_key->part_count);
+    bool is_changed = !foreign_key_names(foreign_key, after->database, after->name);
     for (uint16_t i = 0; i < foreign_key->part_count; i++) {
-        int32_t place = table_find_column(before, foreign_key->parent_columns[i]);
-        struct slice name = place < 0 ? SLICE_EMPTY : name_after(before, (uint32_t)place, after);
-        columns[i] = name.size > 0 ? name : foreign_key->parent_columns[i];
+        int32_t place = table_follow_column(before, foreign_key->parent_columns[i], after);
+        columns[i] = place >= 0 ? after->columns[place].name : foreign_key->parent_columns[i];
+        is_changed |= !slice_equal(columns[i], foreign_key->parent_columns[i]);
     }
     foreign_key->database = after->database;
     foreign_key->table = after->name;
     foreign_key->parent_columns = columns;
-    return true;
+    return is_changed;
 }
 
 static bool has_other_names(const struct table_definition *before,
                             const struct table_definition *after) {
     if (!slice_equal(before->database, after->database) || !slice_equal(before->name, after->name))
         return true;
-    for (uint32_t i = 0; i < before->column_count; i++) {
-        struct slice name = name_after(before, i, after);
-        if (name.size > 0 && !slice_equal(before->columns[i].name, name)) return true;
+    /* Only indexed columns can be referenced. */
+    for (uint32_t i = 0; i < before->index_count; i++) {
+        for (uint32_t p = 0; p < before->indexes[i].part_count; p++) {
+            struct slice name = before->columns[before->indexes[i].parts[p].column].name;
+            int32_t place = table_follow_column(before, name, after);
+            if (place >= 0 && !slice_equal(name, after->columns[place].name)) return true;
+        }
     }
     return false;
 }
 
-bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
-                         const struct table_definition *after, struct arena *arena) {
+static bool foreign_keys_follow(struct table_definition *child,
+                                const struct table_definition *before,
+                                const struct table_definition *after, struct arena *arena) {
     struct foreign_key_definition *foreign_keys =
         arena_array(arena, struct foreign_key_definition, child->foreign_key_count);
     bool is_changed = false;
@@ -65,14 +65,14 @@ bool foreign_keys_follow(struct table_definition *child, const struct table_defi
     return is_changed;
 }
 
-/* Returns the definition of `table` with its parent's new names, or NULL if it does not reference
- * `before`. */
+/* Returns the definition of `table` with its parent's new names, or NULL if it uses none of the
+ * changed names. The SQL daemon has already updated the parent's references to itself. */
 static struct table_definition *child_after(const struct meta_table *table,
                                             const struct table_definition *before,
                                             const struct table_definition *after,
                                             struct arena *arena) {
     struct table_head head;
-    bool may_refer = table->id != before->id &&
+    bool may_refer = table->id != before->id && table->id != after->id &&
                      table_read_head(table->definition_bytes, &head) == STATUS_OK &&
                      head.foreign_key_count > 0;
     if (!may_refer) return NULL;

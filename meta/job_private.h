@@ -138,11 +138,8 @@ void job_work(struct controller *controller, struct running_job *running);
  * validated when its request arrived. */
 struct table_definition *job_definition(struct slice bytes, struct arena *arena);
 struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
-/* Updates the foreign keys of `child` when their parent table or its columns are renamed from
- * `before` to `after`. Returns whether `child` references that parent (foreign_key.c). */
-bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
-                         const struct table_definition *after, struct arena *arena);
-/* Adds to the decision the new definitions of all other tables that reference a renamed parent. */
+/* Adds to the decision the new definitions of all other tables that reference a renamed parent or
+ * its renamed columns (foreign_key.c). */
 void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
                          const struct table_definition *after);
 /* Returns the size in bytes of the definitions that foreign_keys_rename would write. */

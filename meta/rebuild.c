@@ -62,6 +62,8 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     target->database = now->database;
     target->name = now->name;
     target->options = now->options;
+    if (foreign_keys_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
+        return STATUS_TOO_LARGE;
     stored_clear_ids(target, decision->arena);
     job_assign_ids(decision, target, NULL, &job.next_index_id);
     job.target = job_definition_bytes(target, decision->arena);
@@ -172,7 +174,9 @@ static void switch_names(struct controller *controller, struct running_job *runn
     struct job job = running->job;
     struct table_definition *target = job_definition(job.target, decision->arena);
     target->creation_version = decision_next_version(decision);
-    decision_drop_table(decision, old_table(controller, running));
+    const struct meta_table *old = old_table(controller, running);
+    foreign_keys_rename(decision, meta_table_definition(old, decision->arena), target);
+    decision_drop_table(decision, old);
     decision_put_table(decision, job.table_id, job.next_index_id,
                        job_definition_bytes(target, decision->arena));
     job_finish(decision, &job);

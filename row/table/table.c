@@ -25,6 +25,17 @@ int32_t table_find_column(const struct table_definition *table, struct slice nam
     return -1;
 }
 
+int32_t table_follow_column(const struct table_definition *before, struct slice name,
+                            const struct table_definition *after) {
+    int32_t column = table_find_column(before, name);
+    if (column < 0) return -1;
+    uint32_t id = table_column_id(before, (uint32_t)column);
+    uint32_t count = table_visible_column_count(after);
+    for (uint32_t i = 0; i < count; i++)
+        if (table_column_id(after, i) == id) return (int32_t)i;
+    return -1;
+}
+
 int32_t table_find_index(const struct table_definition *table, struct slice name) {
     for (uint32_t i = 0; i < table->index_count; i++) {
         if (slice_equal_nocase(table->indexes[i].name, name)) return (int32_t)i;

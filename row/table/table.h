@@ -64,6 +64,9 @@ struct column_definition {
     struct column_type type;
     uint8_t default_kind; /* enum default_kind */
     uint8_t options;      /* enum column_option */
+    /* Identifies the column while ALTER TABLE renames it, moves it or rebuilds the table. 0 stands
+     * for the column's position plus one, so read it with table_column_id. */
+    uint32_t id;
     struct value default_value;
     /* The column's value in rows that do not store it. For a column from ADD COLUMN this is the
      * default at that time, and it never changes afterwards. For a column from CREATE TABLE it is
@@ -124,6 +127,7 @@ struct index_definition {
     uint8_t state;     /* enum index_state */
     uint8_t is_invisible;
     uint8_t names_btree; /* declared with USING BTREE, which SHOW CREATE TABLE repeats */
+    uint8_t is_implicit; /* created for a foreign key, and dropped when another index serves it */
     uint16_t part_count;
     const struct index_part *parts;
     /* For a UNIQUE index: the id of the internal table that holds its entries. Otherwise 0. */
@@ -190,8 +194,8 @@ enum foreign_key_action {
     FOREIGN_KEY_CASCADE = 2,
     FOREIGN_KEY_SET_NULL = 3,
 };
-/* A FOREIGN KEY constraint. Unless one of them is NULL, the columns must match a unique key of a
- * row in the parent table. */
+/* A FOREIGN KEY constraint. Unless one of them is NULL, the columns must match the referenced
+ * columns of a row in the parent table. */
 struct foreign_key_definition {
     struct slice name; /* the declared name, or <table>_ibfk_<ordinal> */
     uint32_t ordinal;
@@ -379,6 +383,13 @@ void table_split_spatial_keys(struct table_definition *table, struct arena *aren
  * columns are never found. */
 int32_t table_find_column(const struct table_definition *table, struct slice name);
 int32_t table_find_index(const struct table_definition *table, struct slice name);
+static inline uint32_t table_column_id(const struct table_definition *table, uint32_t column) {
+    return table->columns[column].id != 0 ? table->columns[column].id : column + 1;
+}
+/* Takes a table's definitions from before and after an ALTER TABLE. Returns the position in `after`
+ * of the column that `before` calls `name`, or -1 if there is none or it was dropped. */
+int32_t table_follow_column(const struct table_definition *before, struct slice name,
+                            const struct table_definition *after);
 /* Returns the position of the AUTO_INCREMENT column, or -1. */
 int32_t table_auto_increment_column(const struct table_definition *table);
 bool table_has_unstored(const struct table_definition *table);

@@ -23,6 +23,8 @@
 /* A constraint's state shares one varint with is_enforced or on_delete: state * STATE_UNIT + that
  * field. */
 #define STATE_UNIT 16u
+/* A column's id shares one varint with its default_kind: id * COLUMN_ID_UNIT + default_kind. */
+#define COLUMN_ID_UNIT 256u
 
 /* --- writing --- */
 
@@ -34,7 +36,7 @@ static void put_text(struct buffer *out, struct slice text) {
 static void put_column(struct buffer *out, const struct column_definition *column) {
     put_text(out, column->name);
     column_type_encode(&column->type, out);
-    put_varint(out, column->default_kind);
+    put_varint(out, (uint64_t)column->id * COLUMN_ID_UNIT + column->default_kind);
     put_varint(out, column->options);
     value_encode(&column->default_value, out);
     value_encode(&column->absent_value, out);
@@ -61,7 +63,7 @@ static void put_index(struct buffer *out, const struct index_definition *index) 
     put_varint(out, index->id);
     put_varint(out, index->kind);
     put_varint(out, index->state);
-    put_varint(out, index->is_invisible + 2u * index->names_btree);
+    put_varint(out, index->is_invisible + 2u * index->names_btree + 4u * index->is_implicit);
     put_varint(out, index->index_table_id);
     put_text(out, index->comment);
     put_varint(out, index->part_count);
@@ -198,7 +200,9 @@ static struct value take_value(struct decoder *decoder) {
 static void take_column(struct decoder *decoder, struct column_definition *column) {
     *column = (struct column_definition){.name = take_text(decoder)};
     column_type_decode(&decoder->reader, decoder->arena, &column->type);
-    column->default_kind = (uint8_t)take_number(decoder, UINT8_MAX);
+    uint64_t number = take_number(decoder, (uint64_t)UINT32_MAX * COLUMN_ID_UNIT + UINT8_MAX);
+    column->id = (uint32_t)(number / COLUMN_ID_UNIT);
+    column->default_kind = (uint8_t)(number % COLUMN_ID_UNIT);
     column->options = (uint8_t)take_number(decoder, UINT8_MAX);
     column->default_value = take_value(decoder);
     column->absent_value = take_value(decoder);
@@ -237,9 +241,10 @@ static void take_index(struct decoder *decoder, struct index_definition *index) 
     index->id = (uint32_t)take_number(decoder, UINT32_MAX);
     index->kind = (uint8_t)take_number(decoder, UINT8_MAX);
     index->state = (uint8_t)take_number(decoder, UINT8_MAX);
-    uint64_t flags = take_number(decoder, 3);
+    uint64_t flags = take_number(decoder, 7);
     index->is_invisible = (flags & 1) != 0;
     index->names_btree = (flags & 2) != 0;
+    index->is_implicit = (flags & 4) != 0;
     index->index_table_id = take_number(decoder, UINT64_MAX);
     index->comment = take_text(decoder);
     index->part_count = take_count(decoder, INDEX_PART_COUNT_MAX);

@@ -1,28 +1,63 @@
 /* foreign_key.c: resolves foreign keys to tables and indexes, and prints them as SQL. */
 #include "sql/common/foreign_key.h"
 
+#include <stdlib.h>
+
+#include "sql/common/primary_key.h"
 #include "sql/common/quote.h"
 
 /* ---- resolving names ---- */
 
-static bool index_begins_with(const struct index_definition *index, const uint16_t *columns,
-                              uint16_t count) {
-    if (index->part_count < count || index->state != INDEX_PUBLIC) return false;
-    if (index_has_key_list(index)) return false;
-    for (uint16_t i = 0; i < count; i++)
-        if (index->parts[i].column != columns[i] || index->parts[i].prefix_chars != 0) return false;
-    return true;
+static bool part_is_column(const struct index_part *part, uint16_t column) {
+    return part->column == column && part->prefix_chars == 0;
+}
+
+/* Returns whether `columns` continues, after the parts of `index`, with the columns of the primary
+ * key that the index lacks. */
+static bool primary_key_follows(const struct table_definition *table,
+                                const struct index_definition *index, const uint16_t *columns,
+                                uint16_t count) {
+    const struct index_definition *primary = primary_key_presented(table);
+    uint16_t at = index->part_count;
+    for (uint16_t i = 0; primary != NULL && i < primary->part_count && at < count; i++) {
+        bool is_in_index = false;
+        for (uint16_t p = 0; p < index->part_count; p++)
+            is_in_index |= index->parts[p].column == primary->parts[i].column;
+        if (!is_in_index && !part_is_column(&primary->parts[i], columns[at++])) return false;
+    }
+    return at == count;
+}
+
+bool index_serves_columns(const struct table_definition *table, uint32_t index,
+                          const uint16_t *columns, uint16_t count, enum index_want want) {
+    const struct index_definition *key = &table->indexes[index];
+    for (uint16_t i = 0; i < MIN(count, key->part_count); i++)
+        if (!part_is_column(&key->parts[i], columns[i])) return false;
+    if (key->state != INDEX_PUBLIC || key->kind > INDEX_ORDERED || index_has_key_list(key))
+        return false;
+    if (want == INDEX_WANT_UNIQUE) return key->kind != INDEX_ORDERED && key->part_count == count;
+    return key->part_count >= count ||
+           (want == INDEX_WANT_EXTENDED && primary_key_follows(table, key, columns, count));
 }
 
 int32_t index_on_columns(const struct table_definition *table, const uint16_t *columns,
                          uint16_t count, enum index_want want) {
-    for (uint32_t i = 0; i < table->index_count; i++) {
-        const struct index_definition *index = &table->indexes[i];
-        bool is_key = index->kind != INDEX_ORDERED && index->part_count == count;
-        if (want == INDEX_WANT_UNIQUE && !is_key) continue;
-        if (index_begins_with(index, columns, count)) return (int32_t)i;
-    }
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (index_serves_columns(table, i, columns, count, want)) return (int32_t)i;
     return -1;
+}
+
+/* Returns how many leading columns have the same collation in both tables. */
+static uint16_t same_collation_count(const struct resolved_foreign_key *relation) {
+    const struct column_definition *own = relation->child->definition->columns;
+    const struct column_definition *other = relation->parent->definition->columns;
+    for (uint16_t i = 0; i < relation->foreign_key->part_count; i++) {
+        const struct column_type *type = &own[relation->foreign_key->columns[i]].type;
+        if (column_kind_is_string(type->kind) &&
+            type->collation != other[relation->parent_columns[i]].type.collation)
+            return i;
+    }
+    return relation->foreign_key->part_count;
 }
 
 bool foreign_key_resolve_tables(const struct schema *schema, const struct table *child,
@@ -41,7 +76,13 @@ bool foreign_key_resolve_tables(const struct schema *schema, const struct table 
     uint16_t count = definition->part_count;
     int32_t own = index_on_columns(child->definition, definition->columns, count, INDEX_WANT_FIRST);
     int32_t key = index_on_columns(parent, relation.parent_columns, count, INDEX_WANT_UNIQUE);
+    relation.is_parent_unique = key >= 0;
+    if (key < 0) key = index_on_columns(parent, relation.parent_columns, count, INDEX_WANT_FIRST);
+    if (key < 0)
+        key = index_on_columns(parent, relation.parent_columns, count, INDEX_WANT_EXTENDED);
     if (own < 0 || key < 0) return false;
+    relation.child_part_count = same_collation_count(&relation);
+    relation.parent_part_count = MIN(count, parent->indexes[key].part_count);
     relation.child_index = (uint32_t)own;
     relation.parent_index = (uint32_t)key;
     *relation_out = relation;
@@ -49,6 +90,29 @@ bool foreign_key_resolve_tables(const struct schema *schema, const struct table 
 }
 
 /* ---- printing ---- */
+
+static uint8_t upper(uint8_t byte) {
+    return byte >= 'a' && byte <= 'z' ? (uint8_t)(byte - 'a' + 'A') : byte;
+}
+
+static int name_compare(const void *a, const void *b) {
+    struct slice left = (*(const struct foreign_key_definition *const *)a)->name;
+    struct slice right = (*(const struct foreign_key_definition *const *)b)->name;
+    for (size_t i = 0; i < MIN(left.size, right.size); i++)
+        if (upper(left.data[i]) != upper(right.data[i]))
+            return upper(left.data[i]) - upper(right.data[i]);
+    return (left.size > right.size) - (left.size < right.size);
+}
+
+const struct foreign_key_definition **foreign_keys_by_name(const struct table_definition *table,
+                                                           struct arena *arena) {
+    uint32_t count = table->foreign_key_count;
+    const struct foreign_key_definition **sorted =
+        arena_array(arena, const struct foreign_key_definition *, count);
+    for (uint32_t i = 0; i < count; i++) sorted[i] = &table->foreign_keys[i];
+    if (count > 1) qsort(sorted, count, sizeof *sorted, name_compare);
+    return sorted;
+}
 
 const char *foreign_key_action_text(uint8_t action) {
     static const char *const texts[] = {[FOREIGN_KEY_NO_ACTION] = "NO ACTION",

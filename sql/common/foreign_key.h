@@ -15,20 +15,37 @@ struct resolved_foreign_key {
     const struct table *child, *parent;
     /* The parent's column numbers, in the order of the foreign key's columns. */
     uint16_t parent_columns[INDEX_PART_COUNT_MAX];
-    /* The index of each table that begins with the foreign key's columns, in the same order. */
+    /* The index of each table in which the rows of the other table are looked up. */
     uint32_t child_index, parent_index;
+    /* How many leading columns of the foreign key a lookup in that index can use. The rows that it
+     * finds must be compared in the other columns. The child's index cannot serve a column whose
+     * collation differs from the parent's, and the parent's index may lack trailing columns
+     * (INDEX_WANT_EXTENDED). */
+    uint16_t child_part_count, parent_part_count;
+    bool is_parent_unique; /* The referenced columns are exactly a primary or unique key. */
 };
 /* Resolves one of the child's foreign keys. Returns false if the parent table, its columns or its
- * unique key on them is missing, or if the child has no index on the foreign key's columns. */
+ * index on them is missing, or if the child has no index on the foreign key's columns. */
 bool foreign_key_resolve_tables(const struct schema *schema, const struct table *child,
                                 uint32_t foreign_key, struct resolved_foreign_key *relation_out);
-enum index_want { INDEX_WANT_FIRST, INDEX_WANT_UNIQUE };
-/* Returns the number of the first index that is ready for use (INDEX_PUBLIC) and begins with these
- * columns in this order, or -1. With INDEX_WANT_UNIQUE, the index must be unique and have exactly
- * these columns. */
+
+/* What a foreign key requires of an index. The columns must always be in the same order. */
+enum index_want {
+    INDEX_WANT_UNIQUE, /* The index is unique and has exactly the columns. */
+    INDEX_WANT_FIRST,  /* The index begins with the columns. */
+    /* The index begins with the columns when the primary key is appended to it, as in InnoDB. */
+    INDEX_WANT_EXTENDED,
+};
+/* Returns whether the index is ready for use (INDEX_PUBLIC) and fits these columns. */
+bool index_serves_columns(const struct table_definition *table, uint32_t index,
+                          const uint16_t *columns, uint16_t count, enum index_want want);
+/* Returns the number of the first such index, or -1. */
 int32_t index_on_columns(const struct table_definition *table, const uint16_t *columns,
                          uint16_t count, enum index_want want);
 
+/* Returns the table's foreign keys sorted by name, the order in which they are shown. */
+const struct foreign_key_definition **foreign_keys_by_name(const struct table_definition *table,
+                                                           struct arena *arena);
 /* Appends the constraint as SHOW CREATE TABLE prints it, for example: CONSTRAINT `c` FOREIGN KEY
  * (`a`) REFERENCES `t` (`id`) ON DELETE CASCADE */
 void foreign_key_print(struct buffer *out, const struct table_definition *child,

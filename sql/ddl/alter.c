@@ -12,7 +12,8 @@
  * alter_install.c installs it.
  *
  *   (ALTER-1) Actions are applied in MySQL's order, not in the written order: dropped constraints
- *       and keys, dropped columns, added and changed columns, the rest, and finally new keys.
+ *       and keys, dropped columns, renamed columns, added and changed columns, the rest, and
+ *       finally new keys.
  *   (ALTER-2) If another session changes the definition meanwhile (OLD_SCHEMA), the statement
  *       starts again from the new definition.
  */
@@ -86,6 +87,7 @@ static enum status change_index(struct ddl_alter *alter, const struct ast_alter 
                                  ddl_text(table, action->new_name));
     if (ddl_name_fits(table->session, action->new_name) != STATUS_OK) return STATUS_INVALID;
     table->indexes[place].name = action->new_name;
+    table->indexes[place].is_implicit = 0; /* The user has adopted the index, as in MySQL. */
     return STATUS_OK;
 }
 
@@ -200,8 +202,8 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
 /* Finishes the new definition and installs it. */
 static enum status alter_send(struct ddl_alter *alter, const struct alter_clauses *clauses) {
     struct table_definition *definition;
-    enum status status = alter->needs_copy ? alter_check_renames(alter) : STATUS_OK;
-    if (status == STATUS_OK) status = ddl_invisible_key_check(alter);
+    ddl_place_identify(alter);
+    enum status status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
     if (status == STATUS_OK) status = alter_inherit_slots(alter, clauses, definition);
@@ -250,7 +252,7 @@ static enum status alter_rename(struct ddl_alter *alter, const struct ast_name *
 
 /* The actions of an ALTER TABLE are applied in five passes, in MySQL's order and not in the written
  * one. pass_of gives each action's pass, and new keys come last (ALTER-1). */
-enum { PASS_KEYS = 4, PASS_COUNT };
+enum { PASS_COLUMNS = 2, PASS_KEYS = 4, PASS_COUNT };
 static uint32_t pass_of(const struct ast_alter *action) {
     switch ((int)action->kind) {
     case AST_ALTER_DROP_FOREIGN:
@@ -263,7 +265,7 @@ static uint32_t pass_of(const struct ast_alter *action) {
     case AST_ALTER_ADD_COLUMN:
     case AST_ALTER_MODIFY_COLUMN:
     case AST_ALTER_CHANGE_COLUMN:
-    case AST_ALTER_RENAME_COLUMN: return 2;
+    case AST_ALTER_RENAME_COLUMN: return PASS_COLUMNS;
     case AST_ALTER_ADD_CHECK:
     case AST_ALTER_ADD_KEY: return PASS_KEYS;
     }
@@ -282,6 +284,9 @@ static enum status column_extras(struct ddl_alter *alter, const struct ast_colum
 static enum status alter_actions(struct ddl_alter *alter, const struct ast_alters *actions) {
     enum status status = STATUS_OK;
     for (uint32_t pass = 0; pass < PASS_COUNT; pass++) {
+        if (pass == PASS_COLUMNS && status == STATUS_OK)
+            status = ddl_columns_rename(alter, actions);
+        if (pass == PASS_KEYS && status == STATUS_OK) status = ddl_columns_check_reuse(alter);
         if (pass == PASS_KEYS && status == STATUS_OK) status = ddl_checks_keep(alter);
         for (uint32_t i = 0; i < actions->count && status == STATUS_OK; i++) {
             const struct ast_alter *action = &actions->items[i];

@@ -25,8 +25,6 @@ MUST_USE enum status alter_clauses_of(struct session *session, struct slice algo
 /* Fails if the ALGORITHM or LOCK clause rules out the copy that this change needs. */
 MUST_USE enum status alter_check_copy(const struct ddl_alter *alter,
                                       const struct alter_clauses *clauses);
-/* Refuses a copy if the statement renames a column that another table's foreign key references. */
-MUST_USE enum status alter_check_renames(const struct ddl_alter *alter);
 /* Returns whether `wanted` has the same encoding as the old definition. */
 bool alter_is_same(const struct ddl_alter *alter, const struct table_definition *wanted);
 /* Installs the finished definition by the cheapest method that the change and the clauses allow. */

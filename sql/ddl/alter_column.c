@@ -117,27 +117,18 @@ static enum status change_generated(struct ddl_alter *alter, const struct column
  */
 static enum status change_column(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ddl_table *table = &alter->table;
-    struct slice name =
-        action->kind == AST_ALTER_CHANGE_COLUMN ? action->name : action->column->name;
+    /* ddl_columns_rename has already given the column its new name. */
+    struct slice name = action->column->name;
     int32_t place = ddl_table_find(table, name);
     struct column_definition made;
     uint32_t to;
     if (place < 0) return no_column(alter, name);
-    int32_t other = ddl_table_find(table, action->column->name);
-    if (other >= 0 && other != place)
-        return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
-                                 ddl_text(table, action->column->name));
     enum status status = wanted_place(alter, action, (uint32_t)place, &to);
     if (status == STATUS_OK) status = ddl_column_make(table, action->column, &made);
-    if (status == STATUS_OK) status = ddl_foreign_key_check_change(alter, (uint32_t)place, &made);
     if (status == STATUS_OK) status = ddl_spatial_check_change(table, (uint32_t)place, &made);
-    bool is_renamed = !slice_equal_nocase(name, action->column->name);
-    if (status == STATUS_OK && is_renamed)
-        status = ddl_partitions_check_column(alter, (uint32_t)place);
     if (status != STATUS_OK) return status;
     status = change_generated(alter, &table->columns[place], &made);
     if (status != STATUS_OK) return status;
-    ddl_foreign_keys_rename(table, table->columns[place].name, made.name);
     made.options |= table->columns[place].options & COLUMN_UNSTORED;
     made.absent_value = table->columns[place].absent_value;
     if (!value_is_null(&made.absent_value) && !value_fits(&made.absent_value, &made.type)) {
@@ -176,24 +167,6 @@ static enum status drop_column(struct ddl_alter *alter, const struct ast_alter *
     return STATUS_OK;
 }
 
-static enum status rename_column(struct ddl_alter *alter, const struct ast_alter *action) {
-    struct ddl_table *table = &alter->table;
-    int32_t place = ddl_table_find(table, action->name);
-    int32_t other = ddl_table_find(table, action->new_name);
-    if (place < 0) return no_column(alter, action->name);
-    if (other >= 0 && other != place)
-        return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
-                                 ddl_text(table, action->new_name));
-    struct column_definition renamed = table->columns[place];
-    renamed.name = action->new_name;
-    enum status status = ddl_foreign_key_check_change(alter, (uint32_t)place, &renamed);
-    if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
-    if (status != STATUS_OK) return status;
-    ddl_foreign_keys_rename(table, table->columns[place].name, action->new_name);
-    table->columns[place] = renamed;
-    return ddl_name_fits(table->session, action->new_name);
-}
-
 static enum status change_default(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ddl_table *table = &alter->table;
     int32_t place = ddl_table_find(table, action->name);
@@ -228,7 +201,11 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
     struct ast_option options[2] = {{.kind = AST_OPTION_CHARSET, .value = action->charset},
                                     {.kind = AST_OPTION_COLLATE, .value = action->collation}};
     struct ast_options list = {.items = options, .count = action->collation.size > 0 ? 2 : 1};
-    uint16_t collation = alter->table.definition.collation;
+    /* The table's present collation is not kept, even if it belongs to the new character set.
+     * CHARACTER SET DEFAULT selects that of the database. */
+    uint16_t collation = action->charset.size > 0
+                             ? COLLATION_BINARY
+                             : database_collation(alter->table.session, alter->old->database);
     enum status status = ddl_database_collation(alter->table.session, &list, &collation);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < alter->table.column_count; i++) {
@@ -236,6 +213,11 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
         bool is_text = column_kind_is_text(type->kind) || type->kind == COLUMN_ENUM ||
                        type->kind == COLUMN_SET;
         if (!is_text || type->collation == COLLATION_BINARY) continue;
+        uint32_t length_max = UINT16_MAX / collation_charset(collation)->bytes_per_char_max;
+        if (type->kind == COLUMN_VARCHAR && type->length > length_max)
+            return diagnostics_error(alter->table.diagnostics, ER_TOO_BIG_FIELDLENGTH,
+                                     ddl_text(&alter->table, alter->table.columns[i].name),
+                                     (unsigned long)length_max);
         alter->needs_copy |= type->collation != collation && ddl_full_text_has(&alter->table, i);
         if (column_kind_is_blob(type->kind))
             text_keep_room(&alter->table.columns[i].type, collation);
@@ -250,7 +232,7 @@ enum status ddl_columns_alter(struct ddl_alter *alter, const struct ast_alter *a
     case AST_ALTER_ADD_COLUMN: return add_column(alter, action);
     case AST_ALTER_MODIFY_COLUMN:
     case AST_ALTER_CHANGE_COLUMN: return change_column(alter, action);
-    case AST_ALTER_RENAME_COLUMN: return rename_column(alter, action);
+    case AST_ALTER_RENAME_COLUMN: return STATUS_OK; /* ddl_columns_rename has done it. */
     case AST_ALTER_SET_DEFAULT:
     case AST_ALTER_DROP_DEFAULT: return change_default(alter, action);
     case AST_ALTER_SET_VISIBLE: return show_column(alter, action);

@@ -42,16 +42,6 @@ enum status alter_clauses_of(struct session *session, struct slice algorithm, st
                              "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
 }
 
-/* Refuses an ALTER that copies the table and also renames a column which another table's foreign
- * key references. The controller updates that foreign key by the column's position
- * (meta/foreign_key.c), and the position may differ in the copy. */
-enum status alter_check_renames(const struct ddl_alter *alter) {
-    if (!alter->renames_parent_column) return STATUS_OK;
-    return diagnostics_unsupported(alter->table.diagnostics,
-                                   "renaming a column that a FOREIGN KEY refers to, with changes "
-                                   "that need a copy of the rows");
-}
-
 enum status alter_check_copy(const struct ddl_alter *alter, const struct alter_clauses *clauses) {
     struct session *session = alter->table.session;
     /* MySQL accepts ALGORITHM=INPLACE for FULLTEXT keys and AUTO_INCREMENT, so we do too, although
@@ -163,6 +153,5 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
         if (status != STATUS_UNSUPPORTED && status != STATUS_DUPLICATE) return status;
     }
     status = status == STATUS_DUPLICATE ? STATUS_OK : alter_check_copy(alter, clauses);
-    if (status == STATUS_OK) status = alter_check_renames(alter);
     return status == STATUS_OK ? alter_by_copy(alter, definition) : status;
 }

@@ -52,8 +52,6 @@ struct ddl_table {
     struct check_definition *checks;
     uint32_t check_count, check_capacity;
     struct foreign_key_definition *foreign_keys;
-    /* For each foreign key, the name for the index that may have to be created for it, or empty. */
-    struct slice *foreign_key_indexes;
     uint32_t foreign_key_count, foreign_key_capacity;
     /* The number of leading entries of foreign_keys that existed before this statement. */
     uint32_t kept_foreign_key_count;
@@ -98,8 +96,6 @@ struct ddl_alter {
      * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;
     bool adds_foreign_key; /* The statement adds a foreign key, and foreign_key_checks is on. */
-    /* The statement renames a column that a foreign key of another table references. */
-    bool renames_parent_column;
 };
 
 void ddl_table_open(struct ddl_table *table, struct session *session, struct slice database,
@@ -163,20 +159,17 @@ uint32_t ddl_ordinal_of(const struct ddl_table *table, struct slice infix, struc
 MUST_USE enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *key);
 MUST_USE enum status ddl_foreign_key_drop(struct ddl_table *table, struct slice name);
 int32_t ddl_foreign_key_find(const struct ddl_table *table, struct slice name);
-/* Creates an index for each new foreign key that lacks one. Fails with ER_DROP_INDEX_FK (1553) if
- * an existing foreign key has lost its index. */
-MUST_USE enum status ddl_foreign_keys_index(struct ddl_table *table);
 /* Puts the foreign keys into the definition. Checks them against their parents, and checks the
  * foreign keys that reference this table. */
 MUST_USE enum status ddl_foreign_keys_finish(struct ddl_table *table,
                                              struct table_definition *definition);
+/* Checks that `parent` fits the foreign keys that already reference the unused name which it is
+ * about to get. */
+MUST_USE enum status ddl_foreign_keys_check_rename(struct session *session,
+                                                   const struct table_definition *parent,
+                                                   struct slice database, struct slice name);
 /* Checks that no foreign key needs the column at `place`, which is to be dropped. */
 MUST_USE enum status ddl_foreign_key_check_drop(const struct ddl_alter *alter, uint32_t place);
-/* Checks that the foreign keys allow the column at `place` to be redefined as `to`. */
-MUST_USE enum status ddl_foreign_key_check_change(struct ddl_alter *alter, uint32_t place,
-                                                  const struct column_definition *to);
-/* Renames a parent column in the foreign keys by which the table references itself. */
-void ddl_foreign_keys_rename(struct ddl_table *table, struct slice from, struct slice to);
 /* Returns another table that references the named table and is not in `leaving`, and sets
  * *foreign_key_out to its foreign key. Returns NULL if there is none, or if foreign_key_checks is
  * 0. `leaving` may be NULL. */
@@ -223,6 +216,11 @@ bool ddl_is_word_list(const struct column_definition *column);
 /* Returns whether a FULLTEXT key includes the column. */
 bool ddl_full_text_has(const struct ddl_table *table, uint32_t column);
 MUST_USE enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key);
+/* Adds the implicit index for the FOREIGN KEY clause `key`. */
+MUST_USE enum status ddl_index_add_implicit(struct ddl_table *table, const struct ast_key *key);
+/* Drops the implicit indexes that other keys make redundant, names the unnamed keys, and checks all
+ * keys against the final types of their columns. */
+MUST_USE enum status ddl_indexes_finish(struct ddl_table *table);
 /* Applies a PARTITION BY clause. The table's columns must have been added. */
 MUST_USE enum status ddl_partition_by(struct ddl_table *table, const struct ast_partitioning *ast);
 /* Loads the partitioning of an existing definition into `table`. */
@@ -278,6 +276,12 @@ void ddl_place_open(struct ddl_alter *alter, uint32_t more);
 void ddl_place_move(struct ddl_alter *alter, uint32_t from, uint32_t to);
 /* Removes a column from the table and from its keys. A key that has no columns left is dropped. */
 void ddl_place_drop(struct ddl_alter *alter, uint32_t place);
+/* Applies the new names of all CHANGE and RENAME COLUMN actions at once (alter_rename.c). */
+MUST_USE enum status ddl_columns_rename(struct ddl_alter *alter, const struct ast_alters *actions);
+/* Fails if an existing expression reads a renamed column whose name another column has taken. */
+MUST_USE enum status ddl_columns_check_reuse(const struct ddl_alter *alter);
+/* Gives each kept column its id from the old definition, and each new one an unused id. */
+void ddl_place_identify(struct ddl_alter *alter);
 /* Copies the rows of `old` into `copy`, the new table of an ALTER, which clients cannot see yet. It
  * maps the columns by alter->sources. It fails if either table is NULL, which means that the table
  * has left the dictionary. */
@@ -297,8 +301,6 @@ struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alt
  * ER_NO_REFERENCED_ROW_2 (1452) or ER_CHECK_CONSTRAINT_VIOLATED (3819). */
 MUST_USE enum status ddl_validation_run(struct session *session, const struct table *table,
                                         uint64_t *row_count_out);
-/* Returns `wanted`, with a numeric suffix if an index already has that name. */
-struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted);
 
 /* Adds the columns of CREATE TABLE .. SELECT, both the declared ones and those of the query. */
 MUST_USE enum status ddl_select_columns(struct ddl_table *table,

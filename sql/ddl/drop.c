@@ -321,6 +321,20 @@ static enum status rename_object(struct session *session, const struct ddl_chang
     return STATUS_OK;
 }
 
+/* Checks the foreign keys whose missing parent has the name that pair `place` of a RENAME TABLE
+ * gives to a table. A name that is in use has no such keys, because they follow its table. */
+static enum status check_orphans(struct session *session, const struct ddl_rename *renames,
+                                 uint32_t place) {
+    const struct ddl_rename *rename = &renames[place];
+    const struct ast_name from = origin_of(renames, place, rename->database, rename->name);
+    const struct table *table = schema_table(session->schema, from.schema, from.object);
+    if (table == NULL ||
+        schema_table(session->schema, rename->new_database, rename->new_name) != NULL)
+        return STATUS_OK;
+    return ddl_foreign_keys_check_rename(session, table->definition, rename->new_database,
+                                         rename->new_name);
+}
+
 /* Renames all pairs in one dictionary change, so other sessions see all of them or none. Returns
  * OLD_SCHEMA, without an error, if the triggers have changed meanwhile. */
 static enum status rename_once(struct session *session, const struct ast_rename *rename) {
@@ -341,6 +355,8 @@ static enum status rename_once(struct session *session, const struct ast_rename 
     struct ddl_moved *moved = arena_array(session->frame->arena, struct ddl_moved, count);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
         status = rename_object(session, &change, i, &moved[i]);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+        status = check_orphans(session, renames, i);
     if (status != STATUS_OK) return status;
     change.moved = moved;
     struct table_access *tables = arena_array(session->frame->arena, struct table_access, count);

@@ -3,10 +3,17 @@
  * The limits and errors are those of InnoDB: a key has at most 16 parts and 3,072 bytes, and a TEXT
  * or BLOB column needs a prefix length. This file only describes the index. Lower layers store a
  * unique key as an index table plus an ordered index (cluster/dictionary/schema.h).
+ *
+ *   (DDL-INDEX-1) As in MySQL, every new foreign key brings an implicit index, which is dropped as
+ *       soon as another key begins with the same parts. Of two equal implicit indexes the newer one
+ *       stays. Keys get their names only after that, so a key may take the name of the index that
+ *       it replaces.
  */
 #include "sql/ddl/ddl.h"
 
 #include "base/grow.h"
+#include "sql/common/sql_mode.h"
+
 #define INDEX_COMMENT_CHARS_MAX 1024
 #define FUNCTIONAL_NAME         SLICE_LITERAL("functional_index")
 
@@ -20,26 +27,6 @@ const struct column_definition *ddl_part_column(const struct ddl_table *table,
                                                 const struct index_part *part) {
     if (!ddl_part_is_expression(part)) return &table->columns[part->column];
     return &table->expressions[part->column - EXPRESSION_PLACE];
-}
-
-static bool name_is_taken(const struct ddl_table *table, struct slice name) {
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (slice_equal_nocase(table->indexes[i].name, name)) return true;
-    return false;
-}
-
-/* The suffixes are _2, _3 and so on, as in MySQL. The name PRIMARY always counts as taken. */
-struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted) {
-    struct slice name = wanted;
-    bool is_primary = slice_equal_nocase(wanted, SLICE_LITERAL("PRIMARY"));
-    for (uint32_t n = 2; is_primary || name_is_taken(table, name); n++) {
-        is_primary = false;
-        struct buffer buffer = buffer_of(table->arena);
-        buffer_append(&buffer, wanted);
-        buffer_printf(&buffer, "_%u", (unsigned)n);
-        name = buffer_slice(&buffer);
-    }
-    return name;
 }
 
 /* ---- key parts ---- */
@@ -103,6 +90,7 @@ static enum status part_array(struct ddl_table *table, const struct ast_key_part
 static enum status parts_make(struct ddl_table *table, const struct ast_key *key,
                               struct index_part **out) {
     uint64_t bytes = 0;
+    bool has_array = false;
     if (key->parts.count > KEY_PARTS_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEY_PARTS, KEY_PARTS_MAX);
     struct index_part *parts = arena_array(table->arena, struct index_part, key->parts.count);
@@ -116,12 +104,14 @@ static enum status parts_make(struct ddl_table *table, const struct ast_key *key
                 return diagnostics_error(table->diagnostics, ER_DUP_FIELDNAME,
                                          ddl_text(table, column->name));
         struct column_type type = column->type;
-        if (ast->expr != NULL && ast_is_array_cast(ast->expr))
-            status = part_array(table, ast, parts, i, &type);
+        bool is_array = ast->expr != NULL && ast_is_array_cast(ast->expr);
+        if (is_array) status = part_array(table, ast, parts, i, &type);
+        has_array |= is_array;
         if (status != STATUS_OK) return status;
         bytes += column_type_key_bytes(&type, parts[i].prefix_chars);
     }
-    if (bytes > KEY_BYTES_MAX)
+    /* Only the statement knows the type of an array's elements. key_fit checks all other keys. */
+    if (has_array && bytes > KEY_BYTES_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_LONG_KEY, KEY_BYTES_MAX);
     *out = parts;
     return STATUS_OK;
@@ -158,20 +148,10 @@ static enum status primary_add(struct ddl_table *table, const struct ast_key *ke
     return STATUS_OK;
 }
 
-static enum status index_name(struct ddl_table *table, const struct ast_key *key,
-                              struct slice *name_out) {
-    struct slice given = key->name.size > 0 ? key->name : key->constraint;
-    if (given.size == 0) {
-        const struct ast_key_part *first = &key->parts.items[0];
-        *name_out = ddl_index_name(table, first->expr != NULL ? FUNCTIONAL_NAME : first->column);
-        return STATUS_OK;
-    }
+static enum status name_check(struct ddl_table *table, struct slice given) {
     if (slice_equal_nocase(given, SLICE_LITERAL("PRIMARY")))
         return diagnostics_error(table->diagnostics, ER_WRONG_NAME_FOR_INDEX,
                                  ddl_text(table, given));
-    if (name_is_taken(table, given))
-        return diagnostics_error(table->diagnostics, ER_DUP_KEYNAME, ddl_text(table, given));
-    *name_out = given;
     return ddl_name_fits(table->session, given);
 }
 
@@ -195,11 +175,12 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
                                  ddl_text(table, key->name),
                                  (unsigned long)INDEX_COMMENT_CHARS_MAX);
     if (key->kind == AST_KEY_PRIMARY) return primary_add(table, key, parts);
-    if (table->index_count == INDEXES_MAX)
+    /* Each foreign key may have added an implicit index that will not stay. */
+    if (table->index_count >= 2 * INDEXES_MAX + table->foreign_key_count)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEYS, INDEXES_MAX);
-    status = index_name(table, key, &made.name);
+    made.name = arena_copy(table->arena, key->name.size > 0 ? key->name : key->constraint);
+    status = name_check(table, made.name);
     if (status != STATUS_OK) return status;
-    made.name = arena_copy(table->arena, made.name);
     made.is_invisible = key->visible == AST_NO;
     made.names_btree = key->method == AST_KEY_BTREE;
     made.comment = arena_copy(table->arena, key->comment);
@@ -207,4 +188,135 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     if (parts != NULL) made.parts = parts;
     *index_push(table) = made;
     return STATUS_OK;
+}
+
+enum status ddl_index_add_implicit(struct ddl_table *table, const struct ast_key *key) {
+    struct slice name = key->constraint.size > 0 ? key->constraint : key->name;
+    struct index_part *parts;
+    enum status status = parts_make(table, key, &parts);
+    if (status == STATUS_OK) status = name_check(table, name);
+    if (status != STATUS_OK) return status;
+    /* As in MySQL, the order of a part is accepted, but the index is always ascending. */
+    for (uint32_t i = 0; i < key->parts.count; i++)
+        parts[i] = (struct index_part){.column = parts[i].column};
+    *index_push(table) = (struct index_definition){.name = arena_copy(table->arena, name),
+                                                   .kind = INDEX_ORDERED,
+                                                   .is_implicit = 1,
+                                                   .part_count = (uint16_t)key->parts.count,
+                                                   .parts = parts};
+    return STATUS_OK;
+}
+
+/* ---- implicit indexes (DDL-INDEX-1) ---- */
+
+static bool begins_with(const struct index_definition *key, const struct index_definition *index) {
+    if (key->kind > INDEX_ORDERED || key->part_count < index->part_count) return false;
+    return memcmp(key->parts, index->parts, index->part_count * sizeof *key->parts) == 0 &&
+           !index_has_key_list(key);
+}
+
+/* Returns the key that makes the implicit index at `place` redundant, or NULL. */
+static struct index_definition *replacement_of(struct ddl_table *table, uint32_t place) {
+    const struct index_definition *index = &table->indexes[place];
+    if (begins_with(&table->primary, index)) return &table->primary;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        struct index_definition *key = &table->indexes[i];
+        bool is_preferred = !key->is_implicit || key->part_count > index->part_count || i > place;
+        if (is_preferred && begins_with(key, index)) return key;
+    }
+    return NULL;
+}
+
+static void drop_redundant(struct ddl_table *table) {
+    uint32_t count = 0;
+    uint8_t *is_dropped = arena_alloc_zeroed(table->arena, table->index_count + 1);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct index_definition *index = &table->indexes[i];
+        struct index_definition *key = index->is_implicit ? replacement_of(table, i) : NULL;
+        is_dropped[i] = key != NULL;
+        /* A new index with the same entries takes over the old one instead of being built. */
+        if (key != NULL && key->id == 0 && key->kind == INDEX_ORDERED &&
+            key->part_count == index->part_count)
+            key->id = index->id;
+    }
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (!is_dropped[i]) table->indexes[count++] = table->indexes[i];
+    table->index_count = count;
+}
+
+/* ---- the final checks ---- */
+
+static bool name_is_taken(const struct ddl_table *table, uint32_t place, struct slice name) {
+    for (uint32_t i = 0; i < place; i++)
+        if (slice_equal_nocase(table->indexes[i].name, name)) return true;
+    return slice_equal_nocase(name, SLICE_LITERAL("PRIMARY"));
+}
+
+/* Names an unnamed key after its first column. The suffixes are _2, _3 and so on, as in MySQL. */
+static enum status name_finish(struct ddl_table *table, uint32_t place) {
+    struct index_definition *index = &table->indexes[place];
+    if (index->name.size > 0 && name_is_taken(table, place, index->name))
+        return diagnostics_error(table->diagnostics, ER_DUP_KEYNAME, ddl_text(table, index->name));
+    if (index->name.size > 0) return STATUS_OK;
+    const struct index_part *first = &index->parts[index->kind == INDEX_INVERTED ? 1 : 0];
+    struct slice wanted =
+        ddl_part_is_expression(first) ? FUNCTIONAL_NAME : table->columns[first->column].name;
+    index->name = wanted;
+    for (uint32_t n = 2; name_is_taken(table, place, index->name); n++)
+        index->name = slice_of_text(
+            arena_printf(table->arena, "%s_%u", ddl_text(table, wanted), (unsigned)n));
+    return STATUS_OK;
+}
+
+/* Adapts a key part to its column, whose type the statement may have changed. A prefix that no
+ * longer applies is removed. Outside strict mode, a part of a non-unique key that is too long by
+ * itself is shortened with a warning, as in MySQL. */
+static enum status part_fit(struct ddl_table *table, const struct index_definition *key,
+                            struct index_part *part) {
+    const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
+    const struct column_definition *column = &table->columns[part->column];
+    const struct column_type *type = &column->type;
+    bool has_prefix = column_kind_is_string(type->kind) &&
+                      (column_kind_is_blob(type->kind) || part->prefix_chars < type->length);
+    enum status status =
+        part_prefix(table, column, has_prefix ? part->prefix_chars : 0, &part->prefix_chars);
+    if (status != STATUS_OK || column_type_key_bytes(type, part->prefix_chars) <= KEY_BYTES_MAX ||
+        key->kind != INDEX_ORDERED || (table->session->settings->sql_mode & strict) != 0)
+        return status;
+    part->prefix_chars = KEY_BYTES_MAX / collation_charset(type->collation)->bytes_per_char_max;
+    diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_TOO_LONG_KEY, KEY_BYTES_MAX);
+    return STATUS_OK;
+}
+
+static enum status key_fit(struct ddl_table *table, struct index_definition *key) {
+    if (key->part_count == 0 || key->kind > INDEX_ORDERED || index_has_key_list(key))
+        return STATUS_OK;
+    struct index_part *parts = arena_array(table->arena, struct index_part, key->part_count);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < key->part_count; i++) {
+        parts[i] = key->parts[i];
+        enum status status =
+            ddl_part_is_expression(&parts[i]) ? STATUS_OK : part_fit(table, key, &parts[i]);
+        if (status != STATUS_OK) return status;
+        bytes +=
+            column_type_key_bytes(&ddl_part_column(table, &parts[i])->type, parts[i].prefix_chars);
+        /* An index with another prefix is a new index, so it needs new ids. */
+        if (parts[i].prefix_chars != key->parts[i].prefix_chars)
+            key->id = 0, key->index_table_id = 0;
+    }
+    key->parts = parts;
+    if (bytes <= KEY_BYTES_MAX) return STATUS_OK;
+    return diagnostics_error(table->diagnostics, ER_TOO_LONG_KEY, KEY_BYTES_MAX);
+}
+
+enum status ddl_indexes_finish(struct ddl_table *table) {
+    drop_redundant(table);
+    if (table->index_count > INDEXES_MAX)
+        return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEYS, INDEXES_MAX);
+    enum status status = key_fit(table, &table->primary);
+    for (uint32_t i = 0; i < table->index_count && status == STATUS_OK; i++) {
+        status = name_finish(table, i);
+        if (status == STATUS_OK) status = key_fit(table, &table->indexes[i]);
+    }
+    return status;
 }

@@ -88,3 +88,13 @@ void ddl_place_drop(struct ddl_alter *alter, uint32_t place) {
     table->column_count--;
     keys_follow(table, new_places);
 }
+
+void ddl_place_identify(struct ddl_alter *alter) {
+    uint32_t largest = 0, old_count = table_visible_column_count(alter->old);
+    for (uint32_t i = 0; i < old_count; i++) largest = MAX(largest, table_column_id(alter->old, i));
+    for (uint32_t i = 0; i < alter->table.column_count; i++) {
+        int32_t source = alter->sources[i];
+        uint32_t id = source < 0 ? ++largest : table_column_id(alter->old, (uint32_t)source);
+        alter->table.columns[i].id = id == i + 1 ? 0 : id;
+    }
+}

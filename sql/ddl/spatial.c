@@ -98,17 +98,6 @@ static enum status check_key(const struct ddl_table *table, const struct index_d
     return STATUS_OK;
 }
 
-static enum status check_foreign_key(const struct ddl_table *table,
-                                     const struct foreign_key_definition *key) {
-    for (uint32_t i = 0; i < key->part_count; i++) {
-        const struct column_definition *column = &table->columns[key->columns[i]];
-        if (column_type_is_spatial(&column->type))
-            return diagnostics_error(table->diagnostics, ER_BLOB_KEY_WITHOUT_LENGTH,
-                                     ddl_text(table, column->name));
-    }
-    return STATUS_OK;
-}
-
 enum status ddl_spatial_check(const struct ddl_table *table) {
     for (uint32_t i = 0; i < table->column_count && table->partitioning != NULL; i++)
         if (column_type_is_spatial(&table->columns[i].type))
@@ -116,7 +105,5 @@ enum status ddl_spatial_check(const struct ddl_table *table) {
     enum status status = check_key(table, &table->primary);
     for (uint32_t i = 0; i < table->index_count && status == STATUS_OK; i++)
         status = check_key(table, &table->indexes[i]);
-    for (uint32_t i = 0; i < table->foreign_key_count && status == STATUS_OK; i++)
-        status = check_foreign_key(table, &table->foreign_keys[i]);
     return status;
 }

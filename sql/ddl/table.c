@@ -62,8 +62,6 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
     for (uint32_t i = 0; i < definition->check_count; i++) table->checks[i] = definition->checks[i];
     uint32_t foreign_keys = definition->foreign_key_count;
     table->foreign_keys = arena_array(table->arena, struct foreign_key_definition, foreign_keys);
-    table->foreign_key_indexes = arena_array(table->arena, struct slice, foreign_keys);
-    for (uint32_t i = 0; i < foreign_keys; i++) table->foreign_key_indexes[i] = SLICE_EMPTY;
     for (uint32_t i = 0; i < foreign_keys; i++)
         table->foreign_keys[i] = definition->foreign_keys[i];
     table->foreign_key_count = table->foreign_key_capacity = table->kept_foreign_key_count =
@@ -269,7 +267,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_A_VISIBLE_COLUMN);
     enum status status = ddl_full_texts_refresh(table);
     if (status == STATUS_OK) status = ddl_spatial_check(table);
-    if (status == STATUS_OK) status = ddl_foreign_keys_index(table);
+    if (status == STATUS_OK) status = ddl_indexes_finish(table);
     if (status == STATUS_OK) status = check_auto_increment(table);
     if (status == STATUS_OK) status = ddl_expressions_check(table, NULL);
     if (status == STATUS_OK) status = ddl_partitions_add_columns(table);

@@ -25,11 +25,17 @@
  *       point, so the transaction that holds the parent can search that index without a deadlock.
  *       An update therefore locks its parents first. An insert is written at once, and is undone
  *       before it waits for a parent (X16).
+ *   (FOREIGN-KEY-8) If the referenced key is not unique, a child needs and locks any one parent.
+ *       Deleting or changing a parent acts on all children with its key, even if another parent
+ *       has that key too. Both are InnoDB's rules, and together they leave no child without a
+ *       parent.
  */
 #include "sql/dml/copy.h"
 #include "sql/dml/foreign_key_private.h"
 
 #define PIECE_WRITES 1000u /* The most writes whose keys are looked up at a time (FOREIGN-KEY-5). */
+/* The most parents for each key, on average, that a joint lookup of non-unique keys reads. */
+#define PARENTS_PER_KEY 8u
 
 /* ---- collecting the foreign keys of a table ---- */
 
@@ -146,87 +152,115 @@ static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
 
 /* A lookup of the parents that one foreign key requires for a batch of writes. */
 struct parent_lookup {
-    const struct resolved_foreign_key *constraint;
     struct lookup_keys keys;
+    struct txn *txn;
+    struct arena *arena;
+    enum lock_mode lock_mode;
     struct scan *scan;   /* NULL if there are no keys to look up. */
-    uint8_t *is_found;   /* For each distinct key that is looked up, whether the parent exists. */
-    uint8_t *is_refused; /* For each write, whether its parent is missing. */
-    uint32_t refused_count;
+    uint32_t row_limit;  /* The limit of the scan, or 0. */
+    uint8_t *is_refused; /* For each write, whether it needs a parent that was not found so far. */
+    uint32_t write_count;
 };
 
-/* Returns the layout in which parent keys are encoded. If the parent table is missing, the child's
- * own index serves, because we still need to know whether an update changes the key. */
-static const struct key_layout *parent_key_layout(const struct resolved_foreign_key *constraint) {
-    if (constraint->parent != NULL) return constraint->parent->index_keys[constraint->parent_index];
-    int32_t own = index_on_columns(constraint->child->definition, constraint->foreign_key->columns,
-                                   constraint->foreign_key->part_count, INDEX_WANT_FIRST);
-    return own < 0 ? NULL : constraint->child->index_keys[own];
-}
-
-static void parent_keys(const struct write_spec *spec, struct parent_lookup *lookup,
-                        struct arena *arena) {
-    const struct resolved_foreign_key *constraint = lookup->constraint;
+static void parent_keys(struct parent_lookup *lookup, const struct resolved_foreign_key *constraint,
+                        const struct write_spec *spec, struct arena *arena) {
     const struct foreign_key_definition *foreign_key = constraint->foreign_key;
-    const struct key_source source = {constraint->child->layout, foreign_key->columns,
-                                      foreign_key->part_count, parent_key_layout(constraint)};
-    lookup->is_refused = arena_alloc_zeroed(arena, spec->count);
+    *lookup = (struct parent_lookup){.keys = {.constraint = constraint, .target = LOOKUP_PARENTS},
+                                     .arena = arena,
+                                     .is_refused = arena_alloc_zeroed(arena, spec->count),
+                                     .write_count = spec->count};
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
-        struct slice key;
-        if (write->kind == ROW_DELETE || lookup_key_is_unchanged(&source, write, arena)) continue;
-        enum status status = lookup_key_encode(&source, write->row, arena, &key);
-        if (status == STATUS_NOT_FOUND) continue;
-        bool may_be_there = status == STATUS_OK && constraint->parent != NULL;
-        if (may_be_there) lookup_keys_add(&lookup->keys, key, i, arena);
-        lookup->is_refused[i] = !may_be_there;
-        lookup->refused_count += !may_be_there;
+        if (write->kind == ROW_DELETE ||
+            lookup_key_is_unchanged(constraint->child->layout, foreign_key->columns,
+                                    foreign_key->part_count, write, arena))
+            continue;
+        lookup->is_refused[i] =
+            lookup_keys_add(&lookup->keys, write->row, i, arena) != STATUS_NOT_FOUND;
     }
-    lookup_keys_finish(&lookup->keys, POSITION_POINTS, arena);
+    lookup_keys_finish(&lookup->keys, arena);
+}
+
+static bool lacks_parent(const struct parent_lookup *lookup) {
+    return lookup->write_count > 0 && memchr(lookup->is_refused, 1, lookup->write_count) != NULL;
+}
+
+/* Opens the scan of `count` distinct positions from number `first` on. A non-unique key may have
+ * any number of parents, so the scan is limited in order not to lock them all (FOREIGN-KEY-8). */
+static enum status parent_scan_open(struct parent_lookup *lookup, uint32_t first, uint32_t count) {
+    const struct lookup_keys *keys = &lookup->keys;
+    struct scan_spec spec = lookup_keys_scan(keys, first, count, lookup->arena);
+    spec.lock_mode = lookup->lock_mode;
+    spec.wait_policy = wait_policy_of(lookup->txn);
+    /* Under READ COMMITTED, this flag leaves no lock on the key of a missing parent. */
+    spec.locks_ranges = txn_releases_rejected(lookup->txn);
+    if (!keys->constraint->is_parent_unique)
+        spec.row_limit = count > 1 ? count * PARENTS_PER_KEY : lookup_keys_are_indexed(keys);
+    lookup->row_limit = count > 1 ? spec.row_limit : 0;
+    return scan_open(lookup->txn, &spec, lookup->arena, &lookup->scan);
 }
 
 static enum status parent_open(struct txn *txn, struct parent_lookup *lookup,
-                               enum lock_mode lock_mode, struct arena *arena) {
-    struct lookup_keys *keys = &lookup->keys;
-    lookup->is_found = arena_alloc_zeroed(arena, keys->position_count + 1);
-    if (keys->position_count == 0) return STATUS_OK;
-    const struct scan_spec spec = {.table = lookup->constraint->parent,
-                                   .index = lookup->constraint->parent_index,
-                                   .position_kind = POSITION_POINTS,
-                                   .positions = keys->positions,
-                                   .position_count = keys->position_count,
-                                   .lock_mode = lock_mode,
-                                   .wait_policy = wait_policy_of(txn),
-                                   /* Under READ COMMITTED, this flag leaves no lock on the key of a
-                                    * missing parent. */
-                                   .locks_ranges = txn_releases_rejected(txn),
-                                   .flags = READ_KEYS_ONLY};
-    return scan_open(txn, &spec, arena, &lookup->scan);
+                               enum lock_mode lock_mode) {
+    lookup->txn = txn;
+    lookup->lock_mode = lock_mode;
+    uint32_t count = lookup->keys.position_count;
+    return count == 0 ? STATUS_OK : parent_scan_open(lookup, 0, count);
 }
 
 static enum status parent_lookup_start(struct dml_foreign_keys *foreign_keys, struct txn *txn,
                                        struct parent_lookup *lookup) {
-    const struct resolved_foreign_key *constraint = lookup->constraint;
-    bool has_values = lookup->keys.position_count + lookup->refused_count > 0;
+    const struct resolved_foreign_key *constraint = lookup->keys.constraint;
     /* ALTER TABLE is still adding this foreign key and may yet remove it. OLD_SCHEMA makes the
      * statement wait for the next dictionary version and run again (FOREIGN-KEY-6). */
-    if (has_values && constraint->foreign_key->state == CONSTRAINT_UNUSED) return STATUS_OLD_SCHEMA;
+    if (constraint->foreign_key->state == CONSTRAINT_UNUSED && lacks_parent(lookup))
+        return STATUS_OLD_SCHEMA;
     /* In an ALTER by copy of a self-referencing table, the parent is the old table, which is
      * frozen: it accepts no writes during the copy. Its rows cannot be locked, but they cannot
      * change either. */
     bool is_frozen = foreign_keys->execution->context->copy != NULL && constraint->parent != NULL &&
                      (constraint->parent->definition->options & TABLE_FROZEN) != 0;
-    return parent_open(txn, lookup, is_frozen ? LOCK_NONE : LOCK_SHARED, foreign_keys->arena);
+    return parent_open(txn, lookup, is_frozen ? LOCK_NONE : LOCK_SHARED);
 }
 
-static enum status parent_lookup_finish(struct parent_lookup *lookup) {
+static bool position_lacks_parent(const struct parent_lookup *lookup, uint32_t position) {
+    const struct lookup_keys *keys = &lookup->keys;
+    for (uint32_t i = keys->firsts[position]; i < keys->firsts[position + 1]; i++)
+        if (lookup->is_refused[keys->items[i].write]) return true;
+    return false;
+}
+
+/* Reads and closes the scan that begins at distinct position `first`. Returns OK if the scan may
+ * have stopped at its limit before it had reached all positions, and otherwise END or an error. */
+static enum status parent_scan_read(struct parent_lookup *lookup, uint32_t first) {
+    const struct lookup_keys *keys = &lookup->keys;
     struct scan_batch batch;
-    enum status status = STATUS_END;
-    while (lookup->scan != NULL && (status = scan_next(lookup->scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count; i++) lookup->is_found[batch.rows[i].ordinal] = 1;
-    for (uint32_t i = 0; i < lookup->keys.position_count && status == STATUS_END; i++) {
-        if (lookup->is_found[i]) continue;
-        lookup_keys_mark(&lookup->keys, i, lookup->is_refused);
-        lookup->refused_count++;
+    enum status status;
+    uint64_t row_count = 0;
+    while ((status = scan_next(lookup->scan, &batch)) == STATUS_OK) {
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const struct scan_row *row = &batch.rows[i];
+            lookup_keys_mark(
+                keys, lookup_keys_match(keys, first + row->ordinal, row->bytes, lookup->arena), 0,
+                lookup->is_refused);
+        }
+        row_count += batch.count;
+    }
+    scan_close(lookup->scan);
+    lookup->scan = NULL;
+    bool is_cut_short = lookup->row_limit != 0 && row_count >= lookup->row_limit;
+    return status == STATUS_END && is_cut_short ? STATUS_OK : status;
+}
+
+/* Receives the parents. If some keys have so many that the scan has reached its limit, the keys
+ * that are left are looked up one at a time. */
+static enum status parent_lookup_finish(struct parent_lookup *lookup) {
+    enum status status = lookup->scan == NULL ? STATUS_END : parent_scan_read(lookup, 0);
+    for (uint32_t i = 0; i < lookup->keys.position_count && status == STATUS_OK; i++) {
+        if (!position_lacks_parent(lookup, i)) continue;
+        status = parent_scan_open(lookup, i, 1);
+        if (status == STATUS_OK) status = parent_scan_read(lookup, i);
+        if (status == STATUS_END) status = STATUS_OK;
     }
     return status == STATUS_END ? STATUS_OK : status;
 }
@@ -250,8 +284,7 @@ static enum status parent_lookups_start(struct dml_foreign_keys *foreign_keys,
         const struct resolved_foreign_key *constraint = &foreign_keys->parents[i];
         bool is_self_reference = constraint->parent == foreign_keys->table;
         if (is_self_reference != (parent_tables == PARENTS_IN_SAME_TABLE)) continue;
-        lookups[i].constraint = constraint;
-        parent_keys(spec, &lookups[i], foreign_keys->arena);
+        parent_keys(&lookups[i], constraint, spec, foreign_keys->arena);
         status = parent_lookup_start(foreign_keys, sending->txn, &lookups[i]);
     }
     return status;
@@ -262,9 +295,9 @@ static enum status parent_lookups_finish(struct dml_foreign_keys *foreign_keys,
     for (uint32_t i = 0; i < foreign_keys->parent_count; i++) {
         enum status status = parent_lookup_finish(&lookups[i]);
         if (status != STATUS_OK) return status;
-        if (lookups[i].refused_count > 0)
+        if (lacks_parent(&lookups[i]))
             return dml_report_violation(foreign_keys->execution, ER_NO_REFERENCED_ROW_2,
-                                        lookups[i].constraint);
+                                        lookups[i].keys.constraint);
     }
     return STATUS_OK;
 }
@@ -274,12 +307,12 @@ enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key 
     enum status status = STATUS_OK;
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
-        struct parent_lookup lookup = {.constraint = constraint};
-        parent_keys(&piece, &lookup, arena);
-        status = parent_open(txn, &lookup, LOCK_NONE, arena);
+        struct parent_lookup lookup;
+        parent_keys(&lookup, constraint, &piece, arena);
+        status = parent_open(txn, &lookup, LOCK_NONE);
         if (status == STATUS_OK) status = parent_lookup_finish(&lookup);
         lookups_close(&lookup, 1);
-        if (status == STATUS_OK && lookup.refused_count > 0) status = STATUS_NOT_FOUND;
+        if (status == STATUS_OK && lacks_parent(&lookup)) status = STATUS_NOT_FOUND;
     }
     return status;
 }
@@ -304,20 +337,24 @@ void dml_drop_refused(struct dml_foreign_keys *foreign_keys,
  * not written yet. */
 static bool is_own_parent(const struct resolved_foreign_key *constraint, struct slice row,
                           struct arena *arena) {
-    const struct foreign_key_definition *foreign_key = constraint->foreign_key;
-    struct key_source source = {constraint->child->layout, foreign_key->columns,
-                                foreign_key->part_count, parent_key_layout(constraint)};
-    struct slice wanted, own;
-    if (lookup_key_encode(&source, row, arena, &wanted) != STATUS_OK) return false;
-    source.columns = constraint->parent_columns;
-    return lookup_key_encode(&source, row, arena, &own) == STATUS_OK && slice_equal(wanted, own);
+    struct lookup_keys wanted = {.constraint = constraint, .target = LOOKUP_PARENTS};
+    /* A foreign key from the referenced columns to themselves yields the row's own key. */
+    struct foreign_key_definition to_itself = *constraint->foreign_key;
+    struct resolved_foreign_key reflexive = *constraint;
+    to_itself.columns = constraint->parent_columns;
+    reflexive.foreign_key = &to_itself;
+    struct lookup_keys own = {.constraint = &reflexive, .target = LOOKUP_PARENTS};
+    return lookup_keys_add(&wanted, row, 0, arena) == STATUS_OK &&
+           lookup_keys_add(&own, row, 0, arena) == STATUS_OK &&
+           slice_equal(wanted.items->position, own.items->position) &&
+           slice_equal(wanted.items->rest, own.items->rest);
 }
 
 static enum status filter_by_parent(struct dml_foreign_keys *foreign_keys,
                                     const struct resolved_foreign_key *constraint,
                                     struct write_spec *spec) {
-    struct parent_lookup lookup = {.constraint = constraint};
-    parent_keys(spec, &lookup, foreign_keys->arena);
+    struct parent_lookup lookup;
+    parent_keys(&lookup, constraint, spec, foreign_keys->arena);
     enum status status =
         parent_lookup_start(foreign_keys, foreign_keys->execution->context->txn, &lookup);
     if (status == STATUS_OK) status = parent_lookup_finish(&lookup);
@@ -493,8 +530,10 @@ static enum status send_with_foreign_keys(const struct dml_sending *sending,
     /* Ends a caller's speculative attempt, in which nothing waits for locks, because CASCADE and
      * SET NULL may have to wait. */
     if (status == STATUS_OK) txn_end_attempt(sending->txn);
-    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
-        const struct write_spec piece = piece_at(spec, at);
+    uint32_t step = dml_children_follow_singly(foreign_keys, spec) ? 1 : PIECE_WRITES;
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += step) {
+        struct write_spec piece = piece_at(spec, at);
+        piece.count = MIN(piece.count, step);
         status = dml_children_enforce(foreign_keys, &piece);
         arena_reset(foreign_keys->arena);
     }

@@ -36,6 +36,9 @@ MUST_USE enum status dml_parents_find(struct txn *txn,
 bool dml_is_self_referencing(const struct dml_foreign_keys *foreign_keys);
 /* Returns whether deleting a row of the table triggers CASCADE or SET NULL. */
 bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys);
+/* Returns whether a foreign key references this column of the table. */
+bool dml_is_referenced(const struct execution *execution, const struct table *table,
+                       uint32_t column);
 /* Sets *has_cycle_out to whether a chain of foreign keys leads from the table back to itself, so
  * that a referential action could change the table again. `foreign_keys` may be NULL. */
 MUST_USE enum status dml_foreign_keys_find_cycle(struct dml_foreign_keys *foreign_keys,

@@ -5,6 +5,7 @@
  */
 #include "base/yielding_copy.h"
 #include "row/text/collation.h"
+#include "row/type/convert.h"
 #include "sql/dml/foreign_key_private.h"
 
 #define DEPTH_MAX 15
@@ -35,20 +36,18 @@ static uint8_t action_of(const struct dml_foreign_keys *foreign_keys,
 static void keys_of_children(struct dml_foreign_keys *foreign_keys,
                              const struct resolved_foreign_key *constraint,
                              const struct write_spec *spec, struct lookup_keys *keys) {
-    const struct key_source source = {foreign_keys->table->layout, constraint->parent_columns,
-                                      constraint->foreign_key->part_count,
-                                      constraint->child->index_keys[constraint->child_index]};
+    *keys = (struct lookup_keys){.constraint = constraint, .target = LOOKUP_CHILDREN};
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
-        struct slice key;
         if (write->kind == ROW_INSERT ||
-            lookup_key_is_unchanged(&source, write, foreign_keys->arena))
+            lookup_key_is_unchanged(foreign_keys->table->layout, constraint->parent_columns,
+                                    constraint->foreign_key->part_count, write,
+                                    foreign_keys->arena))
             continue;
-        if (lookup_key_encode(&source, write->old_row, foreign_keys->arena, &key) != STATUS_OK)
-            continue;
-        lookup_keys_add(keys, key, i, foreign_keys->arena);
+        enum status status = lookup_keys_add(keys, write->old_row, i, foreign_keys->arena);
+        (void)status; /* A key that is not added can have no children. */
     }
-    lookup_keys_finish(keys, POSITION_RANGES, foreign_keys->arena);
+    lookup_keys_finish(keys, foreign_keys->arena);
 }
 
 static enum status children_open(struct dml_foreign_keys *foreign_keys,
@@ -58,18 +57,27 @@ static enum status children_open(struct dml_foreign_keys *foreign_keys,
     /* An ALTER by copy is still filling the child table, so the statement waits until it is done.
      */
     if ((constraint->child->definition->options & TABLE_HIDDEN) != 0) return STATUS_OLD_SCHEMA;
-    const struct scan_spec spec = {.table = constraint->child,
-                                   .index = constraint->child_index,
-                                   .position_kind = POSITION_RANGES,
-                                   .positions = keys->positions,
-                                   .position_count = keys->position_count,
-                                   .lock_mode = lock_mode,
-                                   .wait_policy =
-                                       wait_policy_of(foreign_keys->execution->context->txn),
-                                   .flags = lock_mode == LOCK_SHARED ? READ_KEYS_ONLY : 0,
-                                   .needs_entry_only = lock_mode == LOCK_SHARED,
-                                   .sees_statement = 1};
+    struct scan_spec spec = lookup_keys_scan(keys, 0, keys->position_count, foreign_keys->arena);
+    spec.lock_mode = lock_mode;
+    spec.wait_policy = wait_policy_of(foreign_keys->execution->context->txn);
+    if (lock_mode == LOCK_EXCLUSIVE) spec.flags = 0;
+    spec.needs_entry_only = spec.flags == READ_KEYS_ONLY;
     return scan_open(foreign_keys->execution->context->txn, &spec, foreign_keys->arena, scan_out);
+}
+
+/* Returns OK if the scan has a child of one of the keys, and otherwise END or an error. */
+static enum status children_find(struct scan *scan, const struct lookup_keys *keys,
+                                 struct arena *arena) {
+    struct scan_batch batch;
+    enum status status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK) {
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const struct scan_row *row = &batch.rows[i];
+            struct lookup_match match = lookup_keys_match(keys, row->ordinal, row->bytes, arena);
+            if (match.first < match.end) return STATUS_OK;
+        }
+    }
+    return status;
 }
 
 /* Fails with `error` if one of the keys has a child. This implements RESTRICT and the limit on the
@@ -79,10 +87,9 @@ static enum status children_refuse(struct dml_foreign_keys *foreign_keys,
                                    const struct lookup_keys *keys, enum mysql_error error) {
     struct execution *execution = foreign_keys->execution;
     struct scan *scan;
-    struct scan_batch batch;
     enum status status = children_open(foreign_keys, constraint, keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
-    status = scan_next(scan, &batch);
+    status = children_find(scan, keys, foreign_keys->arena);
     scan_close(scan);
     if (status == STATUS_END) return STATUS_OK;
     if (status != STATUS_OK) return status;
@@ -103,8 +110,25 @@ static struct dml_batch *child_batch(struct dml_foreign_keys *foreign_keys, uint
     return batch;
 }
 
+/* Gets the value that a child takes from column `part` of its parent's new key. Returns false if
+ * the child's column cannot hold it. */
+static bool cascaded_value(const struct resolved_foreign_key *constraint, uint16_t part,
+                           struct slice parent_row, struct arena *arena, struct value *out) {
+    uint16_t column = constraint->parent_columns[part];
+    const struct column_type *from = &constraint->parent->definition->columns[column].type;
+    const struct column_type *to =
+        &constraint->child->definition->columns[constraint->foreign_key->columns[part]].type;
+    struct value value = *out = row_value(constraint->parent->layout, parent_row, column, arena);
+    if (value_is_null(&value)) return column_type_is_nullable(to);
+    if (!lookup_value_convert(from, to, arena, out)) return false;
+    if (value_fits(out, to)) return true;
+    /* A CHAR column stores the same value without its trailing spaces. */
+    value = *out;
+    return to->kind == COLUMN_CHAR && value_convert(&value, to, NULL, arena, out) == STATUS_OK;
+}
+
 /* Makes `write` an update that sets the child's foreign key columns to the parent's new key, or to
- * NULL if `parent` is NULL. */
+ * NULL if `parent` is NULL. As in InnoDB, CASCADE acts as RESTRICT if the new key does not fit. */
 static enum status child_update(struct dml_foreign_keys *foreign_keys,
                                 const struct resolved_foreign_key *constraint,
                                 const struct row_write *parent, struct arena *arena,
@@ -112,11 +136,13 @@ static enum status child_update(struct dml_foreign_keys *foreign_keys,
     const struct row_layout *layout = constraint->child->layout;
     struct value *values = arena_array(arena, struct value, layout->column_count);
     row_values(layout, write->old_row, arena, values);
-    for (uint16_t i = 0; i < constraint->foreign_key->part_count; i++)
-        values[constraint->foreign_key->columns[i]] =
-            parent == NULL ? value_null()
-                           : row_value(foreign_keys->table->layout, parent->row,
-                                       constraint->parent_columns[i], arena);
+    for (uint16_t i = 0; i < constraint->foreign_key->part_count; i++) {
+        struct value *value = &values[constraint->foreign_key->columns[i]];
+        *value = value_null();
+        if (parent != NULL && !cascaded_value(constraint, i, parent->row, arena, value))
+            return dml_report_violation(foreign_keys->execution, ER_ROW_IS_REFERENCED_2,
+                                        constraint);
+    }
     enum status status = dml_arrays_complete(constraint->child, values, arena);
     if (status != STATUS_OK) return status;
     write->kind = ROW_UPDATE;
@@ -153,8 +179,12 @@ static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32
     if (status != STATUS_OK) return status;
     while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
         for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
-            const struct lookup_key *key = &keys->items[keys->firsts[batch.rows[i].ordinal]];
-            status = child_add(foreign_keys, place, &spec->writes[key->write], batch.rows[i].bytes);
+            const struct scan_row *row = &batch.rows[i];
+            struct lookup_match match =
+                lookup_keys_match(keys, row->ordinal, row->bytes, foreign_keys->arena);
+            if (match.first < match.end)
+                status = child_add(foreign_keys, place,
+                                   &spec->writes[keys->items[match.first].write], row->bytes);
             if (status == STATUS_OK) status = exec_yield(foreign_keys->execution);
         }
     }
@@ -164,10 +194,22 @@ static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32
     return written == NULL ? STATUS_OK : dml_batch_flush(written, WRITE_PART);
 }
 
+bool dml_children_follow_singly(const struct dml_foreign_keys *foreign_keys,
+                                const struct write_spec *spec) {
+    if (spec->count < 2 || spec->writes[0].kind != ROW_UPDATE) return false;
+    for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
+        const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
+        if (!constraint->is_parent_unique &&
+            action_of(foreign_keys, constraint, ROW_UPDATE) == FOREIGN_KEY_CASCADE)
+            return true;
+    }
+    return false;
+}
+
 enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
                                  const struct write_spec *spec) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
-        struct lookup_keys keys = {0};
+        struct lookup_keys keys;
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count == 0) continue;
@@ -197,7 +239,7 @@ enum status dml_children_restrict_early(const struct dml_sending *sending,
         if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) continue;
         /* In a self-referencing table, the same write may also change the child. */
         if (constraint->child == foreign_keys->table) continue;
-        struct lookup_keys keys = {0};
+        struct lookup_keys keys;
         keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count > 0)
             status = children_refuse(foreign_keys, constraint, &keys, ER_ROW_IS_REFERENCED_2);
@@ -209,7 +251,7 @@ enum status dml_children_restrict_early(const struct dml_sending *sending,
 enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
                                 const struct resolved_foreign_key *constraint,
                                 struct write_spec *spec) {
-    struct lookup_keys keys = {0};
+    struct lookup_keys keys;
     struct scan *scan;
     struct scan_batch batch;
     keys_of_children(foreign_keys, constraint, spec, &keys);
@@ -221,7 +263,10 @@ enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
     if (status != STATUS_OK) return status;
     while ((status = scan_next(scan, &batch)) == STATUS_OK)
         for (uint32_t i = 0; i < batch.count; i++)
-            lookup_keys_mark(&keys, batch.rows[i].ordinal, is_refused);
+            lookup_keys_mark(&keys,
+                             lookup_keys_match(&keys, batch.rows[i].ordinal, batch.rows[i].bytes,
+                                               foreign_keys->arena),
+                             1, is_refused);
     scan_close(scan);
     if (status != STATUS_END) return status;
     dml_drop_refused(foreign_keys, constraint, ER_ROW_IS_REFERENCED_2, is_refused, spec);
@@ -232,6 +277,21 @@ bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
         uint8_t action = action_of(foreign_keys, &foreign_keys->children[i], ROW_DELETE);
         if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return true;
+    }
+    return false;
+}
+
+bool dml_is_referenced(const struct execution *execution, const struct table *table,
+                       uint32_t column) {
+    struct slice name = table->definition->columns[column].name;
+    for (uint32_t i = 0; i < table->child_key_count; i++) {
+        const struct table_child_key *key = &table->child_keys[i];
+        const struct table *child = schema_table_by_id(execution->context->schema, key->table_id);
+        if (child == NULL) continue;
+        const struct foreign_key_definition *foreign_key =
+            &child->definition->foreign_keys[key->foreign_key];
+        for (uint16_t p = 0; p < foreign_key->part_count; p++)
+            if (slice_equal_nocase(foreign_key->parent_columns[p], name)) return true;
     }
     return false;
 }

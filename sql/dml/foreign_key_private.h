@@ -29,41 +29,52 @@ static inline enum wait_policy wait_policy_of(const struct txn *txn) {
 
 /* A key to look up in the other table, and the write that needs it. */
 struct lookup_key {
-    struct slice key;
-    uint32_t write; /* The index of the write in its batch. */
+    struct slice position; /* The leading columns, encoded for the index that is searched. */
+    struct slice rest;     /* The other columns, encoded in the parent's types. Usually empty. */
+    uint32_t write;        /* The index of the write in its batch. */
 };
+enum lookup_target { LOOKUP_PARENTS, LOOKUP_CHILDREN };
 struct lookup_keys {
+    const struct resolved_foreign_key *constraint;
+    enum lookup_target target;
     struct lookup_key *items;
     uint32_t count, capacity;
-    /* The distinct keys, encoded as the list of points or ranges that a scan reads. */
-    struct slice positions;
-    uint32_t position_count;
-    /* For each distinct key, the index of its first entry in the sorted `items`. One extra entry at
-     * the end holds `count`. */
+    uint32_t position_count; /* The number of distinct positions. */
+    /* For each distinct position, the index of its first entry in the sorted `items`. One extra
+     * entry at the end holds `count`. */
     uint32_t *firsts;
 };
-
-/* Describes how columns of a row form a key prefix in an index of the other table. */
-struct key_source {
-    const struct row_layout *layout;
-    const uint16_t *columns;
-    uint16_t count;
-    const struct key_layout *key; /* NULL if there is no such index. */
+/* The entries of `items` from `first` up to, but not including, `end`. */
+struct lookup_match {
+    uint32_t first, end;
 };
 
-/* Sorts the keys and encodes each distinct key for a scan, either as a point or as the range of all
- * keys with that prefix. */
-void lookup_keys_finish(struct lookup_keys *keys, enum position_kind kind, struct arena *arena);
-void lookup_keys_add(struct lookup_keys *keys, struct slice key, uint32_t write,
-                     struct arena *arena);
-/* Marks as refused all writes that need the distinct key with index `position`. */
-void lookup_keys_mark(const struct lookup_keys *keys, uint32_t position, uint8_t *is_refused);
-/* Encodes the row's columns as a key of the other table's index. Returns NOT_FOUND if a column is
- * NULL, and INVALID if the index is missing or cannot hold the values. */
-MUST_USE enum status lookup_key_encode(const struct key_source *source, struct slice row,
-                                       struct arena *arena, struct slice *key_out);
-bool lookup_key_is_unchanged(const struct key_source *source, const struct row_write *write,
-                             struct arena *arena);
+/* Returns whether an update leaves these columns unchanged. InnoDB compares bytes here, so a change
+ * from 'gb' to 'GB' cascades to the children even if the collation treats both as the same key. */
+bool lookup_key_is_unchanged(const struct row_layout *layout, const uint16_t *columns,
+                             uint16_t count, const struct row_write *write, struct arena *arena);
+/* Converts a value from the type of one end of a foreign key to that of the other end. Returns
+ * false if the value would change. It does not check the length of a string. */
+bool lookup_value_convert(const struct column_type *from, const struct column_type *to,
+                          struct arena *arena, struct value *value_io);
+/* Adds the key of a row. Returns without adding it
+ *   NOT_FOUND  if a column is NULL
+ *   INVALID    if the other table is missing or cannot hold the values */
+MUST_USE enum status lookup_keys_add(struct lookup_keys *keys, struct slice row, uint32_t write,
+                                     struct arena *arena);
+/* Sorts the keys and counts their distinct positions. */
+void lookup_keys_finish(struct lookup_keys *keys, struct arena *arena);
+/* Returns whether the index decides alone which rows match, so that `rest` is empty. */
+bool lookup_keys_are_indexed(const struct lookup_keys *keys);
+/* Returns a scan, as yet without locks, of `count` distinct positions from number `first` on. */
+struct scan_spec lookup_keys_scan(const struct lookup_keys *keys, uint32_t first, uint32_t count,
+                                  struct arena *arena);
+/* Returns the keys that a row matches, which the scan has found at the given distinct position. */
+struct lookup_match lookup_keys_match(const struct lookup_keys *keys, uint32_t position,
+                                      struct slice row, struct arena *arena);
+/* Sets is_refused to `value` for the writes of the matching keys. */
+void lookup_keys_mark(const struct lookup_keys *keys, struct lookup_match match, uint8_t value,
+                      uint8_t *is_refused);
 
 /* ---- foreign_key.c ---- */
 
@@ -77,6 +88,11 @@ void dml_drop_refused(struct dml_foreign_keys *foreign_keys,
 
 /* ---- foreign_key_action.c ---- */
 
+/* Returns whether the actions for these writes must run for one write after the other. They must if
+ * ON UPDATE CASCADE references a non-unique key. One parent may then take the key that a later one
+ * gives up, and the children follow both changes, as in InnoDB. */
+bool dml_children_follow_singly(const struct dml_foreign_keys *foreign_keys,
+                                const struct write_spec *spec);
 /* Enforces each foreign key that references the table, after the writes of `spec` have deleted or
  * changed parent rows. */
 MUST_USE enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,

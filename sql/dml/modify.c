@@ -607,6 +607,14 @@ static bool dates_are_stored_alike(struct eval_context *eval, const struct bound
     return true;
 }
 
+static bool assigns_referenced(const struct execution *execution,
+                               const struct bound_target *target) {
+    for (uint32_t i = 0; i < target->assignment_count; i++)
+        if (dml_is_referenced(execution, target->table->base, target->assignments[i].column))
+            return true;
+    return false;
+}
+
 /* Runs the change in the shards. Returns UNSUPPORTED if the caller must run it in the SQL daemon
  * instead. */
 static enum status modify_pushed(struct modification *modification) {
@@ -616,6 +624,9 @@ static enum status modify_pushed(struct modification *modification) {
         (execution->eval->mode & EVAL_STRICT) != 0 || modification->plan->bound->is_delete;
     if (plan == NULL || !is_strict || dml_has_triggers(execution)) return STATUS_UNSUPPORTED;
     if (!dates_are_stored_alike(execution->eval, &modification->plan->bound->targets[0]))
+        return STATUS_UNSUPPORTED;
+    if (plan->assigns_parent_index &&
+        assigns_referenced(execution, &modification->plan->bound->targets[0]))
         return STATUS_UNSUPPORTED;
     struct change_spec spec;
     enum status status = change_spec_fill(execution, plan, &spec);

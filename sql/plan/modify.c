@@ -28,13 +28,21 @@ static bool column_is_plain(const struct table_definition *table, uint32_t colum
 }
 
 /* Returns whether an assigned column belongs to a foreign key, which only the SQL daemon can check
- * (sql/dml/foreign_key.c). Referenced columns need no test here, because they belong to a unique
- * key and so are excluded already. */
+ * (sql/dml/foreign_key.c). */
 static bool is_referring(const struct table_definition *table, const struct bound_target *target) {
     for (uint32_t i = 0; i < table->foreign_key_count; i++)
         for (uint16_t p = 0; p < table->foreign_keys[i].part_count; p++)
             for (uint32_t a = 0; a < target->assignment_count; a++)
                 if (target->assignments[a].column == table->foreign_keys[i].columns[p]) return true;
+    return false;
+}
+
+static bool assigns_parent_index(const struct bound_target *target) {
+    const struct table *table = target->table->base;
+    for (uint32_t i = 0; table->child_key_count > 0 && i < table->definition->index_count; i++)
+        for (uint32_t a = 0; a < target->assignment_count; a++)
+            if (index_has_column(&table->definition->indexes[i], target->assignments[a].column))
+                return true;
     return false;
 }
 
@@ -154,6 +162,7 @@ static struct plan_change *plan_change_make(struct planner *planner,
     change->path = plan_path_best(planner, &want);
     change->partitions = plan_partitions_of(planner, &want);
     change->limit = bound->limit;
+    change->assigns_parent_index = assigns_parent_index(&bound->targets[0]);
     return change_program(planner, bound, change) == STATUS_OK ? change : NULL;
 }
 

@@ -343,6 +343,9 @@ struct plan_change {
     struct expr **parameters;
     uint32_t parameter_count;
     struct expr *limit; /* the statement's LIMIT, or NULL */
+    /* The UPDATE assigns an indexed column of a table that has child tables. The executor must not
+     * push it down if a foreign key references that column. */
+    bool assigns_parent_index;
 };
 
 /* The size that a table had at planning. The plan is made again when the size has changed a lot

@@ -191,9 +191,10 @@ static void put_index(struct session *session, struct buffer *out,
 }
 
 static void put_foreign_keys(struct buffer *out, const struct table_definition *definition) {
+    const struct foreign_key_definition **sorted = foreign_keys_by_name(definition, out->arena);
     for (uint32_t i = 0; i < definition->foreign_key_count; i++) {
         append(out, ",\n  ");
-        foreign_key_print(out, definition, &definition->foreign_keys[i]);
+        foreign_key_print(out, definition, sorted[i]);
     }
 }
 
