@@ -601,3 +601,21 @@ void job_work(struct controller *controller, struct running_job *running) {
     if (running->job.phase == JOB_DRAIN && (running->is_backfilled || is_copying))
         job_request_fill(controller, running);
 }
+
+static enum job_stage job_stage_of(const struct running_job *running) {
+    if (running->job.status != STATUS_OK) return JOB_ROLLS_BACK;
+    if (running->job.phase == JOB_SHARDS) return JOB_SENDS;
+    if (running->is_fill_requested) return JOB_HANDS_OVER;
+    return running->run.is_active ? JOB_BACKFILLS : JOB_DRAINS;
+}
+
+bool controller_next_job(const struct controller *controller, uint32_t *slot_io,
+                         struct job_summary *summary_out) {
+    while (*slot_io < META_JOBS_MAX && controller->state.dictionary.job_count > 0) {
+        const struct running_job *running = &controller->changes.jobs[(*slot_io)++];
+        if (running->job.kind == 0) continue;
+        *summary_out = (struct job_summary){job_stage_of(running), running->job.node};
+        return true;
+    }
+    return false;
+}

@@ -51,4 +51,22 @@ void controller_close(struct controller *controller);
  */
 void controller_describe(const struct controller *controller, struct json_builder *json);
 
+/* What a schema change job is waiting for. */
+enum job_stage {
+    JOB_SENDS,      /* The shards have to accept a definition. */
+    JOB_DRAINS,     /* Statements have to stop using the previous definition. */
+    JOB_BACKFILLS,  /* The shards fill an index, or wait for earlier writers. */
+    JOB_HANDS_OVER, /* The requesting SQL daemon fills an index, or copies or validates rows. */
+    JOB_ROLLS_BACK, /* The job has failed, and is in any step of undoing its work. */
+    JOB_STAGE_COUNT
+};
+struct job_summary {
+    enum job_stage stage;
+    uint16_t node; /* The SQL daemon that requested the job. */
+};
+/* Describes the job in the first occupied slot at or after *slot_io, and moves *slot_io past it.
+ * Returns false if there is none. The simulator aims its faults with this. */
+bool controller_next_job(const struct controller *controller, uint32_t *slot_io,
+                         struct job_summary *summary_out);
+
 #endif

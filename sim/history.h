@@ -50,6 +50,7 @@ enum history_outcome {
     F(INDEX, "index")             /* an index disagrees with its table */                          \
     F(CONSTRAINT, "constraint")   /* a row violates a constraint or trigger */                     \
     F(TABLE_LOCK, "table lock")   /* DDL or LOCK TABLES ignored a transaction */                   \
+    F(ATOMICITY, "atomicity")     /* a DDL statement took effect only in part */                   \
     F(DEADLOCK, "deadlock")       /* locking in key order has deadlocked */                        \
     F(SHARED_LOCK, "shared lock") /* a row changed under a shared lock */                          \
     F(OWNER, "owner")             /* an account is not charged for what it owns */                 \

@@ -55,6 +55,7 @@ static const struct {
     [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, SCENARIO_LOCK_ORDER},
     [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, SCENARIO_LOCK_ORDER},
     [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY, SCENARIO_NARROW},
+    [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
 };
@@ -83,6 +84,9 @@ struct totals {
     T(errors, "SQL errors")                                                                        \
     T(changes, "schema changes")                                                                   \
     T(dropped_columns, "columns dropped")                                                          \
+    T(migration_checks, "tables checked between migrations")                                       \
+    T(resolved_changes, "schema changes in doubt resolved")                                        \
+    T(job_crashes.concurrent_count, "crashes during concurrent jobs")                              \
     T(table_locks, "table locks")                                                                  \
     T(daemon_pauses, "paused daemons declared dead")                                               \
     T(comparisons, "index comparisons")                                                            \
@@ -123,6 +127,9 @@ static void totals_add(struct totals *totals, const struct seed_result *result) 
     struct seed_result *sum = &totals->sum;
     totals->seeds++;
     TOTALS_LIST(TOTAL_ADD)
+    for (uint32_t stage = 0; stage < JOB_STAGE_COUNT; stage++)
+        for (uint32_t party = 0; party < PARTY_COUNT; party++)
+            sum->job_crashes.counts[stage][party] += result->job_crashes.counts[stage][party];
     if (result->found == FOUND_NOTHING) return;
     totals->violated++;
     printf("seed %llu: %s: %s\n", (unsigned long long)totals->seed, found_name(result->found),
@@ -130,8 +137,26 @@ static void totals_add(struct totals *totals, const struct seed_result *result) 
     fflush(stdout);
 }
 
+static void job_crashes_print(const struct job_crashes *crashes) {
+    static const char *const stages[JOB_STAGE_COUNT] = {
+        [JOB_SENDS] = "sends a definition",
+        [JOB_DRAINS] = "waits for statements",
+        [JOB_BACKFILLS] = "waits for the shards' work",
+        [JOB_HANDS_OVER] = "waits for the requester's work",
+        [JOB_ROLLS_BACK] = "rolls back"};
+    for (uint32_t stage = 0; stage < JOB_STAGE_COUNT; stage++) {
+        const uint64_t *counts = crashes->counts[stage];
+        printf("crashes while a job %s: %llu of the controller, %llu of the requester, %llu of a "
+               "primary\n",
+               stages[stage], (unsigned long long)counts[PARTY_CONTROLLER],
+               (unsigned long long)counts[PARTY_REQUESTER],
+               (unsigned long long)counts[PARTY_PRIMARY]);
+    }
+}
+
 static void totals_print(const struct totals *totals) {
     const struct seed_result *sum = &totals->sum;
+    if (sum->migration_checks > 0) job_crashes_print(&sum->job_crashes);
     printf("%llu seeds: ", (unsigned long long)totals->seeds);
     TOTALS_LIST(TOTAL_PRINT)
     printf("%llu violated\n", (unsigned long long)totals->violated);
@@ -243,6 +268,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "named-locks") == 0) return SCENARIO_NAMED_LOCKS;
     if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
+    if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -260,7 +286,8 @@ static const char usage[] =
     "  --seed SEED     Run one seed twice, and check that both runs have the same trace.\n"
     "  --trace         With --seed, print every event to stderr.\n"
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
-    "                  limits. xa, named-locks, lock-order, columns: that workload in every seed.\n"
+    "                  limits. xa, named-locks, lock-order, columns, migrations: that workload in\n"
+    "                  every seed.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

@@ -35,7 +35,8 @@
 /* The longest wait for the event that triggers a targeted fault. */
 #define TRIGGER_WAIT_US 100000
 /* The time that clients get to finish their writes before a partition begins. */
-#define WATCH_US 20000
+#define WATCH_US    20000
+#define JOB_CRASHES 6 /* The attempts in one seed to crash a process during a job. */
 
 struct run {
     struct sim_cluster *sim_cluster;
@@ -45,6 +46,7 @@ struct run {
     uint64_t copy_crashes[COPY_STAGES];
     uint64_t hosts;
     struct link_cuts link_cuts;
+    struct job_crashes job_crashes;
 };
 
 /* ---- Faults at random times ---- */
@@ -255,6 +257,20 @@ static void store_down_under_scan(struct run *run) {
     run_until(run, sim_now(run->sim) + AWAY_US_MAX);
 }
 
+/* Ends the controller, a job's requester or a primary in chosen stages of schema change jobs. Some
+ * stay down long enough to be declared dead. */
+static void down_in_jobs(struct run *run) {
+    for (uint32_t i = 0; i < JOB_CRASHES; i++) {
+        uint32_t process;
+        if (!job_crash_aim(run->sim_cluster, &run->random, &run->job_crashes, &process)) continue;
+        process_down(run, process);
+        uint64_t away_us = random_chance(&run->random, 0.2) ? SILENCE_US : RECOVERY_US / 4;
+        run_until(run, sim_now(run->sim) + random_below(&run->random, away_us));
+        all_up(run);
+        run_until(run, sim_now(run->sim) + random_below(&run->random, AWAY_US_MAX));
+    }
+}
+
 static void one_fault(struct run *run) {
     uint32_t process = some_process(run);
     uint64_t us = random_range(&run->random, 1000, 400000);
@@ -299,6 +315,7 @@ static void some_up(struct run *run) {
 }
 
 static void busy(struct run *run) {
+    if (sim_cluster_options(run->sim_cluster)->has_migration_clients) down_in_jobs(run);
     link_cuts_open(&run->link_cuts, run->sim_cluster);
     link_cuts_begin(&run->link_cuts);
     if (sim_cluster_options(run->sim_cluster)->has_order_clients) store_down_under_scan(run);
@@ -420,6 +437,10 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     result_out->ordered_commits = order->commit_count;
     result_out->retractions = order->retract_count;
     result_out->prepared_scans = order->prepared_count;
+    const struct migration_history *migrations = sim_cluster_migration_history(run->sim_cluster);
+    result_out->migration_checks = migrations->check_count;
+    result_out->resolved_changes = migrations->resolved_count;
+    result_out->job_crashes = run->job_crashes;
     memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
 }
@@ -451,6 +472,9 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     outage_check_resync(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);
     sim_cluster_check_idle(run.sim_cluster);
+    if (job_count_running(run.sim_cluster) > 0)
+        history_violation(sim_cluster_history(run.sim_cluster), FOUND_REST,
+                          "the idle controller still runs a schema change job");
     lose_power_after_change(&run);
     if (options->prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);

@@ -2,6 +2,7 @@
 #ifndef SIM_RUN_H
 #define SIM_RUN_H
 
+#include "sim/job_crash.h"
 #include "sim/seed_options.h"
 
 /* The number of stages of a full shard copy. The replica receives the rows, builds their indexes,
@@ -41,6 +42,9 @@ struct seed_result {
     /* Counters of the lock order workload (sim/order_client.h). */
     uint64_t ordered_commits, retractions, prepared_scans;
     uint64_t alone, alone_undecided, empty; /* Counters of the recovery checks (sim/outage.h). */
+    /* Counters of the migration workload (sim/migration_client.h). */
+    uint64_t migration_checks, resolved_changes;
+    struct job_crashes job_crashes;
     /* Failures of a whole host, and those among them that also destroyed its disks. */
     uint64_t hosts, hosts_lost;
 };

@@ -132,6 +132,24 @@ static void add_column_clients(struct random random, enum scenario scenario,
     if (sim_cluster->part_bytes != 0) sim_cluster->part_bytes *= 8;
 }
 
+/* Adds the clients that run concurrent schema changes, and at least two shards. The generator is
+ * passed by value, so that these draws do not shift the seed's other choices. */
+static void add_migration_clients(struct random random, enum scenario scenario,
+                                  struct sim_cluster_options *sim_cluster) {
+    bool has_others = sim_cluster->oltp_client_count > 0 || sim_cluster->has_ddl_clients ||
+                      sim_cluster->has_xa_clients || sim_cluster->has_lock_clients ||
+                      sim_cluster->has_order_clients || sim_cluster->has_column_clients;
+    random_open(&random, random_u64(&random));
+    if (scenario == SCENARIO_NARROW ? has_others || !random_chance(&random, 0.15)
+                                    : scenario != SCENARIO_MIGRATIONS)
+        return;
+    sim_cluster->has_migration_clients = true;
+    sim_cluster->sql_node_count = MIGRATION_SQL_NODES;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+    sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 2);
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
@@ -175,10 +193,12 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     if (scenario == SCENARIO_NARROW) add_ddl_clients(*random, &sim_cluster);
     if (scenario == SCENARIO_WIDE)
         draw_wide_limits(random, &sim_cluster);
-    else if (scenario != SCENARIO_LOCK_ORDER && scenario != SCENARIO_COLUMNS)
+    else if (scenario == SCENARIO_NARROW || scenario == SCENARIO_XA ||
+             scenario == SCENARIO_NAMED_LOCKS)
         add_xa_and_locks(&side_random, scenario, &sim_cluster);
     add_order_clients(&side_random, scenario, &sim_cluster);
     add_column_clients(side_random, scenario, &sim_cluster);
+    add_migration_clients(side_random, scenario, &sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too
      * large for one message. */

@@ -15,6 +15,7 @@ enum scenario {
     SCENARIO_NAMED_LOCKS,
     SCENARIO_LOCK_ORDER,
     SCENARIO_COLUMNS,
+    SCENARIO_MIGRATIONS,
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

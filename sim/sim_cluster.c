@@ -38,6 +38,7 @@ struct sim_cluster {
     struct lock_history lock_history;
     struct order_history order_history;
     struct column_history column_history;
+    struct migration_history migration_history;
     struct checker checker;
     struct dictionary_checker dictionary_checker;
     struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX],
@@ -166,6 +167,7 @@ struct sql_node_machine {
     struct lock_client lock_clients[LOCK_CLIENT_COUNT];
     struct order_client order_clients[ORDER_CLIENT_COUNT];
     struct column_client column_clients[COLUMN_CLIENT_COUNT];
+    struct migration_client migration_clients[MIGRATION_CLIENTS];
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -205,6 +207,19 @@ static void sql_node_open_ddl(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_migrations(struct sql_node_machine *sql_node,
+                                     const struct workload_options *common) {
+    for (uint32_t i = 0; i < MIGRATION_CLIENTS; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct migration_client *client = &sql_node->migration_clients[i];
+        client->history = &sql_node->node->sim_cluster->migration_history;
+        client->sql_node = sql_node->node->index;
+        client->place = i;
+        migration_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
@@ -212,7 +227,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     const struct sim_cluster_options *options = &sim_cluster->options;
     bool has_others = options->has_ddl_clients || options->has_xa_clients ||
                       options->has_lock_clients || options->has_order_clients ||
-                      options->has_column_clients;
+                      options->has_column_clients || options->has_migration_clients;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
@@ -266,6 +281,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
         sql_node->sql_clients[sql_node->sql_client_count++] =
             &sql_node->order_clients[i].sql_client;
     }
+    if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
 }
 
 static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
@@ -288,6 +304,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
+    options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&sql_node->queue);
     sql_node->client_count = node->sim_cluster->options.client_count;
@@ -508,6 +525,10 @@ const struct column_history *sim_cluster_column_history(const struct sim_cluster
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->order_history;
 }
+const struct migration_history *
+sim_cluster_migration_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->migration_history;
+}
 struct history *sim_cluster_history(struct sim_cluster *sim_cluster) {
     return &sim_cluster->history;
 }
@@ -587,6 +608,8 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
     if (sim_cluster->options.has_order_clients && !sim_cluster->order_history.is_audited)
         return false;
     if (sim_cluster->options.has_column_clients && !sim_cluster->column_history.is_audited)
+        return false;
+    if (sim_cluster->options.has_migration_clients && !sim_cluster->migration_history.is_audited)
         return false;
     bool is_oltp_audited =
         sim_cluster->options.oltp_client_count == 0 || sim_cluster->oltp_history.is_audited;
@@ -777,6 +800,13 @@ bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t grou
 }
 
 uint32_t sim_cluster_deaths(const struct sim_cluster *sim_cluster) { return sim_cluster->deaths; }
+
+bool sim_cluster_is_primary(struct sim_cluster *sim_cluster, uint32_t store) {
+    const struct store *machine = sim_machine_of(sim_cluster->sim, sim_cluster->stores[store].node);
+    struct shard_sets led = {0};
+    if (machine != NULL) collect(machine, &led);
+    return led.led != 0;
+}
 
 bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster) {
     uint32_t groups = sim_cluster->options.store_count / sim_cluster->options.replica_count;

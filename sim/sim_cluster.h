@@ -18,6 +18,7 @@
 #include "sim/dictionary_checker.h"
 #include "sim/history.h"
 #include "sim/lock_client.h"
+#include "sim/migration_client.h"
 #include "sim/oltp_client.h"
 #include "sim/order_client.h"
 #include "sim/sim.h"
@@ -41,7 +42,8 @@ struct sim_cluster_options {
      * daemon. */
     uint16_t client_count, oltp_client_count, bulk_client_count;
     bool has_xa_clients, has_lock_clients, has_order_clients, has_column_clients;
-    bool has_link_cuts; /* Enables long cuts of single links (sim/link_cut.h). */
+    bool has_migration_clients; /* Also aims crashes at schema change jobs (sim/job_crash.h). */
+    bool has_link_cuts;         /* Enables long cuts of single links (sim/link_cut.h). */
     enum durability durability;
     enum planted_fault fault;
     bool has_cycle_clients; /* Only together with has_ddl_clients. */
@@ -79,6 +81,8 @@ const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cl
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
 const struct column_history *sim_cluster_column_history(const struct sim_cluster *sim_cluster);
+const struct migration_history *
+sim_cluster_migration_history(const struct sim_cluster *sim_cluster);
 /* Returns the checker that observes every step of the storage nodes. Its counters tell what the
  * nodes have done so far. */
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
@@ -102,6 +106,8 @@ uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t pro
 bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store);
 /* Returns the running storage nodes of a node group as a bit set. Groups are numbered from 0. */
 uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group);
+/* Returns whether a storage node is running and is the primary of some shard. */
+bool sim_cluster_is_primary(struct sim_cluster *sim_cluster, uint32_t store);
 /* Returns whether every shard of the cluster has a primary. */
 bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster);
 /* Returns how many configuration changes have declared storage nodes dead. A change that removes

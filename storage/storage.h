@@ -67,6 +67,7 @@ enum planted_fault {
     /* In the `replicated` mode, a dictionary change counts as stored before its sync (V7). */
     FAULT_UNSYNCED_DICTIONARY,
     FAULT_KEEP_DROPPED, /* a backup never frees the values of dropped columns (V8) */
+    FAULT_IGNORE_PINS, /* a schema change does not wait for statements with old plans (V3) */
     FAULT_COUNT
 };
 

@@ -84,9 +84,10 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(u32, based_on)                                                                               \
     F(bytes, statement)                                                                            \
     F(bytes, current_database)                                                                     \
-    F(bytes, database) F(bytes, name) F(bytes, definition) F(bytes, rename) F(u8, confirms)        \
-        F(u32, wait_s) F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max)                   \
-            F(u64, all_bytes_max) F(u8, only_waits) F(bytes, locked_names)
+    F(bytes, database)                                                                             \
+    F(bytes, name) F(bytes, definition) F(bytes, rename) F(u8, confirms) F(u32, wait_s)            \
+        F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max) F(u64, all_bytes_max)            \
+            F(u8, only_waits) F(bytes, locked_names)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 

@@ -107,7 +107,8 @@ bool temporary_hides(const struct session *session, const struct bound_statement
 /* Sends a dictionary change to the controller and suspends the fiber until it is done. The session
  * releases its dictionary version meanwhile, and then holds the newest one. OLD_SCHEMA means that a
  * concurrent change has interfered. PUT_OBJECT and DROP_OBJECT fail in that way only if the caller
- * has set `based_on` to the dictionary version that it read. A statement makes only one change, so that it is atomic. */
+ * has set `based_on` to the dictionary version that it read. A statement makes only one change, so
+ * that it is atomic. */
 MUST_USE enum status dictionary_change(struct session *session, struct ddl_change *change);
 /* The parts of a statement that changes several dictionary entries. They are in the frame's arena.
  */

@@ -17,8 +17,10 @@ foreach seeds : [
     ['narrow', 301, 1000, ['extended']],
     ['wide', 1, 100, []],
     ['wide', 101, 300, ['extended']],
+    ['migrations', 1, 50, []],
+    ['migrations', 51, 300, ['extended']],
 ]
-    world = seeds[0] == 'wide' ? ['--world', 'wide'] : []
+    world = ['--world', seeds[0]]
     test('seeds/@0@-@1@-@2@'.format(seeds[0], seeds[1], seeds[2]), sim_executable,
         args: ['--from', seeds[1].to_string(), '--seeds', (seeds[2] - seeds[1] + 1).to_string(), world],
         suite: ['simulator', 'seeds', seeds[3]], priority: 50, timeout: 600)
@@ -52,6 +54,7 @@ foreach fault : [
     'keep-tentative',
     'forget-escalation',
     'skip-changes',
+    'ignore-pins',
     'unsynced-dictionary',
     'keep-dropped',
 ]
