@@ -201,14 +201,16 @@ enum status ddl_truncate_run(struct session *session, const struct ast_statement
     const struct table *own = temporary_find(session, database, name->object);
     if (own != NULL) return truncate_temporary(session, own);
     status = ddl_name(session, name, PRIVILEGE(DROP), &database);
-    if (status == STATUS_OK) status = catalog_table(session, name, &table);
     if (status != STATUS_OK) return status;
     status = STATUS_OLD_SCHEMA;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
-        status = check_truncate(session, database, name->object);
+        status = catalog_table(session, name, &table);
+        if (status == STATUS_OK) status = check_truncate(session, database, name->object);
         if (status != STATUS_OK) return status;
         struct ddl_change change = change_of(session, DDL_TRUNCATE_TABLE, database, name->object);
         status = ddl_change_locked(session, DDL_LOCK_FIRST_STEP, name->object, &change);
+        /* Another statement has just dropped or renamed the table. */
+        if (status == STATUS_NOT_FOUND) status = STATUS_OLD_SCHEMA;
     }
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
