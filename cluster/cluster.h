@@ -64,6 +64,9 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: the daemon does not tell the
      * controller that statements still use outdated table definitions (V3). */
     uint8_t hides_pins;
+    /* Enables a deliberate bug that the simulator must detect: an UPDATE or DELETE is pushed down
+     * to the shards during an online rebuild, so the new table misses it (V10). */
+    uint8_t skips_mirror;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -766,7 +769,8 @@ struct change_result {
 /* Pushes an UPDATE or DELETE down to the shards, so that the rows need not be fetched. Returns
  * UNSUPPORTED, and changes nothing, if the change affects a unique index or needs values that are
  * too long for a message. It does the same if it spans several shards and has a row limit or meets
- * a lock. The caller must then read the rows and call txn_write. */
+ * a lock, or if the table has a successor. The caller must then read the rows and call txn_write.
+ */
 MUST_USE enum status txn_change(struct txn *txn, const struct change_spec *spec,
                                 struct arena *arena, struct change_result *result_out);
 
@@ -793,6 +797,10 @@ void cluster_sequence_forget(struct cluster *cluster, const struct table *table)
  * sets *next_out even if it returns an error. */
 MUST_USE enum status cluster_sequence_peek(struct cluster *cluster, struct waiter *waiter,
                                            const struct table *table, uint64_t *next_out);
+/* Raises the row id counter of a table that is not temporary to at least *next_io, and sets
+ * *next_io to the counter's value in the system shard. */
+MUST_USE enum status cluster_row_ids_raise(struct cluster *cluster, struct waiter *waiter,
+                                           const struct table *table, uint64_t *next_io);
 
 /* A session as the holder of named locks (X14). It must not move, and cluster_named_lock_forget
  * must be called before it is freed. Names are compared as bytes. */
@@ -873,6 +881,11 @@ cluster_statistics_first(struct cluster *cluster, struct waiter *waiter, const s
 /* Fetches the table's statistics from its shards now, and waits up to 2 s for the replies. */
 MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *waiter,
                                                 const struct table *table);
+/* Returns the exact number of the table's committed rows, from counters in the shards. The caller
+ * must keep writers away with a table lock. Returns OK, CANCELLED, or BUSY if a shard did not
+ * answer or has not yet finished an earlier writer. */
+MUST_USE enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
+                                        const struct table *table, uint64_t *count_out);
 
 /* ---- other SQL daemons ---- */
 

@@ -7,6 +7,7 @@ cluster_sources = files(
     'dictionary/backfill.c',
     'dictionary/ddl.c',
     'dictionary/pin.c',
+    'dictionary/row_count.c',
     'dictionary/schema.c',
     'dictionary/cow_map.c',
     'dictionary/statistics.c',

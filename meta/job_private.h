@@ -17,7 +17,10 @@ enum job_step {
      * dictionary has (JOB-4). */
     ALTER_BACK = 4,
     REBUILD_FREEZE = 1, /* The table that is to be copied becomes read-only. */
-    /* The old table has no writers left, and its rows are copied to the new table. */
+    /* An online rebuild creates the new table, in which writers begin to delete images. */
+    REBUILD_DELETE_ONLY = 16,
+    /* The rows are copied to the new table. The old table either has no writers left, or all of
+     * them maintain the new table. */
     REBUILD_COPY = 2,
     REBUILD_THAW = 3, /* The copy has failed, and the old table becomes writable again. */
     /* EXCHANGE PARTITION has swapped the table and the partition. Both stay read-only until the
@@ -120,6 +123,22 @@ void claims_forget_changes(struct changes *changes, uint32_t version);
 /* Returns whether a name that has CLAIM_CHECKED may have changed after `since_version`. */
 bool claims_have_changed(const struct changes *changes, const struct claims *claims,
                          uint32_t since_version);
+
+/* ---- the steps of an online rebuild (rebuild_online.c) ---- */
+
+/* Returns whether the job rebuilds a table while others write to it. */
+bool rebuild_is_online(const struct job *job, struct arena *arena);
+/* Adds the first step to the decision. job->target must be set. */
+void rebuild_online_begin(struct decision *decision, struct job *job,
+                          const struct table_definition *old, struct slice conversion);
+bool rebuild_online_decide(struct controller *controller, struct running_job *running,
+                           struct decision *decision);
+/* Replaces the old table with the new one and finishes the job, all in one decision (REBUILD-2). */
+void rebuild_switch(struct controller *controller, struct running_job *running,
+                    struct decision *decision);
+/* Drops the new table of a failed rebuild, whether or not it is in the dictionary yet. */
+void rebuild_drop_copy(struct controller *controller, struct decision *decision,
+                       const struct job *job);
 
 /* ---- schema change jobs (job_begin.c, job.c) ---- */
 

@@ -17,6 +17,7 @@ meta_sources = files(
     'owner.c',
     'placement.c',
     'rebuild.c',
+    'rebuild_online.c',
     'foreign_key.c',
     'schema_run.c',
     'state.c',

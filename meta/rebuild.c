@@ -18,8 +18,9 @@
  *       version becomes the table's `creation_version`. A read at an older snapshot therefore fails
  *       with ER_TABLE_DEF_CHANGED (1412) instead of seeing an empty table.
  *
- * EXCHANGE PARTITION uses the same steps (exchange.c). See also "ALTER by copy" in meta/README.md.
- */
+ * EXCHANGE PARTITION uses the same steps (exchange.c). A rebuild that lets writers continue has
+ * other steps before the same switch (rebuild_online.c). See "Rebuilding a table" in
+ * meta/README.md. */
 #include <inttypes.h>
 
 #include "meta/job_private.h"
@@ -66,8 +67,13 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
         return STATUS_TOO_LARGE;
     stored_clear_ids(target, decision->arena);
     job_assign_ids(decision, target, NULL, &job.next_index_id);
+    const struct table_successor *wanted = target->successor;
+    target->successor = NULL;
     job.target = job_definition_bytes(target, decision->arena);
-    rebuild_freeze(decision, &job, now);
+    if (wanted != NULL)
+        rebuild_online_begin(decision, &job, now, wanted->conversion);
+    else
+        rebuild_freeze(decision, &job, now);
     return STATUS_OK;
 }
 
@@ -84,6 +90,10 @@ void rebuild_begin_shards(struct controller *controller, struct running_job *run
     struct table_definition *old = job_definition(job->current, arena);
     run_begin(controller, &running->run, job_map_of(target));
     const struct stored_change made = {.definition = target, .make = SCHEMA_CREATE};
+    if (job->step == REBUILD_DELETE_ONLY) {
+        stored_enter(&running->run, &made);
+        return;
+    }
     const struct stored_change kept = {.definition = old,
                                        .before = old,
                                        .alter = job->step == REBUILD_THAW ? SCHEMA_REVERT
@@ -100,9 +110,8 @@ static const struct meta_table *old_table(const struct controller *controller,
     return map_find(&controller->state.dictionary.tables, running->job.old_table_id);
 }
 
-/* Drops the new table of a failed rebuild, whether or not it is in the dictionary yet. */
-static void drop_copy(struct controller *controller, struct decision *decision,
-                      const struct job *job) {
+void rebuild_drop_copy(struct controller *controller, struct decision *decision,
+                       const struct job *job) {
     const struct meta_table *copy = map_find(&controller->state.dictionary.tables, job->table_id);
     if (copy != NULL)
         decision_drop_table(decision, copy);
@@ -121,7 +130,7 @@ static void give_up(struct controller *controller, struct running_job *running,
     job.step = REBUILD_THAW;
     job.status = (uint8_t)status;
     put_old(decision, &job, old, 0);
-    if (has_copy) drop_copy(controller, decision, &job);
+    if (has_copy) rebuild_drop_copy(controller, decision, &job);
 }
 
 static void begin_copy(struct running_job *running, struct decision *decision) {
@@ -168,9 +177,8 @@ static void publish(struct controller *controller, struct running_job *running,
     job_store(decision, &job);
 }
 
-/* Replaces the old table with its copy and finishes the job, all in one decision (REBUILD-2). */
-static void switch_names(struct controller *controller, struct running_job *running,
-                         struct decision *decision) {
+void rebuild_switch(struct controller *controller, struct running_job *running,
+                    struct decision *decision) {
     struct job job = running->job;
     struct table_definition *target = job_definition(job.target, decision->arena);
     target->creation_version = decision_next_version(decision);
@@ -200,6 +208,8 @@ static bool decide_shards(struct controller *controller, struct running_job *run
 
 bool rebuild_decide(struct controller *controller, struct running_job *running,
                     struct decision *decision) {
+    if (rebuild_is_online(&running->job, decision->arena))
+        return rebuild_online_decide(controller, running, decision);
     if (running->job.phase == JOB_SHARDS) return decide_shards(controller, running, decision);
     if (running->job.step == EXCHANGE_SETTLE) return exchange_settle(controller, running, decision);
     if (running->fill_answer == DDL_UNFILLABLE) {
@@ -223,6 +233,6 @@ bool rebuild_decide(struct controller *controller, struct running_job *running,
     if (job_is_exchange(&running->job))
         exchange_switch(running, decision);
     else
-        switch_names(controller, running, decision);
+        rebuild_switch(controller, running, decision);
     return true;
 }

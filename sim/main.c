@@ -56,6 +56,8 @@ static const struct {
     [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, SCENARIO_LOCK_ORDER},
     [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
+    [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, SCENARIO_REBUILD},
+    [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, SCENARIO_REBUILD},
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
 };
@@ -269,6 +271,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
+    if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -286,8 +289,8 @@ static const char usage[] =
     "  --seed SEED     Run one seed twice, and check that both runs have the same trace.\n"
     "  --trace         With --seed, print every event to stderr.\n"
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
-    "                  limits. xa, named-locks, lock-order, columns, migrations: that workload in\n"
-    "                  every seed.\n"
+    "                  limits. xa, named-locks, lock-order, columns, migrations, rebuild: that\n"
+    "                  workload in every seed.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

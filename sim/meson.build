@@ -16,6 +16,7 @@ sim_sources = files(
     'migration_client.c',
     'node_memory.c',
     'order_client.c',
+    'rebuild_client.c',
     'run.c',
     'seed_options.c',
     'oltp_client.c',

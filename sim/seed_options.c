@@ -150,6 +150,24 @@ static void add_migration_clients(struct random random, enum scenario scenario,
     sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 2);
 }
 
+/* Adds the clients of online rebuilds. The generator is passed by value, so that this draw does not
+ * shift the seed's other choices. The complement keeps it independent of the draws above. */
+static void add_rebuild_clients(struct random random, enum scenario scenario,
+                                struct sim_cluster_options *sim_cluster) {
+    bool has_others = sim_cluster->oltp_client_count > 0 || sim_cluster->has_ddl_clients ||
+                      sim_cluster->has_xa_clients || sim_cluster->has_lock_clients ||
+                      sim_cluster->has_order_clients || sim_cluster->has_column_clients ||
+                      sim_cluster->has_migration_clients;
+    random_open(&random, ~random_u64(&random));
+    if (scenario == SCENARIO_NARROW ? has_others || !random_chance(&random, 0.15)
+                                    : scenario != SCENARIO_REBUILD)
+        return;
+    sim_cluster->has_rebuild_clients = true;
+    sim_cluster->sql_node_count = REBUILD_SQL_NODES;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
@@ -199,6 +217,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_order_clients(&side_random, scenario, &sim_cluster);
     add_column_clients(side_random, scenario, &sim_cluster);
     add_migration_clients(side_random, scenario, &sim_cluster);
+    add_rebuild_clients(side_random, scenario, &sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too
      * large for one message. */

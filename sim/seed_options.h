@@ -16,6 +16,7 @@ enum scenario {
     SCENARIO_LOCK_ORDER,
     SCENARIO_COLUMNS,
     SCENARIO_MIGRATIONS,
+    SCENARIO_REBUILD,
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

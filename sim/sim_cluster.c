@@ -39,6 +39,7 @@ struct sim_cluster {
     struct order_history order_history;
     struct column_history column_history;
     struct migration_history migration_history;
+    struct rebuild_history rebuild_history;
     struct checker checker;
     struct dictionary_checker dictionary_checker;
     struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX],
@@ -168,6 +169,7 @@ struct sql_node_machine {
     struct order_client order_clients[ORDER_CLIENT_COUNT];
     struct column_client column_clients[COLUMN_CLIENT_COUNT];
     struct migration_client migration_clients[MIGRATION_CLIENTS];
+    struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -220,6 +222,17 @@ static void sql_node_open_migrations(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_rebuild_clients(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    for (uint32_t i = 0; i < REBUILD_CLIENT_COUNT; i++) {
+        struct rebuild_client *client = &sql_node->rebuild_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        rebuild_client_open(client, &sql_client, &sql_node->node->sim_cluster->rebuild_history,
+                            sql_node->node->index * REBUILD_CLIENT_COUNT + i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
@@ -227,13 +240,15 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     const struct sim_cluster_options *options = &sim_cluster->options;
     bool has_others = options->has_ddl_clients || options->has_xa_clients ||
                       options->has_lock_clients || options->has_order_clients ||
-                      options->has_column_clients || options->has_migration_clients;
+                      options->has_column_clients || options->has_migration_clients ||
+                      options->has_rebuild_clients;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
                                         .node = sql_node->node->node,
                                         .version_comment = SLICE_LITERAL("sim"),
                                         .seed = common->seed};
+    server.skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
     server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
     server.omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
     sql_node->server = sql_server_open(&server);
@@ -282,6 +297,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
             &sql_node->order_clients[i].sql_client;
     }
     if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
+    if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
 }
 
 static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
@@ -303,6 +319,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
                                       .part_bytes = node->sim_cluster->options.value_part_bytes};
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
+    options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
     options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);

@@ -21,6 +21,7 @@
 #include "sim/migration_client.h"
 #include "sim/oltp_client.h"
 #include "sim/order_client.h"
+#include "sim/rebuild_client.h"
 #include "sim/sim.h"
 #include "sim/xa_client.h"
 #include "storage/inspect.h"
@@ -42,6 +43,7 @@ struct sim_cluster_options {
      * daemon. */
     uint16_t client_count, oltp_client_count, bulk_client_count;
     bool has_xa_clients, has_lock_clients, has_order_clients, has_column_clients;
+    bool has_rebuild_clients;
     bool has_migration_clients; /* Also aims crashes at schema change jobs (sim/job_crash.h). */
     bool has_link_cuts;         /* Enables long cuts of single links (sim/link_cut.h). */
     enum durability durability;

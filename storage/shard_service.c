@@ -289,10 +289,31 @@ void shard_work(struct shard *shard, struct effects *out) {
     if (shard_leads(shard)) participant_on_freed(shard);
 }
 
+/* Answers with the number of the table's committed rows. The fragment's counter includes pending
+ * versions, so it is exact only while no transaction has written to the table (V10). */
+static void answer_exact_rows(struct shard *shard, const struct message *message,
+                              const struct shard_table *table, struct effects *out) {
+    if (table->use_count > 0) {
+        shard_refuse(shard, message, STATUS_BUSY, out);
+        return;
+    }
+    struct fragment_statistics statistics;
+    struct message answer;
+    fragment_statistics_of(table->fragment, &statistics);
+    shard_answer_open(shard, message, MESSAGE_STATISTICS_REPLY, &answer);
+    answer.statistics_reply = (struct statistics_reply){
+        .status = STATUS_OK, .table_id = table->table_id, .rows = statistics.row_count};
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+}
+
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out) {
     const struct shard_table *table = schema_peek(&shard->schema, message->statistics.table_id);
     if (table == NULL) {
         shard_refuse(shard, message, STATUS_NOT_FOUND, out);
+        return;
+    }
+    if (message->statistics.wants_exact_rows) {
+        answer_exact_rows(shard, message, table, out);
         return;
     }
     struct fragment_statistics statistics;

@@ -66,8 +66,10 @@ enum planted_fault {
     FAULT_SKIP_CHANGES, /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     /* In the `replicated` mode, a dictionary change counts as stored before its sync (V7). */
     FAULT_UNSYNCED_DICTIONARY,
-    FAULT_KEEP_DROPPED, /* a backup never frees the values of dropped columns (V8) */
-    FAULT_IGNORE_PINS, /* a schema change does not wait for statements with old plans (V3) */
+    FAULT_KEEP_DROPPED,    /* a backup never frees the values of dropped columns (V8) */
+    FAULT_IGNORE_PINS,     /* a schema change does not wait for statements with old plans (V3) */
+    FAULT_SKIP_MIRROR,     /* a pushed-down write is not mirrored in an online rebuild (V10) */
+    FAULT_SKIP_ROW_COUNTS, /* an online rebuild ends without comparing the row counts (V10) */
     FAULT_COUNT
 };
 

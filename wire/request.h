@@ -397,12 +397,15 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
  *                  are the bounds of an equi-depth histogram. Long keys are truncated.
  *     sample_rows  Rows that are spread evenly over the primary key, each with a u16 size.
  * `backfilled_rows` is the progress of the table's latest index builds, summed over the indexes.
- */
+ *
+ * With wants_exact_rows, the reply has only `rows`, which is the number of committed rows. The
+ * shard answers after a leader check, or refuses with BUSY while the table has an open writer
+ * (V10). */
 #define SAMPLE_ROWS_MAX      64
 #define SAMPLE_ROWS_BYTES    4096 /* The limit for all sample rows of one reply together. */
 #define SAMPLE_KEYS_MAX      33
 #define SAMPLE_KEY_BYTES_MAX 64
-#define STATISTICS_FIELDS(F) F(u32, table_id)
+#define STATISTICS_FIELDS(F) F(u32, table_id) F(u8, wants_exact_rows)
 #define STATISTICS_REPLY_FIELDS(F)                                                                 \
     F(u8, status)                                                                                  \
     F(u32, table_id)                                                                               \

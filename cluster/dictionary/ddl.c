@@ -251,7 +251,10 @@ enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                             .ddl = {.ddl_kind = outcome == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE,
                                     .nonce = copying->nonce},
                             .incarnation = copying->incarnation,
-                            .is_sent = true};
+                            .is_sent = true,
+                            /* The caller may hold a table lock on which the report relies (V10). It
+                             * must not release the lock while the report can still arrive. */
+                            .waits_for_controller = true};
     (void)ddl_defer_kill(&call);
     return ddl_run(&call);
 }

@@ -124,7 +124,7 @@ static void round_request(struct cluster *cluster, struct statistics_round *roun
         rpc->owner = RPC_OF_STATISTICS;
         rpc->arena = &round->gathered_arena;
         struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_STATISTICS, map->shards[i]);
-        message->statistics = (struct statistics){(uint32_t)stored->id};
+        message->statistics = (struct statistics){.table_id = (uint32_t)stored->id};
         if (rpc->state == RPC_SENT) round->pending++;
     }
 }

@@ -384,3 +384,13 @@ enum status cluster_sequence_peek(struct cluster *cluster, struct waiter *waiter
     *next_out = MAX(allocation.first, MAX(table->definition->auto_increment, 1u));
     return status;
 }
+
+enum status cluster_row_ids_raise(struct cluster *cluster, struct waiter *waiter,
+                                  const struct table *table, uint64_t *next_io) {
+    struct counter *counter = counter_of(cluster, table, SEQUENCE_ROW_ID);
+    struct allocation allocation = {.waiter = waiter, .at_least = *next_io};
+    counter_drop_range(counter);
+    enum status status = allocation_await(cluster, counter, &allocation);
+    *next_io = allocation.first;
+    return status;
+}

@@ -310,6 +310,16 @@ enum table_option {
     TABLE_TEMPORARY = 16, /* a temporary table, whose rows belong to one session */
 };
 
+/* The hidden table that an online ALTER TABLE is building to replace this one (V10). Every
+ * statement that writes a row also writes the row's image, which is the row in the new definition.
+ */
+struct table_successor {
+    uint64_t table_id; /* 0 in the ALTER's request, until the controller assigns an id */
+    uint8_t state;     /* INDEX_DELETE_ONLY or INDEX_WRITE_ONLY */
+    /* How a row is converted to its image. Only the SQL daemons read it (sql/dml/image.h). */
+    struct slice conversion;
+};
+
 struct table_definition {
     uint64_t id; /* never reused */
     uint64_t schema_version;
@@ -349,6 +359,7 @@ struct table_definition {
     const struct foreign_key_definition *foreign_keys;
     const struct partitioning *partitioning; /* NULL if the table is not partitioned */
     const struct table_slots *slots; /* NULL if the rows store the columns in their logical order */
+    const struct table_successor *successor; /* NULL unless the table is being rebuilt online */
 };
 
 /* These two generate the name of an unnamed constraint: <table>_chk_<ordinal> or
@@ -366,7 +377,7 @@ bool table_has_constraint(const struct table_definition *table, enum constraint_
 bool table_has_pending_constraints(const struct table_definition *table);
 /* Pending constraints are those that an ALTER TABLE is still adding. These two return the
  * definition with them rolled back, or fully in force. If there are any, the result has new
- * constraint lists in `arena`. */
+ * constraint lists in `arena`. The first also leaves out the successor. */
 struct table_definition table_without_pending(const struct table_definition *table,
                                               struct arena *arena);
 struct table_definition table_with_pending(const struct table_definition *table,

@@ -25,6 +25,8 @@
 #define STATE_UNIT 16u
 /* A column's id shares one varint with its default_kind: id * COLUMN_ID_UNIT + default_kind. */
 #define COLUMN_ID_UNIT 256u
+/* This bit in the serialised table options says that a successor follows the partitions. */
+#define HAS_SUCCESSOR (1u << 20)
 
 /* --- writing --- */
 
@@ -136,6 +138,13 @@ static void put_partitioning(struct buffer *out, const struct table_definition *
     for (uint32_t i = 0; i < partitioning->count; i++) put_partition(out, table, i);
 }
 
+static void put_successor(struct buffer *out, const struct table_successor *successor) {
+    if (successor == NULL) return;
+    put_varint(out, successor->table_id);
+    put_varint(out, successor->state);
+    put_text(out, successor->conversion);
+}
+
 void table_encode(const struct table_definition *table, struct buffer *out) {
     put_varint(out, table->storage_options.size > 0 ? TABLE_FORMAT : TABLE_FORMAT_OLDEST);
     put_varint(out, table->id);
@@ -149,7 +158,8 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     if (table->storage_options.size > 0) put_text(out, table->storage_options);
     put_varint(out, table->auto_increment);
     put_varint(out, table->created_epoch_s);
-    put_varint(out, table->options | (table->slots != NULL ? HAS_SLOTS : 0));
+    put_varint(out, table->options | (table->slots != NULL ? HAS_SLOTS : 0) |
+                        (table->successor != NULL ? HAS_SUCCESSOR : 0));
     put_varint(out, table->collation);
     put_varint(out, table->collation_weights_version);
     put_varint(out, table->partition_part_count);
@@ -161,6 +171,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     for (uint32_t i = 0; i < table->index_count; i++) put_index(out, &table->indexes[i]);
     for (uint32_t i = 0; i < table->spatial_key_count; i++) put_index(out, &table->spatial_keys[i]);
     put_partitioning(out, table);
+    put_successor(out, table->successor);
     if (table->auto_id_cache != 0) put_varint(out, table->auto_id_cache);
 }
 
@@ -362,6 +373,16 @@ static void take_partitioning(struct decoder *decoder, struct table_definition *
         take_partition(decoder, table, items, i);
 }
 
+static void take_successor(struct decoder *decoder, struct table_definition *table) {
+    if ((table->options & HAS_SUCCESSOR) == 0) return;
+    struct table_successor *successor = arena_new(decoder->arena, struct table_successor);
+    successor->table_id = take_number(decoder, UINT64_MAX);
+    successor->state = (uint8_t)take_number(decoder, INDEX_WRITE_ONLY);
+    successor->conversion = take_text(decoder);
+    table->options &= ~HAS_SUCCESSOR;
+    table->successor = successor;
+}
+
 /* Reads the optional AUTO_ID_CACHE field. It comes last and is written only if it is not 0, so it
  * does not change the encoding of other tables. */
 static void take_auto_id_cache(struct decoder *decoder, struct table_definition *table) {
@@ -450,6 +471,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     table->indexes = indexes;
     table->spatial_keys = indexes + table->index_count;
     take_partitioning(&decoder, table);
+    take_successor(&decoder, table);
     take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;
     if (table_check(table) != STATUS_OK) return STATUS_CORRUPT;

@@ -66,7 +66,9 @@ static struct table_definition table_resolve_pending(const struct table_definiti
 
 struct table_definition table_without_pending(const struct table_definition *table,
                                               struct arena *arena) {
-    return table_resolve_pending(table, SIDE_WITHOUT, arena);
+    struct table_definition settled = table_resolve_pending(table, SIDE_WITHOUT, arena);
+    settled.successor = NULL;
+    return settled;
 }
 
 struct table_definition table_with_pending(const struct table_definition *table,

@@ -118,6 +118,18 @@ MUST_USE enum status bind_expression(const struct bind_input *input, const struc
 MUST_USE enum status bind_row_expression(const struct bind_input *input,
                                          const struct table_definition *definition,
                                          struct slice text, struct expr **expr_out);
+/* The stored expressions that a new row of a table needs. Default expressions read column c from
+ * the slot defaults_slot + c, which is UINT32_MAX if they read no column. */
+struct bound_row {
+    struct expr **defaults; /* for each column; NULL if it has no default expression */
+    uint32_t defaults_slot, slot_count;
+    struct bound_generated generated;
+    struct bound_checks checks;
+};
+/* Binds the table's default expressions, generated columns and CHECK constraints as INSERT would.
+ * input->catalog is not used. */
+MUST_USE enum status bind_row_of_table(const struct bind_input *input, const struct table *base,
+                                       struct bound_row *row_out);
 /* Resolves the element type of CAST(.. AS type ARRAY). Raises ER_NOT_SUPPORTED_YET (1235) for a
  * type that a multi-valued index cannot hold. */
 MUST_USE enum status bind_array_type(const struct ast_type *ast, struct arena *arena,

@@ -17,6 +17,7 @@ sources = files(
     'modify.c',
     'operator.c',
     'query.c',
+    'row.c',
     'scope.c',
     'select.c',
     'subquery.c',

@@ -14,7 +14,8 @@ enum alter_algorithm { ALTER_DEFAULT, ALTER_INSTANT, ALTER_INPLACE, ALTER_COPY }
 /* The statement's ALGORITHM and LOCK clauses. */
 struct alter_clauses {
     enum alter_algorithm algorithm_kind;
-    bool is_lock_none; /* LOCK = NONE: concurrent writes must remain possible. */
+    bool is_lock_none;   /* LOCK = NONE: concurrent writes must remain possible. */
+    bool blocks_writers; /* LOCK = SHARED or LOCK = EXCLUSIVE */
 };
 
 /* ---- alter_method.c ---- */
@@ -52,9 +53,24 @@ MUST_USE enum status alter_in_place(struct ddl_alter *alter,
 /* Adds constraints in place and checks the existing rows against them. */
 MUST_USE enum status alter_with_validation(struct ddl_alter *alter,
                                            const struct table_definition *pending);
-/* Copies the rows into a new table while writers wait. */
-MUST_USE enum status alter_by_copy(struct ddl_alter *alter, struct table_definition *definition);
+/* Rewrites the rows into a new table. Writers continue unless the clauses or the change rule that
+ * out. In the second case, LOCK=NONE fails with ER_ALTER_OPERATION_NOT_SUPPORTED_REASON (1846). */
+MUST_USE enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses *clauses,
+                                      struct table_definition *definition);
 /* Alters a temporary table, which is always copied. */
 MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_definition *definition);
+
+/* ---- rebuild.c ---- */
+
+/* Returns why writers must wait while the table is rebuilt with this definition, or NULL. */
+const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
+                                   const struct table_definition *definition);
+/* Returns the definition with which DDL_REBUILD_TABLE asks for an online rebuild. */
+struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
+                                              const struct table_definition *definition);
+/* Fills the table's successor. After OK, the successor is complete and the session has locked the
+ * table. The statuses without an error are those of rebuild.h. */
+MUST_USE enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t successor_id,
+                                        uint64_t *row_count_out);
 
 #endif

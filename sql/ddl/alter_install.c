@@ -43,12 +43,10 @@ enum status alter_in_place(struct ddl_alter *alter, const struct table_definitio
 /* Rebuilds the table. The controller answers BUSY once it has frozen the old table and created the
  * new one. We then copy the rows and report the result, and the controller switches the tables or
  * rolls back. */
-enum status alter_by_copy(struct ddl_alter *alter, struct table_definition *definition) {
+static enum status alter_by_copy(struct ddl_alter *alter,
+                                 const struct table_definition *definition) {
     struct session *session = alter->table.session;
     struct ddl_copying copying;
-    struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
-    ddl_virtuals_store(columns, definition->column_count);
-    for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();
     struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, definition);
     change.copying = &copying;
     enum status status = alter_change(alter, &change);
@@ -58,6 +56,57 @@ enum status alter_by_copy(struct ddl_alter *alter, struct table_definition *defi
     status = ddl_copy_rows(alter, old, copy, &session->frame->answer->affected_rows);
     enum status switched = dictionary_copied(session, &copying, status);
     return status != STATUS_OK ? status : alter_refused(session, &change, switched);
+}
+
+/* Rebuilds the table while others write to it. The controller answers BUSY once all writers
+ * maintain the new table. Returns UNSUPPORTED, without an error, if a row needs a blocking copy. */
+static enum status alter_by_online_rebuild(struct ddl_alter *alter,
+                                           const struct table_definition *definition) {
+    struct session *session = alter->table.session;
+    const struct table_definition request = alter_rebuild_request(alter, definition);
+    struct ddl_copying copying;
+    struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, &request);
+    change.copying = &copying;
+    enum status status = ddl_change_locked(session, DDL_LOCK_ONLINE, change.name, &change);
+    if (status != STATUS_BUSY) return alter_refused(session, &change, status);
+    status = alter_rebuild_rows(alter, copying.copy_id, &session->frame->answer->affected_rows);
+    enum status switched = dictionary_copied(session, &copying, status);
+    if (status != STATUS_OK && switched != STATUS_UNKNOWN_OUTCOME) return status;
+    return alter_refused(session, &change, switched);
+}
+
+/* Returns whether only the statement's own abandoned rebuild has changed the table. `child_count`
+ * is the number of foreign keys that referenced the table before. */
+static bool is_unchanged(const struct ddl_alter *alter, uint32_t child_count) {
+    const struct table *table = schema_table_by_id(alter->table.session->schema, alter->old->id);
+    if (table == NULL || table->child_key_count != child_count) return false;
+    struct table_definition now = *table->definition;
+    now.schema_version = alter->old->schema_version;
+    return alter_is_same(alter, &now);
+}
+
+enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses *clauses,
+                             struct table_definition *definition) {
+    struct session *session = alter->table.session;
+    const struct table *old = schema_table_by_id(session->schema, alter->old->id);
+    if (old == NULL) return STATUS_OLD_SCHEMA;
+    struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
+    ddl_virtuals_store(columns, definition->column_count);
+    for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();
+    if (clauses->algorithm_kind == ALTER_COPY || clauses->blocks_writers)
+        return alter_by_copy(alter, definition);
+    const char *obstacle = alter_rebuild_obstacle(alter, definition);
+    if (obstacle == NULL) {
+        const uint32_t child_count = old->child_key_count;
+        enum status status = alter_by_online_rebuild(alter, definition);
+        if (status != STATUS_UNSUPPORTED || session->frame->diagnostics->error.number != 0)
+            return status;
+        if (!is_unchanged(alter, child_count)) return STATUS_OLD_SCHEMA;
+        obstacle = "Generating AUTO_INCREMENT values or row ids for existing rows requires a lock";
+    }
+    if (!clauses->is_lock_none) return alter_by_copy(alter, definition);
+    return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON,
+                             "LOCK=NONE", obstacle, "LOCK=SHARED");
 }
 
 /* Adds constraints online and checks the existing rows against them. The controller answers

@@ -36,7 +36,8 @@ enum status alter_clauses_of(struct session *session, struct slice algorithm, st
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_ALGORITHM, text);
     if (kept < 0)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_LOCK, text);
-    *clauses_out = (struct alter_clauses){(enum alter_algorithm)algorithm_kind, kept == 1};
+    *clauses_out =
+        (struct alter_clauses){(enum alter_algorithm)algorithm_kind, kept == 1, kept > 1};
     if (algorithm_kind != ALTER_COPY || kept != 1) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON,
                              "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
@@ -152,6 +153,10 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
          * table is copied instead. The copy can report the duplicate value (ALTER-METHOD-1). */
         if (status != STATUS_UNSUPPORTED && status != STATUS_DUPLICATE) return status;
     }
-    status = status == STATUS_DUPLICATE ? STATUS_OK : alter_check_copy(alter, clauses);
-    return status == STATUS_OK ? alter_by_copy(alter, definition) : status;
+    bool is_in_place = clauses->algorithm_kind != ALTER_INSTANT &&
+                       alter_rebuild_obstacle(alter, definition) == NULL;
+    bool is_accepted =
+        status == STATUS_DUPLICATE || is_in_place || clauses->algorithm_kind == ALTER_DEFAULT;
+    status = is_accepted ? STATUS_OK : alter_check_copy(alter, clauses);
+    return status == STATUS_OK ? alter_by_rebuild(alter, clauses, definition) : status;
 }

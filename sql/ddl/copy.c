@@ -107,9 +107,7 @@ static enum status copy_run(struct session *session, const struct ast_statement 
     return status;
 }
 
-/* Replaces ER_BAD_NULL_ERROR (1048) by ER_INVALID_USE_OF_NULL (1138), which MySQL reports when an
- * ALTER makes a column with NULLs NOT NULL. */
-static enum status report_null(struct session *session, enum status status) {
+enum status ddl_copy_report_null(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (diagnostics->error.number != ER_BAD_NULL_ERROR) return status;
     diagnostics_clear(diagnostics);
@@ -133,7 +131,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                .shown_table = alter->table.definition.name};
     session_stage_begin(session, STAGE_COPY, old->definition);
     enum status status = copy_run(session, statement, &pieces);
-    if (status != STATUS_OK) return report_null(session, status);
+    if (status != STATUS_OK) return ddl_copy_report_null(session, status);
     *row_count_out = pieces.row_count;
     /* If the ALTER lowers AUTO_INCREMENT, the new table must not inherit the old table's counter
      * (ALTER-METHOD-2). */

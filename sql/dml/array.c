@@ -14,7 +14,7 @@
  */
 #include "row/format/key_list.h"
 #include "row/text/collation.h"
-#include "sql/dml/private.h"
+#include "sql/dml/copy.h"
 
 /* Limits the size of the list of keys that one row has in a multi-valued index, because a shard
  * inserts all index entries of a row without yielding. */
@@ -107,7 +107,10 @@ static const struct bound_generated *generated_of(const struct bound_statement *
  * from the encoded index keys, so the indexed expression is evaluated again. */
 struct value dml_array_for_message(struct execution *execution, const struct txn_error *error) {
     const struct table *table = error->table;
-    const struct bound_generated *generated = generated_of(execution->context->plan->bound, table);
+    const struct exec_context *context = execution->context;
+    const struct bound_generated *generated = context->plan == NULL
+                                                  ? context->copy->generated
+                                                  : generated_of(context->plan->bound, table);
     uint32_t column = index_list_column(&table->definition->indexes[error->index]);
     for (uint32_t i = 0; generated != NULL && i < generated->all_count; i++) {
         if (generated->all[i].column != column) continue;

@@ -187,7 +187,10 @@ void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint6
 
 static enum status batch_write(struct dml_batch *batch, const struct write_spec *spec,
                                struct arena *arena) {
-    const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena};
+    if (batch->table->definition->successor != NULL && batch->mirror == NULL)
+        batch->mirror = dml_mirror_open(batch->execution, batch->table);
+    const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena,
+                                        batch->mirror};
     const struct arena_mark mark = arena_mark(arena);
     enum status status = dml_send(&sending, spec);
     /* Frees the encoded requests. */

@@ -17,7 +17,7 @@ static enum status piece_write(struct dml_batch *batch, struct exec_copy *copy) 
                               .count = batch->count,
                               .extent = WRITE_PART};
     txn_begin_statement(copy->txn);
-    const struct dml_sending sending = {copy->txn, batch->foreign_keys, batch->arena};
+    const struct dml_sending sending = {copy->txn, batch->foreign_keys, batch->arena, NULL};
     enum status status = dml_send(&sending, &spec);
     if (status != STATUS_DUPLICATE) return status;
     return dml_duplicate_error(batch->execution, txn_error(copy->txn), copy->shown_table);

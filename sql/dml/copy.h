@@ -20,6 +20,8 @@ struct exec_copy {
     /* The ALTER adds a foreign key, so the copied rows must be checked. */
     uint8_t checks_foreign_keys;
     struct slice shown_table; /* The name that the new table will have, for error messages. */
+    /* The new table's generated columns, if the rows are written without a statement (image.h). */
+    const struct bound_generated *generated;
 };
 
 /* Writes and commits the batch. Errors such as ER_DUP_ENTRY (1062) go to the diagnostics. Earlier

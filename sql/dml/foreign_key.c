@@ -530,6 +530,9 @@ static enum status send_with_foreign_keys(const struct dml_sending *sending,
     /* Ends a caller's speculative attempt, in which nothing waits for locks, because CASCADE and
      * SET NULL may have to wait. */
     if (status == STATUS_OK) txn_end_attempt(sending->txn);
+    /* The images are written before the actions run, because those may change the same rows. */
+    if (status == STATUS_OK && sending->mirror != NULL)
+        status = dml_mirror_writes(sending->mirror, spec);
     uint32_t step = dml_children_follow_singly(foreign_keys, spec) ? 1 : PIECE_WRITES;
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += step) {
         struct write_spec piece = piece_at(spec, at);
@@ -540,7 +543,15 @@ static enum status send_with_foreign_keys(const struct dml_sending *sending,
     return status;
 }
 
+static enum status send_mirrored(const struct dml_sending *sending, const struct write_spec *spec) {
+    struct write_spec part = *spec;
+    part.extent = WRITE_PART; /* The images must commit together with the rows. */
+    enum status status = txn_write(sending->txn, &part, sending->arena);
+    return status == STATUS_OK ? dml_mirror_writes(sending->mirror, spec) : status;
+}
+
 enum status dml_send(const struct dml_sending *sending, const struct write_spec *spec) {
-    return sending->foreign_keys == NULL ? txn_write(sending->txn, spec, sending->arena)
-                                         : send_with_foreign_keys(sending, spec);
+    if (sending->foreign_keys != NULL) return send_with_foreign_keys(sending, spec);
+    return sending->mirror == NULL ? txn_write(sending->txn, spec, sending->arena)
+                                   : send_mirrored(sending, spec);
 }

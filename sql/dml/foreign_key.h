@@ -16,6 +16,7 @@ struct dml_sending {
     struct txn *txn;
     struct dml_foreign_keys *foreign_keys;
     struct arena *arena;
+    struct dml_mirror *mirror; /* NULL unless the table is being rebuilt online. */
 };
 /* Calls txn_write and enforces the foreign keys. It locks the parents of new rows, and fails with
  * ER_NO_REFERENCED_ROW_2 (1452) if one is missing. It runs CASCADE and SET NULL on the children of

@@ -142,6 +142,7 @@ MUST_USE enum status dml_fire_write(struct execution *execution, const struct bo
 
 enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE };
 
+struct dml_mirror;       /* Defined in sql/dml/mirror.c. */
 struct dml_foreign_keys; /* Defined in foreign_key_private.h. */
 
 /* The writes to one table that a statement has not sent yet. */
@@ -149,6 +150,7 @@ struct dml_batch {
     struct execution *execution;
     const struct table *table;
     struct dml_foreign_keys *foreign_keys;
+    struct dml_mirror *mirror; /* Set at the first write to a table that has a successor. */
     enum dml_duplicate on_duplicate;
     /* If not NULL, this is called after a duplicate in `index`. It may give the writes from `at` on
      * new keys and return OK, so that they are retried. It returns END to leave them unchanged. */
@@ -204,6 +206,15 @@ void dml_duplicate_warn(struct execution *execution, const struct txn_error *err
  * the message. */
 MUST_USE enum status dml_duplicate_error(struct execution *execution, const struct txn_error *error,
                                          struct slice shown);
+
+/* ---- tables that are being rebuilt online (dml/mirror.c) ---- */
+
+/* Prepares a statement to mirror its writes to `table`, which has a successor. */
+struct dml_mirror *dml_mirror_open(struct execution *execution, const struct table *table);
+/* Brings the successor up to date with writes that txn_write has accepted. It ends the caller's
+ * lock attempt. It adds nothing to the diagnostics, and fails only if the statement was killed or
+ * the cluster has failed. */
+MUST_USE enum status dml_mirror_writes(struct dml_mirror *mirror, const struct write_spec *spec);
 
 /* Adds written rows to the counters of SHOW STATUS. */
 void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint64_t count);

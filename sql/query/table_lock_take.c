@@ -317,3 +317,16 @@ enum status table_lock_change(struct session *session, const struct ddl_lock *lo
         if (!holder->has_locks) return wait_for_jobs(session, change);
     }
 }
+
+enum status table_lock_take_again(struct session *session, const struct ddl_lock *lock) {
+    if (session->table_locks->has_locks) return check_locked(session, lock);
+    enum status status = table_lock_take_for_ddl(session, lock);
+    if (status != STATUS_OLD_SCHEMA) return status;
+    /* The statement's schema change keeps other DDL away, so a wait has invalidated nothing. The
+     * lock has lapsed only if the controller has given that change up. */
+    return holds_all(session, lock) ? STATUS_OK : STATUS_ABORTED;
+}
+
+void table_lock_give_back(struct session *session) {
+    if (!session->table_locks->has_locks) table_lock_drop(session);
+}

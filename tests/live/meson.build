@@ -37,6 +37,7 @@ live_tests = {
     'schema/foreign_keys': ['extended'],
     'schema/instant_columns': [],
     'schema/metadata_locks': [],
+    'schema/online_rebuild': [],
     'security/fuzz': ['extended'],
     'security/hardening': [],
     'security/hostile_clients': ['extended'],

@@ -53,6 +53,8 @@ foreach fault : [
     'wait-in-batch',
     'keep-tentative',
     'forget-escalation',
+    'skip-mirror',
+    'skip-row-counts',
     'skip-changes',
     'ignore-pins',
     'unsynced-dictionary',

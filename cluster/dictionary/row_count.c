@@ -1,0 +1,62 @@
+/* row_count.c: the exact number of a table's rows, for the cut-over of an online rebuild (V10).
+ *
+ * Every fragment counts its rows, so the cost depends on the number of shards and partitions, and
+ * not on the number of rows.
+ */
+#include "cluster/cluster_private.h"
+
+#define REQUESTS_AT_ONCE 256u
+#define ANSWER_MS        1000
+
+struct row_count {
+    struct cluster *cluster;
+    struct waiter *waiter;
+    struct rpc *rpcs;
+    uint32_t rpc_count;
+    uint64_t rows;
+};
+
+/* Waits for the replies to all requests that were sent, and adds their rows. */
+static enum status count_collect(struct row_count *count) {
+    enum status status = rpc_wait_all(count->rpcs, count->rpc_count, count->waiter, ANSWER_MS);
+    for (uint32_t i = 0; i < count->rpc_count; i++) {
+        struct rpc *rpc = &count->rpcs[i];
+        if (rpc->state == RPC_ANSWERED && rpc_status(rpc) == STATUS_OK)
+            count->rows += rpc->answer.statistics_reply.rows;
+        else if (status == STATUS_OK)
+            status = STATUS_BUSY;
+        rpc_forget(count->cluster, rpc);
+    }
+    count->rpc_count = 0;
+    return status;
+}
+
+static void count_request(struct row_count *count, const struct route_map *map, uint64_t table_id) {
+    for (uint32_t i = 0; i < map->shard_count; i++) {
+        struct rpc *rpc = &count->rpcs[count->rpc_count++];
+        *rpc = (struct rpc){.owner = RPC_OF_FIBER, .waiter = count->waiter};
+        rpc_to_shard(count->cluster, rpc, MESSAGE_STATISTICS, map->shards[i])->statistics =
+            (struct statistics){.table_id = (uint32_t)table_id, .wants_exact_rows = 1};
+    }
+}
+
+enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
+                               const struct table *table, uint64_t *count_out) {
+    if (cluster->route.configuration == NULL) return STATUS_BUSY;
+    struct call_arena *call = call_arena_take(cluster);
+    uint32_t capacity = REQUESTS_AT_ONCE + route_map_of(&cluster->route, table)->shard_count;
+    struct row_count count = {.cluster = cluster,
+                              .waiter = waiter,
+                              .rpcs = arena_array(&call->arena, struct rpc, capacity)};
+    struct stored_table stored = {0};
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && table_next_stored(table->definition, &stored)) {
+        if (stored.index != 0) continue;
+        count_request(&count, route_map_of(&cluster->route, table), stored.id);
+        if (count.rpc_count >= REQUESTS_AT_ONCE) status = count_collect(&count);
+    }
+    if (status == STATUS_OK) status = count_collect(&count);
+    call_arena_give(cluster, call);
+    *count_out = count.rows;
+    return status;
+}

@@ -1,0 +1,320 @@
+/* rebuild.c: an ALTER TABLE that rewrites all rows while others write to the table (V10).
+ *
+ * The controller creates the table's successor, and makes all writers mirror their writes in it
+ * (meta/rebuild_online.c, sql/dml/mirror.c). This session then does the rest:
+ *
+ *     backfill --> lock the table --> count both tables --equal--> the controller switches
+ *                        ^                    |
+ *                        '--- reconcile <-- unlock
+ *
+ *   (DDL-REBUILD-1) Every row of the successor is the image of a current row, and no two of them
+ *       are equal. If the successor has as many rows as the table, every row thus has its image.
+ *   (DDL-REBUILD-2) Writers wait only while the table is locked. Nothing that happens under the
+ *       lock depends on the number of rows.
+ *
+ * See "Rebuilding a table online" in sql/ddl/README.md.
+ */
+#include "sql/ddl/rebuild.h"
+
+#include "sql/common/sql_mode.h"
+#include "sql/ddl/alter.h"
+#include "sql/expr/locale.h"
+#include "sql/function/function.h"
+#include "sql/parse/parse.h"
+
+/* The ALTER fails if this many cut-overs in a row have found rows without an image. */
+#define CUT_OVERS_MAX 16
+/* The shards may still be finishing the last writers when the lock is granted. The cut-over waits
+ * this long for them, and then lets writers proceed for a while. */
+#define SETTLE_US       20000u
+#define SETTLE_POLL_US  500u
+#define SETTLE_PAUSE_US 100000u
+
+/* ---- what cannot be done online ---- */
+
+/* Returns whether the expression gives every session the same value for the same row. The current
+ * time counts as a constant, because all images use the time at which the ALTER began. */
+static bool is_repeatable(const struct ast_expr *expr) {
+    const struct function *function = expr->kind == AST_EXPR_CALL ? ddl_call_builtin(expr) : NULL;
+    const uint8_t varying = FUNCTION_NOT_DETERMINISTIC | FUNCTION_READS_SESSION;
+    if (function != NULL && (function->flags & varying) != 0) return false;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (!is_repeatable(expr->args[i])) return false;
+    return true;
+}
+
+static bool default_is_repeatable(const struct column_definition *column, struct arena *arena) {
+    const struct parse_input input = {.text = column->default_text, .mode = PARSE_NO_PARAMETERS};
+    struct parse_result result;
+    if (column->default_kind != DEFAULT_EXPRESSION) return true;
+    return parse_expression(arena, &input, &result) == STATUS_OK && is_repeatable(result.expr);
+}
+
+/* Returns whether the old primary key can be read as a hidden row id (struct conversion). */
+static bool key_fits_row_id(const struct table_definition *old, struct arena *arena) {
+    const struct row_layout *layout = row_layout_of_table(old, arena);
+    uint32_t bytes = key_layout_of_index(old, 0, layout, KEY_INDEX_PARTS, arena)->fixed_bytes;
+    return bytes > 0 && bytes <= sizeof(uint64_t);
+}
+
+const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
+                                   const struct table_definition *definition) {
+    struct arena *arena = alter->table.arena;
+    if (alter->order != NULL) return "ORDER BY requires a lock";
+    if (alter->adds_foreign_key) return "Adding foreign keys needs foreign_key_checks=OFF";
+    if (table_row_id_column(definition) >= 0 && !key_fits_row_id(alter->old, arena))
+        return "Dropping a primary key is not allowed without also adding a new primary key";
+    for (uint32_t i = 0; i < table_visible_column_count(definition); i++) {
+        const struct column_definition *column = &definition->columns[i];
+        if (alter->sources[i] >= 0) continue;
+        if ((column->options & COLUMN_AUTO_INCREMENT) != 0)
+            return "Adding an auto-increment column requires a lock";
+        if (!default_is_repeatable(column, arena))
+            return "Adding a column with a non-deterministic default requires a lock";
+    }
+    return NULL;
+}
+
+/* ---- the request ---- */
+
+static const int32_t *sources_of(const struct ddl_alter *alter,
+                                 const struct table_definition *definition) {
+    int32_t *sources = arena_array(alter->table.arena, int32_t, definition->column_count);
+    const uint32_t visible_count = table_visible_column_count(definition);
+    for (uint32_t i = 0; i < definition->column_count; i++) {
+        bool is_copied =
+            i < visible_count && (definition->columns[i].options & COLUMN_GENERATED) == 0;
+        sources[i] = is_copied ? alter->sources[i] : -1;
+    }
+    if (table_row_id_column(definition) >= 0)
+        sources[table_row_id_column(definition)] = table_row_id_column(alter->old);
+    return sources;
+}
+
+static void conversion_set_zone(struct conversion *conversion, struct session *session) {
+    const struct sql_server_options *options = &session->server->options;
+    const struct value setting = settings_read(session, AST_SCOPE_SESSION, VARIABLE_time_zone);
+    struct slice name = value_slice(&setting);
+    if (session->settings->zone == NULL) return;
+    if (slice_equal_nocase(name, SLICE_LITERAL("SYSTEM"))) name = SLICE_LITERAL("SYSTEM");
+    if (name.data[0] == '+' || name.data[0] == '-' ||
+        options->zone_bytes(options->zone_context, name, session->frame->arena,
+                            &conversion->zone_rules) != STATUS_OK)
+        conversion->zone_offset = name;
+}
+
+struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
+                                              const struct table_definition *definition) {
+    struct session *session = alter->table.session;
+    const struct settings *settings = session->settings;
+    struct conversion conversion = {
+        .sources = sources_of(alter, definition),
+        .source_count = definition->column_count,
+        .now_epoch_us = session->command->now_us,
+        .packet_bytes_max = settings->packet_bytes_max,
+        .sql_mode = (uint32_t)settings->sql_mode,
+        .eval_mode = settings->eval_mode,
+        .temporal_flags = settings->temporal_flags,
+        .division_scale = settings->division_scale,
+        .week_format = settings->week_format,
+        .cipher_mode = settings->cipher_mode,
+        .cipher_key_bytes = settings->cipher_key_bytes,
+        .keeps_zero = table_auto_increment_column(alter->old) >= 0 ||
+                      (settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0,
+        .locale = slice_of_text(settings->locale == NULL ? "" : locale_title(settings->locale))};
+    conversion_set_zone(&conversion, session);
+    struct table_successor *successor = arena_new(alter->table.arena, struct table_successor);
+    successor->conversion = conversion_encode(&conversion, alter->table.arena);
+    struct table_definition request = *definition;
+    request.successor = successor;
+    return request;
+}
+
+/* ---- counters ---- */
+
+/* Sets *largest_out to the largest value of a column that leads an index of the successor. It is 0
+ * if no value is positive. */
+static enum status largest_of(struct rebuild_step *step, uint32_t column, uint64_t *largest_out) {
+    const struct index_definition *indexes = step->successor->definition->indexes;
+    struct buffer range = buffer_of(step->arena);
+    scan_add_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
+    struct scan_spec spec = {.table = step->successor,
+                             .position_kind = POSITION_RANGES,
+                             .positions = buffer_slice(&range),
+                             .position_count = 1,
+                             .order = SCAN_INDEX_ORDER,
+                             .row_limit = 1,
+                             .takes_stubs = 1};
+    while (indexes[spec.index].parts[0].column != column ||
+           index_has_key_list(&indexes[spec.index]))
+        if (++spec.index == step->successor->definition->index_count) return STATUS_CORRUPT;
+    if ((indexes[spec.index].parts[0].flags & INDEX_PART_DESCENDING) == 0)
+        spec.flags = READ_DESCENDING;
+    struct scan *scan;
+    struct scan_batch batch;
+    *largest_out = 0;
+    enum status status = scan_open(step->txn, &spec, step->arena, &scan);
+    if (status != STATUS_OK) return status;
+    status = scan_next(scan, &batch);
+    if (status == STATUS_OK) {
+        struct value value =
+            row_value(step->successor->layout, batch.rows[0].bytes, column, step->arena);
+        if (value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i > 0))
+            *largest_out = value.u;
+    }
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+struct cut_over {
+    bool lowers_counter; /* The successor does not inherit the old AUTO_INCREMENT counter. */
+    enum { CUT_OVER_UNSETTLED, CUT_OVER_INCOMPLETE, CUT_OVER_READY } state;
+    uint64_t row_count;
+};
+
+/* Raises the successor's AUTO_INCREMENT counter above its values, and to the old table's counter.
+ */
+static enum status carry_counter(struct rebuild_step *step, const struct cut_over *cut_over) {
+    struct session *session = step->rebuild->session;
+    struct cluster *cluster = session_cluster(session);
+    int32_t column = table_auto_increment_column(step->successor->definition);
+    uint64_t largest, next = 1;
+    if (column < 0) return STATUS_OK;
+    enum status status = largest_of(step, (uint32_t)column, &largest);
+    if (status == STATUS_OK && !cut_over->lowers_counter &&
+        table_auto_increment_column(step->old->definition) >= 0)
+        status = cluster_sequence_peek(cluster, session->waiter, step->old, &next);
+    if (status != STATUS_OK || MAX(largest, next - 1) == 0) return status;
+    return cluster_sequence_raise(cluster, session->waiter, step->successor,
+                                  MAX(largest, next - 1));
+}
+
+static enum status carry_row_ids(struct rebuild_step *step) {
+    struct session *session = step->rebuild->session;
+    int32_t column = table_row_id_column(step->successor->definition);
+    uint64_t next;
+    if (column < 0) return STATUS_OK;
+    enum status status = largest_of(step, (uint32_t)column, &next);
+    if (status != STATUS_OK) return status;
+    next++;
+    return cluster_row_ids_raise(session_cluster(session), session->waiter, step->successor, &next);
+}
+
+/* ---- the cut-over ---- */
+
+/* Counts the rows of a locked table. Returns BUSY if its last writers have not ended by `until_us`.
+ */
+static enum status count_settled(struct session *session, const struct table *table,
+                                 uint64_t until_us, uint64_t *count_out) {
+    struct cluster *cluster = session_cluster(session);
+    struct waiter *waiter = session->waiter;
+    for (;;) {
+        enum status status = cluster_count_rows(cluster, waiter, table, count_out);
+        if (status != STATUS_BUSY || waiter->now_us >= until_us) return status;
+        status = cluster_wait_change(cluster, waiter, waiter->now_us + SETTLE_POLL_US);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+/* Decides whether the successor is complete (DDL-REBUILD-1), and if so sets its counters. */
+static enum status cut_over_work(struct rebuild_step *step, void *context) {
+    struct cut_over *cut_over = context;
+    struct session *session = step->rebuild->session;
+    const uint64_t until_us = session->waiter->now_us + SETTLE_US;
+    uint64_t image_count = 0;
+    cut_over->state = CUT_OVER_UNSETTLED;
+    enum status status = count_settled(session, step->old, until_us, &cut_over->row_count);
+    if (status == STATUS_OK)
+        status = count_settled(session, step->successor, until_us, &image_count);
+    if (status == STATUS_OK)
+        status = image_check_stale(session_cluster(session), session->waiter, step->successor);
+    if (status != STATUS_OK) return status == STATUS_BUSY ? STATUS_OK : status;
+    bool is_complete =
+        image_count == cut_over->row_count || session->server->options.skips_row_counts;
+    cut_over->state = is_complete ? CUT_OVER_READY : CUT_OVER_INCOMPLETE;
+    if (!is_complete) return STATUS_OK;
+    status = carry_counter(step, cut_over);
+    /* The row ids come last, because their counter also holds the mark of a stale successor. */
+    return status == STATUS_OK ? carry_row_ids(step) : status;
+}
+
+/* Locks the table and examines the successor. The lock stays only if the successor is ready. */
+static enum status cut_over_try(struct rebuild *rebuild, const struct table_access *table,
+                                struct cut_over *cut_over) {
+    struct session *session = rebuild->session;
+    enum status status =
+        table_lock_take_again(session, &(struct ddl_lock){DDL_LOCK_ONLINE, table, 1});
+    if (status != STATUS_OK) return ddl_refused(session, status);
+    status = rebuild_step_run(rebuild, cut_over_work, cut_over);
+    if (status != STATUS_OK || cut_over->state != CUT_OVER_READY) table_lock_give_back(session);
+    return status;
+}
+
+/* Repeats the cut-over until the successor is ready. It then returns OK with the table locked. */
+static enum status cut_over_run(struct rebuild *rebuild, const struct table_access *table,
+                                struct cut_over *cut_over) {
+    struct session *session = rebuild->session;
+    struct waiter *waiter = session->waiter;
+    uint64_t unsettled_us = 0;
+    for (uint32_t incomplete_count = 0; incomplete_count < CUT_OVERS_MAX;) {
+        enum status status = cut_over_try(rebuild, table, cut_over);
+        if (status != STATUS_OK || cut_over->state == CUT_OVER_READY) return status;
+        if (cut_over->state == CUT_OVER_INCOMPLETE) {
+            incomplete_count++;
+            status = reconcile_run(rebuild);
+            if (status != STATUS_OK) return status;
+            continue;
+        }
+        unsettled_us += SETTLE_US + SETTLE_PAUSE_US;
+        status = unsettled_us / 1000000 >= session->settings->table_lock_wait_s
+                     ? STATUS_TIMEOUT
+                     : cluster_wait_change(session_cluster(session), waiter,
+                                           waiter->now_us + SETTLE_PAUSE_US);
+        if (status != STATUS_OK) return ddl_refused(session, status);
+    }
+    return diagnostics_error_text(
+        session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT,
+        "Concurrent writes kept conflicting with the new definition of the table; try again, or "
+        "use LOCK=SHARED");
+}
+
+/* ---- the statement ---- */
+
+static enum status check_stale(struct rebuild_step *step, void *context) {
+    struct session *session = step->rebuild->session;
+    (void)context;
+    return image_check_stale(session_cluster(session), session->waiter, step->successor);
+}
+
+/* Turns the failure of a backfill into that of the statement. A stale image can look like a
+ * duplicate, so the ALTER then starts again instead of reporting it. */
+static enum status failure_of(struct rebuild *rebuild, enum status status) {
+    struct session *session = rebuild->session;
+    if (session->frame->diagnostics->error.number == ER_DUP_ENTRY &&
+        rebuild_step_run(rebuild, check_stale, NULL) == STATUS_OLD_SCHEMA)
+        status = STATUS_OLD_SCHEMA;
+    if (status == STATUS_OLD_SCHEMA || status == STATUS_UNSUPPORTED)
+        diagnostics_clear(session->frame->diagnostics);
+    return ddl_copy_report_null(session, status);
+}
+
+enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t successor_id,
+                               uint64_t *row_count_out) {
+    struct session *session = alter->table.session;
+    const struct table_definition *old = alter->old;
+    const struct table_access table = {old->database, old->name, TABLE_LOCK_WRITE};
+    struct rebuild rebuild = {.session = session,
+                              .old_id = old->id,
+                              .successor_id = successor_id,
+                              .partition_count =
+                                  old->partitioning == NULL ? 1 : old->partitioning->count,
+                              .is_first_pass = true};
+    struct cut_over cut_over = {.lowers_counter = alter->lowers_counter};
+    session_stage_begin(session, STAGE_COPY, old);
+    enum status status = backfill_table(&rebuild);
+    rebuild.is_first_pass = false;
+    if (status == STATUS_OK) status = cut_over_run(&rebuild, &table, &cut_over);
+    if (status != STATUS_OK) return failure_of(&rebuild, status);
+    *row_count_out = cut_over.row_count;
+    return STATUS_OK;
+}

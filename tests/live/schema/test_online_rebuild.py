@@ -1,0 +1,259 @@
+"""Tests what clients may do while an ALTER TABLE rebuilds their table online (V10).
+
+An open transaction holds each ALTER back between its backfill and its cut-over. The writes of a test thus meet a new table
+that has all rows, and only their own mirroring can keep it correct.
+"""
+import contextlib
+import threading
+
+import pymysql
+import pytest
+
+from live import Cluster, wait_until
+
+ROWS = 4000
+COLUMNS = "id INT NOT NULL, code INT NOT NULL, n INT, note VARCHAR(20)"
+
+
+@pytest.fixture(scope="module")
+def ports():
+    with Cluster("--storage", "4", "--shards", "4", "--sql", "2") as cluster:
+        cluster.mysql("CREATE DATABASE test")
+        yield cluster.sql_ports()
+
+
+class Client:
+    def __init__(self, port):
+        self.connection = pymysql.connect(host="127.0.0.1", port=port, user="root", database="test", autocommit=True,
+                                          local_infile=True, read_timeout=300, max_allowed_packet=2**27)
+
+    def __call__(self, *statements):
+        """Runs the statements, none of which may warn, and returns the rows of the last one."""
+        rows = ()
+        with self.connection.cursor() as cursor:
+            for sql in statements:
+                cursor.execute(sql)
+                rows = cursor.fetchall()
+                assert sql.startswith(("SET", "DROP")) or not self.connection.show_warnings()
+        return rows
+
+
+@pytest.fixture
+def connect(ports):
+    """Opens clients of the SQL daemon that does not run the ALTER, or of the one that does."""
+    clients = []
+    yield lambda daemon=1: clients.append(Client(ports[daemon])) or clients[-1]
+    for client in clients:
+        client.connection.close()
+
+
+class Alter(threading.Thread):
+    """Runs an ALTER TABLE t, and keeps the number and the text of its error."""
+
+    def __init__(self, client, change):
+        super().__init__(daemon=True)
+        self.client, self.change, self.error = client, change, None
+        self.start()
+
+    def run(self):
+        try:
+            self.client(f"ALTER TABLE t {self.change}")
+        except pymysql.err.MySQLError as error:
+            self.error = error.args
+
+    def state(self, client):
+        return client(f"SELECT state FROM information_schema.processlist WHERE id = {self.client.connection.thread_id()}")[0][0] or ""
+
+
+def make_table(client, elements):
+    client("DROP TABLE IF EXISTS t, model")
+    for name in ("t", "model"):
+        client(f"CREATE TABLE {name} ({COLUMNS}{elements})",
+               f"INSERT INTO {name} (id, code, n, note) VALUES " + ",".join(f"({i}, {i}, {i % 100}, 'n{i}')" for i in range(1, ROWS + 1)))
+
+
+@contextlib.contextmanager
+def rebuilding(connect, change, elements=", PRIMARY KEY (id)", settings=()):
+    """Creates the equal tables `t` and `model`, and keeps the ALTER of `t` before its cut-over during the block."""
+    holder, changer = connect(), connect(0)
+    changer(*settings)
+    for _ in range(20):  # The holder can come too late, if the machine pauses it for the whole backfill.
+        make_table(holder, elements)
+        alter = Alter(changer, change)
+        while alter.is_alive() and not alter.state(holder).startswith("copy to tmp table"):
+            pass
+        holder("BEGIN", "SELECT 1 FROM t LIMIT 1")
+        assert wait_until(lambda: not alter.is_alive() or alter.state(holder) == "Waiting for table metadata lock", 120)
+        if alter.is_alive():
+            break
+        holder("COMMIT")
+        assert alter.error is None
+    else:
+        pytest.fail("the ALTER never waited for the open transaction")
+    try:
+        yield alter
+    finally:
+        holder("COMMIT")
+        alter.join(300)
+    assert not alter.is_alive()
+
+
+def on_both(client, *statements):
+    for name in ("t", "model"):
+        client(*(sql.format(t=name) for sql in statements))
+
+
+def assert_like_model(client, change, settings=()):
+    """Compares `t` with the model, which a blocking copy alters after all writes."""
+    client(*settings, f"ALTER TABLE model ALGORITHM = COPY{' ' if change.startswith('PARTITION') else ', '}{change}")
+    assert sorted(client("SELECT * FROM t"), key=str) == sorted(client("SELECT * FROM model"), key=str)
+    assert client("CHECK TABLE t")[0][3] == "OK"
+
+
+WRITES = (
+    "INSERT INTO {t} (id, code, n, note) VALUES (5001, 5001, 1, 'new'), (5002, 5002, NULL, NULL)",
+    "UPDATE {t} SET n = n + 1 WHERE id = 1",
+    "UPDATE {t} SET note = CONCAT(note, ' more') WHERE id <= 2500",
+    "UPDATE {t} SET id = id + 6000, code = code + 6000 WHERE id BETWEEN 10 AND 20",
+    "UPDATE {t} SET code = 61 - code WHERE id IN (30, 31)",
+    "DELETE FROM {t} WHERE id % 7 = 0",
+    "REPLACE INTO {t} (id, code, n, note) VALUES (2, 7002, 2, 'replaced'), (7, 7, 7, 'back')",
+    "INSERT INTO {t} (id, code, n) VALUES (3, 7003, 0), (7004, 7004, 0), (7004, 7005, 0) AS new ON DUPLICATE KEY UPDATE code = new.code",
+    "BEGIN", "DELETE FROM {t} WHERE id = 4", "SAVEPOINT s", "UPDATE {t} SET code = 7006 WHERE id = 5", "ROLLBACK TO s", "COMMIT",
+    "BEGIN", "UPDATE {t} SET code = 7007 WHERE id = 6", "ROLLBACK",
+)
+
+
+@pytest.mark.parametrize("change", (
+    "MODIFY n BIGINT, MODIFY note VARCHAR(30) CHARACTER SET latin1",
+    "DROP PRIMARY KEY, ADD PRIMARY KEY (code)",
+    "DROP PRIMARY KEY",
+    "DROP COLUMN id",
+    "ADD COLUMN twice INT AS (n * 2) STORED, ADD COLUMN label VARCHAR(40) DEFAULT (CONCAT(note, '!')), ADD UNIQUE (code)",
+    "ADD COLUMN shard INT AS (code % 7) STORED NOT NULL, DROP PRIMARY KEY, ADD PRIMARY KEY (shard, id), ADD FULLTEXT (note)",
+    "PARTITION BY HASH (id) PARTITIONS 5",
+))
+def test_every_kind_of_write_reaches_the_new_table(connect, change):
+    client = connect()
+    with rebuilding(connect, change) as alter:
+        on_both(client, *WRITES)
+    assert alter.error is None
+    assert_like_model(client, change)
+
+
+def test_a_table_with_hidden_row_ids_gets_a_primary_key(connect):
+    client = connect()
+    with rebuilding(connect, "ADD PRIMARY KEY (code)", ", UNIQUE (id)") as alter:
+        on_both(client, *WRITES)
+    assert alter.error is None
+    assert_like_model(client, "ADD PRIMARY KEY (code)")
+
+
+def test_load_data_triggers_and_cascades_are_mirrored(connect, tmp_path):
+    client, file = connect(), tmp_path / "rows"
+    file.write_text("5001\t5001\t3\tloaded\n5002\t5002\t4\tloaded\n")
+    client("SET GLOBAL local_infile = 1", "CREATE TABLE parent (n INT PRIMARY KEY)", "INSERT INTO parent VALUES " + ",".join(f"({n})" for n in range(100)),
+           "CREATE TRIGGER follow AFTER INSERT ON parent FOR EACH ROW BEGIN "
+           "UPDATE t SET note = 'fired' WHERE id = 9; UPDATE model SET note = 'fired' WHERE id = 9; END")
+    key = ", PRIMARY KEY (id), FOREIGN KEY (n) REFERENCES parent (n) ON DELETE CASCADE ON UPDATE CASCADE"
+    with rebuilding(connect, "MODIFY code BIGINT", key) as alter:
+        on_both(client, f"LOAD DATA LOCAL INFILE '{file}' INTO TABLE {{t}}")
+        client("DELETE FROM parent WHERE n = 3", "UPDATE parent SET n = 104 WHERE n = 4", "INSERT INTO parent VALUES (200)")
+    assert alter.error is None
+    assert_like_model(client, "MODIFY code BIGINT")
+    client("DELETE FROM parent")
+    assert client("SELECT COUNT(*) FROM t") == ((0,),)
+    client("DROP TABLE t, model, parent")
+
+
+@pytest.mark.parametrize("change, elements, write, number, text", (
+    ("MODIFY n TINYINT", ", PRIMARY KEY (id)", "UPDATE {t} SET n = 1000 WHERE id = 7", 1264, "column 'n' at row 7"),
+    ("MODIFY n INT NOT NULL", ", PRIMARY KEY (id)", "INSERT INTO {t} VALUES (5001, 5001, NULL, '')", 1138, "NULL"),
+    ("MODIFY n BIGINT, ADD CHECK (n >= 0)", ", PRIMARY KEY (id)", "UPDATE {t} SET n = -1 WHERE id = 7", 3819, "'t_chk_1'"),
+    ("MODIFY n BIGINT, ADD UNIQUE (code)", ", PRIMARY KEY (id)", "UPDATE {t} SET code = 8 WHERE id = 7", 1062, "'8' for key 't.code'"),
+    ("DROP PRIMARY KEY, ADD PRIMARY KEY (code)", ", PRIMARY KEY (id)", "UPDATE {t} SET code = 8 WHERE id = 7", 1062, "'8' for key 't.PRIMARY'"),
+    ("ADD PRIMARY KEY (id)", "", "INSERT INTO {t} VALUES (7, 7, 7, 'n7')", 1062, "'7' for key 't.PRIMARY'"),
+    ("PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (5000))", ", PRIMARY KEY (id)", "INSERT INTO {t} VALUES (5001, 0, 0, '')", 1526, "5001"),
+))
+def test_a_write_that_does_not_fit_succeeds_and_the_alter_fails(connect, change, elements, write, number, text):
+    client = connect()
+    with rebuilding(connect, change, elements) as alter:
+        on_both(client, write)
+    assert alter.error is not None and alter.error[0] == number and text in alter.error[1]
+    assert client("SHOW CREATE TABLE t")[0][1].replace("`t`", "`model`") == client("SHOW CREATE TABLE model")[0][1]
+    assert_like_model(client, "COMMENT ''")
+
+
+def test_a_duplicate_that_is_gone_again_does_not_fail_the_alter(connect):
+    client, change = connect(), "DROP PRIMARY KEY, ADD PRIMARY KEY (code)"
+    with rebuilding(connect, change) as alter:
+        on_both(client, "INSERT INTO {t} VALUES (5001, 8, 0, '')", "DELETE FROM {t} WHERE id = 5001",
+                "UPDATE {t} SET code = code + 1 WHERE id > 100")
+    assert alter.error is None
+    assert_like_model(client, change)
+
+
+def test_writers_whose_rows_collide_in_the_new_key_do_not_wait_for_each_other(connect):
+    first, second, change = connect(), connect(0), "DROP PRIMARY KEY, ADD PRIMARY KEY (code)"
+    with rebuilding(connect, change) as alter:
+        second("SET innodb_lock_wait_timeout = 1")
+        on_both(first, "INSERT INTO {t} VALUES (5001, 8, 0, '')")
+        # The first writer locks the image of row 8, which the second then cannot delete.
+        first("BEGIN", "DELETE FROM t WHERE id = 5001")
+        on_both(second, "UPDATE {t} SET code = 5002 WHERE id = 8")
+        first("ROLLBACK")
+    assert alter.error is None
+    assert_like_model(first, change)
+
+
+def test_images_use_the_settings_and_the_time_of_the_alter(connect):
+    client, settings = connect(), ("SET time_zone = '+05:30', timestamp = 1700000000, div_precision_increment = 2",)
+    change = "MODIFY at DATETIME, ADD third DOUBLE AS (n / 3) STORED, ADD made DATETIME DEFAULT NOW(), MODIFY n TINYINT"
+    with rebuilding(connect, change, ", at TIMESTAMP NULL, PRIMARY KEY (id)", settings) as alter:
+        client("SET time_zone = '-08:00', sql_mode = '', div_precision_increment = 8")
+        on_both(client, "UPDATE {t} SET at = '2024-01-01 00:00:00' WHERE id < 9")
+    assert alter.error is None
+    assert client("SELECT CAST(at AS CHAR) FROM t WHERE id = 1") == (("2024-01-01 13:30:00",),)
+    assert_like_model(connect(), change, settings)
+
+
+def test_the_counter_continues_after_the_writers_values(connect):
+    client = connect()
+    with rebuilding(connect, "MODIFY n BIGINT", ", serial INT AUTO_INCREMENT PRIMARY KEY") as alter:
+        client("INSERT INTO t VALUES (0, 0, 0, '', 9000)", "DELETE FROM t WHERE serial = 9000")
+    assert alter.error is None
+    assert client("INSERT INTO t (id, code) VALUES (0, 0)", "SELECT LAST_INSERT_ID()") == ((9001,),)
+
+
+def test_rows_with_long_values_are_mirrored_and_backfilled(connect):
+    client, change = connect(), "DROP PRIMARY KEY, ADD PRIMARY KEY (code), ADD UNIQUE (id)"
+    with rebuilding(connect, change, ", body LONGBLOB, PRIMARY KEY (id)") as alter:
+        client("UPDATE t SET body = REPEAT('ab', 17000000) WHERE id IN (1, 2)", "UPDATE t SET code = 0 WHERE id = 1",
+               "DELETE FROM t WHERE id = 2")
+    assert alter.error is None
+    client("ALTER TABLE t MODIFY n BIGINT, LOCK = NONE")
+    assert client("SELECT id, code, body = REPEAT('ab', 17000000) FROM t WHERE id < 3") == ((1, 0, 1),)
+    assert client("SELECT COUNT(*) FROM t") == ((ROWS - 1,),)
+
+
+def test_an_older_snapshot_can_still_write_and_lock(connect):
+    client = connect()
+    make_table(client, ", PRIMARY KEY (id)")
+    client("BEGIN", "SELECT COUNT(*) FROM model")
+    connect(0)("ALTER TABLE t MODIFY n BIGINT, LOCK = NONE")
+    assert client("UPDATE t SET n = 77 WHERE id = 1", "SELECT n FROM t WHERE id = 1 FOR UPDATE") == ((77,),)
+    client("COMMIT")
+
+
+def test_a_killed_alter_leaves_the_table_and_its_open_writers_alone(connect):
+    client, writer = connect(), connect()
+    with rebuilding(connect, "MODIFY n BIGINT") as alter:
+        writer("BEGIN")
+        on_both(writer, "UPDATE {t} SET n = 77 WHERE id = 1")
+        client(f"KILL QUERY {alter.client.connection.thread_id()}")
+        alter.join(300)
+        on_both(writer, "UPDATE {t} SET n = 78 WHERE id = 2")
+        writer("COMMIT")
+    assert alter.error[0] == 1317
+    assert "bigint" not in client("SHOW CREATE TABLE t")[0][1]
+    assert_like_model(client, "COMMENT ''")
