@@ -393,8 +393,8 @@ static void fence_work(struct controller *controller) {
 
 /* ---- entry points for controller.c ---- */
 
-/* Removes from the queue the DDL requests that the configuration store shows as started or
- * finished. This also covers a write whose reply from the store was lost. */
+/* Removes from the queue the DDL requests that the dictionary shows as started or finished. This
+ * also covers the requests that an earlier controller has decided. */
 static void queue_settle(struct controller *controller) {
     struct changes *changes = &controller->changes;
     LIST_EACH(link, &changes->queue) {
@@ -557,10 +557,17 @@ void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->since_us > since_us) continue;
         /* Without the dictionary, a new request looks like the repetition of a finished one. */
-        bool is_in_doubt = pending_request->is_decided || !dictionary_store_is_loaded(controller);
-        pending_request->is_decided = false;
-        pending_request_end(controller, pending_request,
-                            is_in_doubt ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE);
+        if (!pending_request->is_decided) {
+            bool is_new = dictionary_store_is_loaded(controller);
+            pending_request_end(controller, pending_request,
+                                is_new ? STATUS_UNAVAILABLE : STATUS_UNKNOWN_OUTCOME);
+            continue;
+        }
+        /* The request stays queued, so that a repetition of it is not taken for a new one. */
+        struct ddl_done done = {.status = STATUS_UNKNOWN_OUTCOME,
+                                .nonce = pending_request->message->ddl.nonce};
+        dictionary_answer(controller, &pending_request->message->header, &done);
+        pending_request->since_us = controller->now_us;
     }
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
         struct running_job *running = &changes->jobs[slot];

@@ -12,7 +12,7 @@
  *     ALTER              as many steps as its indexes and constraints need (alter.c)
  *     REBUILD            copies the rows into a new table (rebuild.c)
  *
- * Each step is in the configuration store before its first SCHEMA message is sent. A restarted
+ * Each step is in the dictionary before its first SCHEMA message is sent. A restarted
  * controller therefore resumes the job, and shards acknowledge the messages that it repeats.
  * Jobs on different tables run side by side (claim.c).
  *

@@ -146,10 +146,10 @@ void rebuild_drop_copy(struct controller *controller, struct decision *decision,
  * decision. */
 MUST_USE enum status job_begin(struct decision *decision, const struct message *request);
 /* Advances the running schema change if its current phase is complete. Returns whether it added
- * anything to the decision, which is the next write to the configuration store. */
+ * anything to the decision, which is the next write of the dictionary. */
 bool job_decide(struct controller *controller, struct running_job *running,
                 struct decision *decision);
-/* Reloads the running schema change from the configuration store's state, and starts its new phase
+/* Reloads the running schema change from the stored state, and starts its new phase
  * if that has changed. */
 void job_on_decided(struct controller *controller, struct running_job *running);
 void job_work(struct controller *controller, struct running_job *running);
@@ -180,7 +180,7 @@ void job_store(struct decision *decision, const struct job *job);
 void job_assign_ids(struct decision *decision, struct table_definition *definition,
                     const struct table_definition *before, uint32_t *next_index_id);
 /* Makes `definition` the table definition of the schema change's current step, and stamps it with
- * job->version. It then adds the job's new state to the next write to the configuration store. */
+ * job->version. It then adds the job's new state to the next write of the dictionary. */
 void job_put(struct decision *decision, struct job *job, struct table_definition *definition);
 /* Deletes the job and records its result, so that a repeated request gets the same reply. */
 void job_finish(struct decision *decision, const struct job *job);

@@ -227,6 +227,28 @@ Test(dictionary_store, a_request_does_not_wait_forever_for_the_system_shard) {
     test_cluster_close(world);
 }
 
+static bool lose_first_verdict(struct test_cluster *world, const struct message *message) {
+    bool *is_lost = world->drops_argument;
+    if (*is_lost || message->header.kind != MESSAGE_DDL_DONE) return false;
+    return *is_lost = true;
+}
+
+Test(dictionary_store, a_repeated_request_in_doubt_is_not_called_failed) {
+    struct test_cluster *world = world_open(&single);
+    struct put put = {"v", 5, 0, STATUS_BUSY};
+    bool is_lost = false;
+    world->drops = lose_first_verdict;
+    world->drops_argument = &is_lost;
+    test_cluster_kill(world, STORE);
+    test_cluster_spawn(world, SQL, put_run, &put);
+    test_cluster_run_for(world, 12000000);
+    cr_assert(is_lost);
+    test_cluster_reconnect(world, SQL, META);
+    test_cluster_run_fibers(world, 15000000);
+    cr_assert_eq(put.status, STATUS_UNKNOWN_OUTCOME);
+    test_cluster_close(world);
+}
+
 Test(dictionary_store, a_full_shard_refuses_growth_but_takes_a_drop) {
     struct test_cluster *world = world_open(&single);
     cr_assert_eq(put_now(world, "v", 30 * MIB), STATUS_OK);
