@@ -255,6 +255,14 @@ static enum status schema_check_uses(struct shard_table *table) {
     return table->is_closing ? STATUS_BUSY : STATUS_OK;
 }
 
+/* A drop closes the table even if it has no writer, because one could arrive before the drop's log
+ * record is applied. Statements may still mirror their writes in the successor of a failed rebuild.
+ */
+static enum status schema_check_drop(struct shard_table *table) {
+    table->is_closing = true;
+    return table->use_count > 0 ? STATUS_BUSY : STATUS_OK;
+}
+
 /* Returns whether SCHEMA_RECLAIM changes the table. A definition after the request's version
  * belongs to a later ALTER, which may not be published yet. */
 static bool table_awaits_reclaim(const struct shard_table *table,
@@ -283,7 +291,7 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
         if (table == NULL) return STATUS_NOT_FOUND;
         if (table->version >= change->version) return STATUS_END;
         return schema_check_definition(schema, change, scratch);
-    case SCHEMA_DROP: return table == NULL ? STATUS_END : schema_check_uses(table);
+    case SCHEMA_DROP: return table == NULL ? STATUS_END : schema_check_drop(table);
     case SCHEMA_BACKFILL:
         if (table == NULL) return STATUS_NOT_FOUND;
         return table_has_index(table, change->index_id) ? STATUS_OK : STATUS_INVALID;

@@ -138,6 +138,16 @@ Test(schema, a_shard_that_is_full_of_tables_reports_it_and_keeps_serving) {
     catalog_close(&catalog);
 }
 
+Test(schema, a_table_takes_no_new_writer_while_its_drop_is_in_the_log) {
+    struct catalog catalog;
+    catalog_open(&catalog, (size_t)4 << 20, 64);
+    cr_assert_eq(catalog_apply(&catalog, SCHEMA_CREATE, 1, 1), STATUS_OK);
+    const struct record_schema drop = catalog_change(&catalog, SCHEMA_DROP, 1, 2);
+    cr_assert_eq(schema_check(&catalog.schema, &drop, &catalog.scratch), STATUS_OK);
+    cr_assert(schema_peek(&catalog.schema, 1)->is_closing);
+    catalog_close(&catalog);
+}
+
 /* ---- dropped columns: the table loses `note` and its index ---- */
 
 enum { TABLE_ID = 1, NOTE_BYTES = 200 };
