@@ -181,6 +181,7 @@ void rebuild_switch(struct controller *controller, struct running_job *running,
                     struct decision *decision) {
     struct job job = running->job;
     struct table_definition *target = job_definition(job.target, decision->arena);
+    *target = table_with_pending(target, decision->arena);
     target->creation_version = decision_next_version(decision);
     const struct meta_table *old = old_table(controller, running);
     foreign_keys_rename(decision, meta_table_definition(old, decision->arena), target);

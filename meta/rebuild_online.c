@@ -57,8 +57,15 @@ static void publish_state(struct decision *decision, struct job *job, enum index
 
 static void publish_successor(struct decision *decision, struct job *job) {
     struct table_definition *successor = job_definition(job->target, decision->arena);
-    /* The foreign keys of the old table already guard the rows. */
-    successor->foreign_key_count = 0;
+    struct foreign_key_definition *added =
+        arena_array(decision->arena, struct foreign_key_definition, successor->foreign_key_count);
+    uint16_t count = 0;
+    /* The successor gets only the new foreign keys, because the old table enforces the others. */
+    for (uint32_t i = 0; i < successor->foreign_key_count; i++)
+        if (successor->foreign_keys[i].state != CONSTRAINT_PUBLIC)
+            added[count++] = successor->foreign_keys[i];
+    successor->foreign_keys = added;
+    successor->foreign_key_count = count;
     publish_state(decision, job, INDEX_DELETE_ONLY);
     rebuild_publish_copy(decision, successor, job->next_index_id);
 }

@@ -24,9 +24,31 @@ static const char *const changes[] = {
     "REMOVE PARTITIONING",
 };
 
+/* Adds a foreign key together with a rebuild, looks for orphans, and drops the key again. If an
+ * interrupted earlier call has left the key behind, the ADD fails and the DROP cleans up. */
+static void try_foreign_key(struct sql_client *sql_client) {
+    struct sql_client_answer answer = sql_answer_new(sql_client);
+    const char *type = random_chance(&sql_client->random, 0.5) ? "MEDIUMINT" : "BIGINT";
+    bool is_in_force = sql_run(&answer,
+                               "ALTER TABLE items MODIFY n %s, MODIFY code INT NOT NULL, ADD "
+                               "CONSTRAINT coded FOREIGN KEY (code) REFERENCES codes (code)",
+                               type);
+    sql_client->options.common.history->changes += is_in_force;
+    if (is_in_force &&
+        sql_run(&answer, "SELECT id FROM items WHERE code NOT IN (SELECT code FROM codes)") &&
+        answer.row_count > 0)
+        history_violation(sql_client->options.common.history, FOUND_CONSTRAINT,
+                          "rebuild: item %ld has no parent", (long)answer.numbers[0]);
+    (void)sql_run(&answer, "ALTER TABLE items DROP FOREIGN KEY coded");
+}
+
 static void change_table(struct rebuild_client *client) {
     struct sql_client *sql_client = &client->sql_client;
     struct sql_client_answer answer = sql_answer_new(sql_client);
+    if (sql_client->options.common.makes_tables && random_chance(&sql_client->random, 0.3)) {
+        try_foreign_key(sql_client);
+        return;
+    }
     const char *change = changes[random_below(&sql_client->random, ARRAY_COUNT(changes))];
     sql_client->options.common.history->changes += sql_run(&answer, "ALTER TABLE items %s", change);
 }
@@ -118,6 +140,23 @@ static void change_row(struct rebuild_client *client) {
         sql_roll_back(&answer);
 }
 
+/* Inserts the parent rows that are missing. */
+static bool restore_codes(struct sql_client_answer *answer) {
+    return sql_run(answer,
+                   "INSERT IGNORE INTO codes WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT "
+                   "n + 1 FROM s WHERE n < %d) SELECT n FROM s",
+                   REBUILD_IDS);
+}
+
+/* Removes a parent row for a moment, which fails only while the foreign key is in force. */
+static void remove_code(struct sql_client *sql_client) {
+    struct sql_client_answer answer = sql_answer_new(sql_client);
+    (void)sql_run(&answer, "DELETE FROM codes WHERE code = %u",
+                  (unsigned)random_below(&sql_client->random, REBUILD_IDS));
+    sql_client_sleep(sql_client, random_below(&sql_client->random, 5 * HOLD_US_MAX));
+    (void)restore_codes(&answer);
+}
+
 /* ---- the client ---- */
 
 static void rebuild_turn(struct sql_client *sql_client) {
@@ -129,9 +168,13 @@ static void rebuild_turn(struct sql_client *sql_client) {
             sql_run(&answer, "CREATE DATABASE IF NOT EXISTS rebuilt") &&
             sql_run(&answer, "USE rebuilt") &&
             sql_run(&answer, "CREATE TABLE IF NOT EXISTS items (id INT PRIMARY KEY, "
-                             "code INT NOT NULL, n INT, KEY (id))");
+                             "code INT NOT NULL, n INT, KEY (id))") &&
+            sql_run(&answer, "CREATE TABLE IF NOT EXISTS codes (code INT PRIMARY KEY)") &&
+            restore_codes(&answer);
     else if (client->place == 0)
         change_table(client);
+    else if (random_chance(&sql_client->random, 0.03))
+        remove_code(sql_client);
     else
         change_row(client);
 }

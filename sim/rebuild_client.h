@@ -7,7 +7,8 @@
  *   (REBUILD-CLIENT-1) A transaction that commits has read what the owner's last acknowledged
  *       transaction left, unless a commit was in doubt in between.
  *   (REBUILD-CLIENT-2) No write and no locking read fails with ER_TABLE_DEF_CHANGED (1412).
- */
+ *   (REBUILD-CLIENT-3) Once a rebuild has added a foreign key to `codes`, every item has its
+ * parent. */
 #ifndef SIM_REBUILD_CLIENT_H
 #define SIM_REBUILD_CLIENT_H
 

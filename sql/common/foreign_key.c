@@ -161,6 +161,9 @@ const char *foreign_key_text(const struct table_definition *child, struct slice 
     buffer_append_byte(&text, '.');
     quote_name(&text, shown);
     buffer_append(&text, SLICE_LITERAL(", "));
-    foreign_key_print(&text, child, foreign_key);
+    /* A generated name contains the table's name, which is a hidden one during a rebuild. */
+    struct foreign_key_definition named = *foreign_key;
+    if (named.ordinal != 0) named.name = table_foreign_key_name(shown, named.ordinal, arena);
+    foreign_key_print(&text, child, &named);
     return arena_text(arena, buffer_slice(&text));
 }

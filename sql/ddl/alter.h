@@ -65,6 +65,10 @@ MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_defin
 /* Returns why writers must wait while the table is rebuilt with this definition, or NULL. */
 const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
                                    const struct table_definition *definition);
+/* Returns whether an online rebuild keeps the order of the rows. It does not if it drops a long
+ * primary key and adds none. */
+bool alter_rebuild_keeps_order(const struct ddl_alter *alter,
+                               const struct table_definition *definition);
 /* Returns the definition with which DDL_REBUILD_TABLE asks for an online rebuild. */
 struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
                                               const struct table_definition *definition);

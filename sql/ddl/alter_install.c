@@ -5,6 +5,9 @@
  */
 #include "sql/ddl/alter.h"
 
+/* A blocking copy of this many rows delays writers no longer than the cut-over of an online one. */
+#define SMALL_ROWS_MAX 2000
+
 static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind kind,
                                    const struct table_definition *definition) {
     return (struct ddl_change){.kind = kind,
@@ -85,6 +88,19 @@ static bool is_unchanged(const struct ddl_alter *alter, uint32_t child_count) {
     return alter_is_same(alter, &now);
 }
 
+/* Returns whether the table is so small that a blocking copy is the better way to drop a long
+ * primary key. Only that copy keeps the order of the rows, as InnoDB does. */
+static bool is_copied_for_order(const struct ddl_alter *alter, const struct table *old,
+                                const struct table_definition *definition) {
+    struct session *session = alter->table.session;
+    struct cluster *cluster = session_cluster(session);
+    if (alter_rebuild_keeps_order(alter, definition) ||
+        cluster_statistics_refresh(cluster, session->waiter, old) != STATUS_OK)
+        return false;
+    const struct table_statistics *statistics = cluster_statistics(cluster, old);
+    return statistics != NULL && statistics->rows <= SMALL_ROWS_MAX;
+}
+
 enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses *clauses,
                              struct table_definition *definition) {
     struct session *session = alter->table.session;
@@ -93,7 +109,8 @@ enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses
     struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
     ddl_virtuals_store(columns, definition->column_count);
     for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();
-    if (clauses->algorithm_kind == ALTER_COPY || clauses->blocks_writers)
+    if (clauses->algorithm_kind == ALTER_COPY || clauses->blocks_writers ||
+        (!clauses->is_lock_none && is_copied_for_order(alter, old, definition)))
         return alter_by_copy(alter, definition);
     const char *obstacle = alter_rebuild_obstacle(alter, definition);
     if (obstacle == NULL) {
@@ -121,7 +138,7 @@ enum status alter_with_validation(struct ddl_alter *alter, const struct table_de
     if (status == STATUS_DUPLICATE) status = STATUS_CANCELLED;
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
     status = ddl_validation_run(session, schema_table_by_id(session->schema, validating.copy_id),
-                                &session->frame->answer->affected_rows);
+                                alter->old->name, &session->frame->answer->affected_rows);
     enum status ended = dictionary_copied(session, &validating, status);
     if (ended == STATUS_DUPLICATE) ended = STATUS_CANCELLED;
     return status != STATUS_OK ? status : alter_refused(session, &change, ended);

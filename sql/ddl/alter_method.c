@@ -153,7 +153,7 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
          * table is copied instead. The copy can report the duplicate value (ALTER-METHOD-1). */
         if (status != STATUS_UNSUPPORTED && status != STATUS_DUPLICATE) return status;
     }
-    bool is_in_place = clauses->algorithm_kind != ALTER_INSTANT &&
+    bool is_in_place = clauses->algorithm_kind != ALTER_INSTANT && !alter->adds_foreign_key &&
                        alter_rebuild_obstacle(alter, definition) == NULL;
     bool is_accepted =
         status == STATUS_DUPLICATE || is_in_place || clauses->algorithm_kind == ALTER_DEFAULT;

@@ -17,6 +17,7 @@
  */
 #include "base/grow.h"
 #include "sql/ddl/rebuild.h"
+#include "sql/dml/foreign_key.h"
 
 #define SEGMENT_KEYS_MAX  32768u
 #define SEGMENT_BYTES_MAX (2 * MIB)
@@ -156,6 +157,20 @@ static enum status check_refused(struct rebuild_step *step, const struct write_s
     return status == STATUS_END ? STATUS_LOCK_NOWAIT : status;
 }
 
+/* Locks the parents of the images under the ALTER's new foreign keys. The first pass leaves that to
+ * a validation without locks, because a busy parent would keep its chunks from succeeding. */
+static enum status lock_parents(struct rebuild_step *step, const struct write_spec *spec) {
+    const struct table_definition *successor = step->successor->definition;
+    uint32_t violated;
+    if (step->rebuild->is_first_pass) return STATUS_OK;
+    enum status status =
+        dml_parents_lock(step->txn, step->rebuild->session->schema, spec, step->arena, &violated);
+    if (status != STATUS_NOT_FOUND) return status;
+    return diagnostics_error(&step->diagnostics, ER_NO_REFERENCED_ROW_2,
+                             foreign_key_text(successor, step->old->definition->name,
+                                              &successor->foreign_keys[violated], step->arena));
+}
+
 static enum status chunk_insert_images(struct rebuild_step *step, const struct chunk *chunk) {
     if (chunk->write_count == 0) return STATUS_OK;
     uint8_t *is_there = arena_alloc_zeroed(step->arena, chunk->write_count);
@@ -164,6 +179,8 @@ static enum status chunk_insert_images(struct rebuild_step *step, const struct c
     struct write_spec spec = {.table = step->successor, .writes = chunk->writes};
     for (uint32_t i = 0; i < chunk->write_count; i++)
         if (!is_there[i]) chunk->writes[spec.count++] = chunk->writes[i];
+    status = lock_parents(step, &spec);
+    if (status != STATUS_OK) return status;
     status = txn_write(step->txn, &spec, step->arena);
     if (status == STATUS_LOCK_NOWAIT) return check_refused(step, &spec);
     if (status != STATUS_DUPLICATE) return status;

@@ -301,9 +301,10 @@ MUST_USE enum status ddl_copy_same_columns(struct session *session, const struct
 struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alter,
                                                      const struct table_definition *wanted);
 /* Checks all rows of the table against its constraints that are not validated yet. Fails with
- * ER_NO_REFERENCED_ROW_2 (1452) or ER_CHECK_CONSTRAINT_VIOLATED (3819). */
+ * ER_NO_REFERENCED_ROW_2 (1452) or ER_CHECK_CONSTRAINT_VIOLATED (3819). `shown` is the table's
+ * name in the message. */
 MUST_USE enum status ddl_validation_run(struct session *session, const struct table *table,
-                                        uint64_t *row_count_out);
+                                        struct slice shown, uint64_t *row_count_out);
 
 /* Adds the columns of CREATE TABLE .. SELECT, both the declared ones and those of the query. */
 MUST_USE enum status ddl_select_columns(struct ddl_table *table,

@@ -50,20 +50,34 @@ static bool default_is_repeatable(const struct column_definition *column, struct
     return parse_expression(arena, &input, &result) == STATUS_OK && is_repeatable(result.expr);
 }
 
-/* Returns whether the old primary key can be read as a hidden row id (struct conversion). */
-static bool key_fits_row_id(const struct table_definition *old, struct arena *arena) {
-    const struct row_layout *layout = row_layout_of_table(old, arena);
-    uint32_t bytes = key_layout_of_index(old, 0, layout, KEY_INDEX_PARTS, arena)->fixed_bytes;
-    return bytes > 0 && bytes <= sizeof(uint64_t);
+/* Returns the reason why the statement's new foreign keys cannot be added online, or NULL. Their
+ * parents must exist apart from the new table, and the cut-over must be able to lock them. */
+static const char *foreign_key_obstacle(const struct ddl_alter *alter,
+                                        const struct table_definition *definition) {
+    if (!alter->adds_foreign_key) return NULL;
+    if (table_lock_is_held(alter->table.session))
+        return "Adding foreign keys under LOCK TABLES requires a lock";
+    for (uint32_t i = alter->table.kept_foreign_key_count; i < definition->foreign_key_count; i++) {
+        const struct foreign_key_definition *key = &definition->foreign_keys[i];
+        if (slice_equal(key->database, alter->old->database) &&
+            slice_equal(key->table, alter->old->name))
+            return "Adding a foreign key that references its own table requires a lock";
+    }
+    return NULL;
+}
+
+bool alter_rebuild_keeps_order(const struct ddl_alter *alter,
+                               const struct table_definition *definition) {
+    struct arena *arena = alter->table.arena;
+    const struct row_layout *layout = row_layout_of_table(alter->old, arena);
+    return table_row_id_column(definition) < 0 ||
+           image_key_is_number(key_layout_of_index(alter->old, 0, layout, KEY_INDEX_PARTS, arena));
 }
 
 const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
                                    const struct table_definition *definition) {
     struct arena *arena = alter->table.arena;
     if (alter->order != NULL) return "ORDER BY requires a lock";
-    if (alter->adds_foreign_key) return "Adding foreign keys needs foreign_key_checks=OFF";
-    if (table_row_id_column(definition) >= 0 && !key_fits_row_id(alter->old, arena))
-        return "Dropping a primary key is not allowed without also adding a new primary key";
     for (uint32_t i = 0; i < table_visible_column_count(definition); i++) {
         const struct column_definition *column = &definition->columns[i];
         if (alter->sources[i] >= 0) continue;
@@ -72,7 +86,7 @@ const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
         if (!default_is_repeatable(column, arena))
             return "Adding a column with a non-deterministic default requires a lock";
     }
-    return NULL;
+    return foreign_key_obstacle(alter, definition);
 }
 
 /* ---- the request ---- */
@@ -89,6 +103,19 @@ static const int32_t *sources_of(const struct ddl_alter *alter,
     if (table_row_id_column(definition) >= 0)
         sources[table_row_id_column(definition)] = table_row_id_column(alter->old);
     return sources;
+}
+
+/* Returns the definition's foreign keys, of which the new ones await their validation. */
+static const struct foreign_key_definition *
+foreign_keys_of(const struct ddl_alter *alter, const struct table_definition *definition) {
+    struct foreign_key_definition *keys = arena_array(
+        alter->table.arena, struct foreign_key_definition, definition->foreign_key_count);
+    for (uint32_t i = 0; i < definition->foreign_key_count; i++) {
+        keys[i] = definition->foreign_keys[i];
+        if (alter->adds_foreign_key && i >= alter->table.kept_foreign_key_count)
+            keys[i].state = CONSTRAINT_UNVALIDATED;
+    }
+    return keys;
 }
 
 static void conversion_set_zone(struct conversion *conversion, struct session *session) {
@@ -127,6 +154,7 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
     successor->conversion = conversion_encode(&conversion, alter->table.arena);
     struct table_definition request = *definition;
     request.successor = successor;
+    request.foreign_keys = foreign_keys_of(alter, definition);
     return request;
 }
 
@@ -239,11 +267,10 @@ static enum status cut_over_work(struct rebuild_step *step, void *context) {
 }
 
 /* Locks the table and examines the successor. The lock stays only if the successor is ready. */
-static enum status cut_over_try(struct rebuild *rebuild, const struct table_access *table,
+static enum status cut_over_try(struct rebuild *rebuild, const struct ddl_lock *lock,
                                 struct cut_over *cut_over) {
     struct session *session = rebuild->session;
-    enum status status =
-        table_lock_take_again(session, &(struct ddl_lock){DDL_LOCK_ONLINE, table, 1});
+    enum status status = table_lock_take_again(session, lock);
     if (status != STATUS_OK) return ddl_refused(session, status);
     status = rebuild_step_run(rebuild, cut_over_work, cut_over);
     if (status != STATUS_OK || cut_over->state != CUT_OVER_READY) table_lock_give_back(session);
@@ -251,13 +278,13 @@ static enum status cut_over_try(struct rebuild *rebuild, const struct table_acce
 }
 
 /* Repeats the cut-over until the successor is ready. It then returns OK with the table locked. */
-static enum status cut_over_run(struct rebuild *rebuild, const struct table_access *table,
+static enum status cut_over_run(struct rebuild *rebuild, const struct ddl_lock *lock,
                                 struct cut_over *cut_over) {
     struct session *session = rebuild->session;
     struct waiter *waiter = session->waiter;
     uint64_t unsettled_us = 0;
     for (uint32_t incomplete_count = 0; incomplete_count < CUT_OVERS_MAX;) {
-        enum status status = cut_over_try(rebuild, table, cut_over);
+        enum status status = cut_over_try(rebuild, lock, cut_over);
         if (status != STATUS_OK || cut_over->state == CUT_OVER_READY) return status;
         if (cut_over->state == CUT_OVER_INCOMPLETE) {
             incomplete_count++;
@@ -280,6 +307,35 @@ static enum status cut_over_run(struct rebuild *rebuild, const struct table_acce
 
 /* ---- the statement ---- */
 
+/* Returns the lock of the cut-over. It includes the parents of new foreign keys, whose writers
+ * treat the successor differently from a finished table (MIRROR-5). */
+static struct ddl_lock lock_of(const struct ddl_alter *alter, const struct table *successor) {
+    struct arena *arena = alter->table.arena;
+    const uint32_t count = successor == NULL ? 0 : successor->definition->foreign_key_count;
+    struct table_access *tables = arena_array(arena, struct table_access, count + 1);
+    tables[0] = (struct table_access){alter->old->database, alter->old->name, TABLE_LOCK_WRITE};
+    for (uint32_t i = 0; i < count; i++) {
+        const struct foreign_key_definition *key = &successor->definition->foreign_keys[i];
+        tables[i + 1] = (struct table_access){arena_copy(arena, key->database),
+                                              arena_copy(arena, key->table), TABLE_LOCK_WRITE};
+    }
+    return (struct ddl_lock){DDL_LOCK_ONLINE, tables, count + 1};
+}
+
+/* Checks the images of the first pass against the new foreign keys, at one snapshot. A transaction
+ * may have removed a parent before those images existed, so the check first waits for the open
+ * transactions. Later ones leave no image without a parent (MIRROR-5). */
+static enum status validate_parents(struct rebuild *rebuild, const struct ddl_lock *lock) {
+    struct session *session = rebuild->session;
+    uint64_t row_count;
+    if (lock->table_count == 1) return STATUS_OK;
+    enum status status = table_lock_take_again(session, lock);
+    if (status != STATUS_OK) return ddl_refused(session, status);
+    table_lock_give_back(session);
+    return ddl_validation_run(session, schema_table_by_id(session->schema, rebuild->successor_id),
+                              lock->tables[0].table, &row_count);
+}
+
 static enum status check_stale(struct rebuild_step *step, void *context) {
     struct session *session = step->rebuild->session;
     (void)context;
@@ -287,10 +343,11 @@ static enum status check_stale(struct rebuild_step *step, void *context) {
 }
 
 /* Turns the failure of a backfill into that of the statement. A stale image can look like a
- * duplicate, so the ALTER then starts again instead of reporting it. */
+ * duplicate or an orphan, so the ALTER then starts again instead of reporting it. */
 static enum status failure_of(struct rebuild *rebuild, enum status status) {
     struct session *session = rebuild->session;
-    if (session->frame->diagnostics->error.number == ER_DUP_ENTRY &&
+    const uint16_t error = session->frame->diagnostics->error.number;
+    if ((error == ER_DUP_ENTRY || error == ER_NO_REFERENCED_ROW_2) &&
         rebuild_step_run(rebuild, check_stale, NULL) == STATUS_OLD_SCHEMA)
         status = STATUS_OLD_SCHEMA;
     if (status == STATUS_OLD_SCHEMA || status == STATUS_UNSUPPORTED)
@@ -302,7 +359,7 @@ enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t successor
                                uint64_t *row_count_out) {
     struct session *session = alter->table.session;
     const struct table_definition *old = alter->old;
-    const struct table_access table = {old->database, old->name, TABLE_LOCK_WRITE};
+    const struct ddl_lock lock = lock_of(alter, schema_table_by_id(session->schema, successor_id));
     struct rebuild rebuild = {.session = session,
                               .old_id = old->id,
                               .successor_id = successor_id,
@@ -313,7 +370,8 @@ enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t successor
     session_stage_begin(session, STAGE_COPY, old);
     enum status status = backfill_table(&rebuild);
     rebuild.is_first_pass = false;
-    if (status == STATUS_OK) status = cut_over_run(&rebuild, &table, &cut_over);
+    if (status == STATUS_OK) status = validate_parents(&rebuild, &lock);
+    if (status == STATUS_OK) status = cut_over_run(&rebuild, &lock, &cut_over);
     if (status != STATUS_OK) return failure_of(&rebuild, status);
     *row_count_out = cut_over.row_count;
     return STATUS_OK;

@@ -75,6 +75,7 @@ struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alt
 struct validation {
     struct session *session;
     const struct table *table;
+    struct slice shown_table; /* The table's name in error messages. */
     struct txn *txn;
     struct arena batch_arena;
     struct eval_context eval; /* Its slots hold the columns of the current row. */
@@ -162,9 +163,9 @@ static enum status validate_foreign_key(struct validation *validation, uint32_t 
     if (status == STATUS_OK) return validation_yield(validation);
     if (status != STATUS_NOT_FOUND) return validation_refused(validation, status);
     const struct frame *frame = validation->session->frame;
-    return diagnostics_error(
-        frame->diagnostics, ER_NO_REFERENCED_ROW_2,
-        foreign_key_text(definition, definition->name, constraint.foreign_key, frame->arena));
+    return diagnostics_error(frame->diagnostics, ER_NO_REFERENCED_ROW_2,
+                             foreign_key_text(definition, validation->shown_table,
+                                              constraint.foreign_key, frame->arena));
 }
 
 static enum status validate_batch(struct validation *validation, const struct scan_batch *batch) {
@@ -202,8 +203,8 @@ static enum status validate_table(struct validation *validation) {
 }
 
 enum status ddl_validation_run(struct session *session, const struct table *table,
-                               uint64_t *row_count_out) {
-    struct validation validation = {.session = session, .table = table};
+                               struct slice shown, uint64_t *row_count_out) {
+    struct validation validation = {.session = session, .table = table, .shown_table = shown};
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                         .kind = TXN_EXPLICIT,
                                         .access = TXN_READ_ONLY,

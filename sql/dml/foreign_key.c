@@ -68,7 +68,16 @@ static void open_children(struct dml_foreign_keys *foreign_keys) {
             &foreign_keys->children[foreign_keys->child_count];
         bool is_resolved = child != NULL && foreign_key_resolve_tables(
                                                 schema, child, child_key->foreign_key, constraint);
-        if (is_resolved) foreign_keys->batches[foreign_keys->child_count++] = NULL;
+        if (!is_resolved) continue;
+        if ((child->definition->options & TABLE_HIDDEN) == 0 ||
+            constraint->foreign_key->state == CONSTRAINT_PUBLIC) {
+            foreign_keys->batches[foreign_keys->child_count++] = NULL;
+            continue;
+        }
+        if (foreign_keys->successors == NULL)
+            foreign_keys->successors =
+                arena_array(arena, struct resolved_foreign_key, table->child_key_count);
+        foreign_keys->successors[foreign_keys->successor_count++] = *constraint;
     }
 }
 
@@ -302,17 +311,38 @@ static enum status parent_lookups_finish(struct dml_foreign_keys *foreign_keys,
     return STATUS_OK;
 }
 
-enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *constraint,
-                             const struct write_spec *spec, struct arena *arena) {
+static enum status parents_read(struct txn *txn, const struct resolved_foreign_key *constraint,
+                                const struct write_spec *spec, enum lock_mode lock_mode,
+                                struct arena *arena) {
     enum status status = STATUS_OK;
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
         struct parent_lookup lookup;
         parent_keys(&lookup, constraint, &piece, arena);
-        status = parent_open(txn, &lookup, LOCK_NONE);
+        status = parent_open(txn, &lookup, lock_mode);
         if (status == STATUS_OK) status = parent_lookup_finish(&lookup);
         lookups_close(&lookup, 1);
         if (status == STATUS_OK && lacks_parent(&lookup)) status = STATUS_NOT_FOUND;
+    }
+    return status;
+}
+
+enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *constraint,
+                             const struct write_spec *spec, struct arena *arena) {
+    return parents_read(txn, constraint, spec, LOCK_NONE, arena);
+}
+
+enum status dml_parents_lock(struct txn *txn, const struct schema *schema,
+                             const struct write_spec *spec, struct arena *arena,
+                             uint32_t *violated_out) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < spec->table->definition->foreign_key_count && status == STATUS_OK;
+         i++) {
+        struct resolved_foreign_key constraint;
+        if (!foreign_key_resolve_tables(schema, spec->table, i, &constraint))
+            constraint.parent = NULL;
+        status = parents_read(txn, &constraint, spec, LOCK_SHARED, arena);
+        *violated_out = i;
     }
     return status;
 }

@@ -32,6 +32,12 @@ MUST_USE enum status dml_foreign_keys_filter(struct dml_foreign_keys *foreign_ke
 MUST_USE enum status dml_parents_find(struct txn *txn,
                                       const struct resolved_foreign_key *constraint,
                                       const struct write_spec *spec, struct arena *arena);
+/* Takes shared locks on the parents that the writes need under all of their table's foreign keys.
+ * Returns NOT_FOUND, with the position of the foreign key, if one is missing. It reports no error.
+ */
+MUST_USE enum status dml_parents_lock(struct txn *txn, const struct schema *schema,
+                                      const struct write_spec *spec, struct arena *arena,
+                                      uint32_t *violated_out);
 /* Returns whether the table references itself, so that one row of a batch may be the parent of
  * another. */
 bool dml_is_self_referencing(const struct dml_foreign_keys *foreign_keys);

@@ -7,6 +7,7 @@
 #include "row/text/collation.h"
 #include "row/type/convert.h"
 #include "sql/dml/foreign_key_private.h"
+#include "sql/dml/image.h"
 
 #define DEPTH_MAX 15
 
@@ -206,6 +207,50 @@ bool dml_children_follow_singly(const struct dml_foreign_keys *foreign_keys,
     return false;
 }
 
+/* Deletes the images in `batch` that reference one of the keys. */
+static enum status images_delete(struct dml_foreign_keys *foreign_keys,
+                                 const struct lookup_keys *keys, const struct scan_batch *batch) {
+    struct arena *arena = foreign_keys->arena;
+    const struct arena_mark mark = arena_mark(arena);
+    struct row_write *writes = arena_array(arena, struct row_write, batch->count);
+    struct write_spec spec = {.table = keys->constraint->child, .writes = writes};
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct scan_row *row = &batch->rows[i];
+        struct lookup_match match = lookup_keys_match(keys, row->ordinal, row->bytes, arena);
+        if (match.first < match.end)
+            writes[spec.count++] = (struct row_write){.kind = ROW_DELETE, .old_row = row->bytes};
+    }
+    enum status status = txn_write(foreign_keys->execution->context->txn, &spec, arena);
+    arena_release(arena, &mark);
+    return status;
+}
+
+/* Removes the images whose parents the writes have deleted or changed (MIRROR-5). */
+static enum status successor_follow(struct dml_foreign_keys *foreign_keys,
+                                    const struct resolved_foreign_key *constraint,
+                                    const struct write_spec *spec) {
+    const struct exec_context *context = foreign_keys->execution->context;
+    struct lookup_keys keys;
+    struct scan *scan;
+    struct scan_batch batch;
+    keys_of_children(foreign_keys, constraint, spec, &keys);
+    if (keys.position_count == 0) return STATUS_OK;
+    struct scan_spec wanted = lookup_keys_scan(&keys, 0, keys.position_count, foreign_keys->arena);
+    wanted.lock_mode = LOCK_EXCLUSIVE;
+    wanted.wait_policy = WAIT_NOWAIT;
+    wanted.flags = 0;
+    txn_begin_attempt(context->txn);
+    enum status status = scan_open(context->txn, &wanted, foreign_keys->arena, &scan);
+    if (status == STATUS_OK) {
+        while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK)
+            status = images_delete(foreign_keys, &keys, &batch);
+        scan_close(scan);
+    }
+    txn_end_attempt(context->txn);
+    if (!image_is_refusal(context->txn, status)) return status == STATUS_END ? STATUS_OK : status;
+    return image_mark_stale(context->cluster, context->waiter, constraint->child);
+}
+
 enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
                                  const struct write_spec *spec) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
@@ -224,7 +269,10 @@ enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
                                  : children_refuse(foreign_keys, constraint, &keys, error);
         if (status != STATUS_OK) return status;
     }
-    return STATUS_OK;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < foreign_keys->successor_count && status == STATUS_OK; i++)
+        status = successor_follow(foreign_keys, &foreign_keys->successors[i], spec);
+    return status;
 }
 
 enum status dml_children_restrict_early(const struct dml_sending *sending,

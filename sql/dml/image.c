@@ -15,6 +15,8 @@
 #include "sql/function/function.h"
 
 #define CONVERSION_FIXED_BYTES_MAX 80
+/* The largest row id that is derived from a dropped primary key. It leaves room for new rows. */
+#define ROW_ID_MAX (UINT64_MAX - (UINT64_C(1) << 48))
 /* Nothing draws from the row id counter of a successor before the cut-over, so the counter serves
  * as a durable flag. This value marks the successor as stale. */
 #define STALE_ROW_ID (UINT64_C(1) << 40)
@@ -179,15 +181,22 @@ const struct table *image_successor(const struct image_maker *maker) {
 
 /* ---- columns ---- */
 
-/* Derives a row id from the old primary key. Keys compare as bytes, so the rows keep their order.
- */
+bool image_key_is_number(const struct key_layout *key) {
+    return key->fixed_bytes > 0 && key->fixed_bytes <= sizeof(uint64_t);
+}
+
+/* Derives a row id from the old primary key. Keys compare as bytes, so the rows keep their order if
+ * the key can be read as a number. A longer key is hashed. */
 static enum status row_id_of_key(struct image_maker *maker, struct slice row, struct value *out) {
     struct buffer key = buffer_of(maker->eval.arena);
     uint64_t id = 0;
     key_of_row(maker->old->index_keys[0], row, &key);
-    for (size_t i = 0; i < key.size; i++) id = id << 8 | key.data[i];
+    if (image_key_is_number(maker->old->index_keys[0]))
+        for (size_t i = 0; i < key.size; i++) id = id << 8 | key.data[i];
+    else
+        id = key_hash(buffer_slice(&key)) >> 1;
     *out = value_of_uint(id);
-    return key.size <= sizeof id && id <= IMAGE_ROW_ID_MAX ? STATUS_OK : STATUS_UNSUPPORTED;
+    return id <= ROW_ID_MAX ? STATUS_OK : STATUS_UNSUPPORTED;
 }
 
 static bool is_zero(const struct value *value) {
@@ -310,10 +319,17 @@ enum status image_key(struct image_maker *maker, struct slice row, struct arena 
 }
 
 enum status image_report_duplicate(struct image_maker *maker, const struct txn_error *error) {
+    if (error->index == 0 && maker->row_id_column >= 0) return STATUS_UNSUPPORTED;
     return dml_duplicate_error(&maker->execution, error, maker->copy.shown_table);
 }
 
 /* ---- stale successors ---- */
+
+bool image_is_refusal(const struct txn *txn, enum status status) {
+    if (txn_is_over(txn)) return false;
+    return status == STATUS_LOCK_NOWAIT || status == STATUS_DUPLICATE || status == STATUS_FULL ||
+           status == STATUS_TOO_LARGE || status == STATUS_NOT_FOUND || status == STATUS_OLD_SCHEMA;
+}
 
 enum status image_mark_stale(struct cluster *cluster, struct waiter *waiter,
                              const struct table *successor) {

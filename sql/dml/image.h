@@ -10,13 +10,10 @@
 
 #include "sql/dml/private.h"
 
-/* The largest row id that is derived from a dropped primary key. It leaves room for new rows. */
-#define IMAGE_ROW_ID_MAX (UINT64_MAX - (UINT64_C(1) << 48))
-
 /* Everything besides the two definitions that an image depends on. */
 struct conversion {
     /* For each column of the successor, the old column that fills it, or -1. A new hidden row id
-     * is the old primary key read as a number, so that key must have at most eight bytes. */
+     * is derived from the old primary key. */
     const int32_t *sources;
     uint32_t source_count;
     /* The remaining fields are the start time and the settings of the ALTER's session. */
@@ -31,6 +28,9 @@ struct conversion {
     struct slice zone_offset, zone_rules;
 };
 struct slice conversion_encode(const struct conversion *conversion, struct arena *arena);
+
+/* Returns whether a dropped primary key becomes a row id that keeps the order of the rows. */
+bool image_key_is_number(const struct key_layout *key);
 
 /* The state for computing the images of one table's rows. */
 struct image_maker;
@@ -57,10 +57,14 @@ MUST_USE enum status image_make(struct image_maker *maker, struct slice row, str
  * if the key depends on them, so it may succeed for a row that has no image. */
 MUST_USE enum status image_key(struct image_maker *maker, struct slice row, struct arena *arena,
                                struct slice *key_out);
-/* Reports ER_DUP_ENTRY (1062) for an image, under the name of the old table. */
+/* Reports ER_DUP_ENTRY (1062) for an image, under the name of the old table. Returns UNSUPPORTED
+ * instead if only the hashes of two old keys have collided as row ids. */
 MUST_USE enum status image_report_duplicate(struct image_maker *maker,
                                             const struct txn_error *error);
 
+/* Returns whether a request has failed only because of the successor, so that the writer's own
+ * statement can go on. */
+bool image_is_refusal(const struct txn *txn, enum status status);
 /* A writer marks the successor as stale if it cannot delete an image that may be outdated. The
  * ALTER then has to start again (MIRROR-3). The mark is durable when the call returns. */
 MUST_USE enum status image_mark_stale(struct cluster *cluster, struct waiter *waiter,

@@ -15,8 +15,12 @@
  *       ALTER checks that mark before it trusts the successor.
  *   (MIRROR-4) The writes are mirrored in pieces, within which no row and no image key occurs
  *       twice. All lookups of a piece can thus precede its writes.
+ *   (MIRROR-5) If the ALTER adds a foreign key, a row without a parent does not fit. The writer of
+ *       a row locks the parent as it would after the ALTER. The writer that removes a parent
+ *       deletes the images of its children (foreign_key_action.c).
  */
 #include "base/hash.h"
+#include "sql/dml/foreign_key.h"
 #include "sql/dml/image.h"
 
 #define PIECE_WRITES_MAX 1000u
@@ -193,6 +197,10 @@ static enum status piece_try(struct mirror_piece *piece, enum piece_part part) {
         if (old.size + image.size > 0)
             writes[spec.count++] = (struct row_write){.kind = kind, .row = image, .old_row = old};
     }
+    uint32_t violated;
+    if (status == STATUS_OK)
+        status = dml_parents_lock(txn, piece->mirror->execution->context->schema, &spec, arena,
+                                  &violated);
     if (status == STATUS_OK) status = txn_write(txn, &spec, arena);
     if (status == STATUS_OK)
         txn_end_attempt(txn);
@@ -216,11 +224,22 @@ static enum status piece_write(struct mirror_piece *piece, enum piece_part part)
     }
 }
 
-/* Returns whether only the successor has refused, so that the statement itself can go on. */
 static bool is_refusal(const struct dml_mirror *mirror, enum status status) {
-    if (txn_is_over(mirror->execution->context->txn)) return false;
-    return status == STATUS_LOCK_NOWAIT || status == STATUS_DUPLICATE || status == STATUS_FULL ||
-           status == STATUS_TOO_LARGE || status == STATUS_OLD_SCHEMA;
+    return image_is_refusal(mirror->execution->context->txn, status);
+}
+
+/* Waits for the parents of all new images, as a write to the new table would (MIRROR-5). */
+static enum status piece_await_parents(struct mirror_piece *piece) {
+    const struct exec_context *context = piece->mirror->execution->context;
+    struct arena *arena = piece->mirror->piece_arena;
+    struct row_write *writes = arena_array(arena, struct row_write, piece->count);
+    struct write_spec spec = {.table = image_successor(piece->mirror->maker), .writes = writes};
+    uint32_t violated;
+    for (uint32_t i = 0; i < piece->count; i++)
+        if (piece->changes[i].image.size > 0)
+            writes[spec.count++] =
+                (struct row_write){.kind = ROW_INSERT, .row = piece->changes[i].image};
+    return dml_parents_lock(context->txn, context->schema, &spec, arena, &violated);
 }
 
 /* Writes the piece. If the successor refuses it, the deletes are repeated alone. The inserts may
@@ -230,7 +249,8 @@ static enum status piece_send(struct mirror_piece *piece) {
     if (!is_refusal(piece->mirror, status)) return status;
     status = piece_write(piece, PIECE_DELETES);
     if (status != STATUS_OK) return status;
-    status = piece_write(piece, PIECE_INSERTS);
+    status = piece_await_parents(piece);
+    if (status == STATUS_OK) status = piece_write(piece, PIECE_INSERTS);
     return is_refusal(piece->mirror, status) ? STATUS_OK : status;
 }
 

@@ -184,6 +184,32 @@ def test_a_write_that_does_not_fit_succeeds_and_the_alter_fails(connect, change,
     assert_like_model(client, "COMMENT ''")
 
 
+@pytest.mark.parametrize("writes, number", (
+    (("INSERT INTO {t} VALUES (5001, 0, 99, '')", "DELETE FROM {t} WHERE n = 3", "DELETE FROM owner WHERE n = 3"), None),
+    (("REPLACE INTO owner VALUES (4)", "UPDATE {t} SET n = 200 WHERE id = 1", "REPLACE INTO owner VALUES (200)"), None),
+    (("DELETE FROM owner WHERE n = 3",), 1452),
+    (("UPDATE owner SET n = 300 WHERE n = 3",), 1452),
+    (("UPDATE {t} SET n = 200 WHERE id = 1", "UPDATE {t} SET note = '' WHERE id = 1"), 1452),
+))
+def test_a_new_foreign_key_refuses_no_write_but_admits_no_orphan(connect, writes, number):
+    client, change = connect(), "MODIFY n BIGINT, ADD FOREIGN KEY (n) REFERENCES owner (n)"
+    client("DROP TABLE IF EXISTS t, model, owner", "CREATE TABLE owner (n BIGINT PRIMARY KEY)",
+           "INSERT INTO owner VALUES " + ",".join(f"({n})" for n in range(100)))
+    with rebuilding(connect, change) as alter:
+        on_both(client, *writes)
+    assert (alter.error and alter.error[0]) == number
+    assert number is None or "`test`.`t`, CONSTRAINT `t_ibfk_1`" in alter.error[1]
+    assert_like_model(client, "COMMENT ''" if number else change)
+
+
+def test_a_long_primary_key_is_dropped(connect):
+    client = connect()
+    with rebuilding(connect, "DROP PRIMARY KEY", ", PRIMARY KEY (note, id)") as alter:
+        on_both(client, "UPDATE {t} SET note = 'moved' WHERE id < 9", "UPDATE {t} SET n = 0 WHERE id < 99", "DELETE FROM {t} WHERE n = 3")
+    assert alter.error is None
+    assert_like_model(client, "DROP PRIMARY KEY")
+
+
 def test_a_duplicate_that_is_gone_again_does_not_fail_the_alter(connect):
     client, change = connect(), "DROP PRIMARY KEY, ADD PRIMARY KEY (code)"
     with rebuilding(connect, change) as alter:
