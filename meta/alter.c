@@ -12,6 +12,7 @@
  *     new constraints      follow their indexes (constraint.c)
  */
 #include "meta/job_private.h"
+#include "row/text/collation.h"
 
 /* ---- changes that need no copy of the rows ---- */
 
@@ -47,14 +48,23 @@ static bool column_is_keyed(const struct table_definition *now, uint32_t column)
     return partitioning_has_column(now->partitioning, column);
 }
 
-/* Returns whether the stored values of a column are valid for the type `to`. A column without index
- * keys may also become nullable, because the rows of each row version have their own null bitmap.
- */
+/* Returns whether every string of the type `from` has the same bytes in the collation of `to`. */
+static bool text_is_kept(const struct column_type *from, const struct column_type *to) {
+    if (!column_kind_is_text(from->kind) || from->kind != to->kind) return false;
+    uint8_t before = collation_charset(from->collation)->id;
+    uint8_t after = collation_charset(to->collation)->id;
+    return before == after || (before == CHARSET_UTF8MB3 && after == CHARSET_UTF8MB4);
+}
+
+/* Returns whether the stored values of a column are valid for the type `to`. Nullability and the
+ * collation are part of index keys, so only a column without keys may change them. */
 static bool column_is_kept(const struct table_definition *now, uint32_t column,
                            const struct column_type *to) {
     struct column_type from = now->columns[column].type;
-    if (column_type_is_nullable(to) && !column_is_keyed(now, column))
-        from.flags &= (uint8_t)~COLUMN_NOT_NULL;
+    if (!column_is_keyed(now, column)) {
+        if (column_type_is_nullable(to)) from.flags &= (uint8_t)~COLUMN_NOT_NULL;
+        if (text_is_kept(&from, to)) from.collation = to->collation;
+    }
     return type_is_kept(&from, to) && fixed_width_is_kept(&from, to);
 }
 

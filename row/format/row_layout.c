@@ -176,6 +176,9 @@ struct row_layout *row_layout_of_table(const struct table_definition *table, str
     for (uint32_t i = 0; i < table->column_count; i++) {
         builder_place(&builder, i, &table->columns[i].type, table_slot_of(table, i));
         builder.columns[i].absent_value = value_copy(&table->columns[i].absent_value, arena);
+        /* An ALTER TABLE may have changed the column's collation since the value was recorded. */
+        if (builder.columns[i].absent_value.kind == VALUE_STRING)
+            builder.columns[i].absent_value.collation = builder.columns[i].collation;
     }
     struct row_layout *layout = builder_finish(&builder);
     if (table_row_version(table) > 0) builder_add_former(&builder, table->slots);

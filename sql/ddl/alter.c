@@ -50,10 +50,6 @@ static enum status drop_index(struct ddl_alter *alter, struct slice name) {
     int32_t place = find_index(alter, name);
     if (slice_equal_nocase(name, SLICE_LITERAL("PRIMARY"))) return drop_primary(alter);
     if (place < 0) return no_such(alter, name);
-    if (table->indexes[place].kind == INDEX_INVERTED)
-        alter->changes_full_text = true;
-    else if (ddl_index_has_expression(&table->indexes[place]))
-        alter->needs_copy = true;
     for (uint32_t i = (uint32_t)place + 1; i < table->index_count; i++)
         table->indexes[i - 1] = table->indexes[i];
     table->index_count--;
@@ -303,7 +299,16 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
     return status;
 }
 
-static enum status alter_try(struct session *session, const struct ast_alter_table *ast) {
+static bool only_drops_keys(const struct ast_alters *actions) {
+    for (uint32_t i = 0; i < actions->count; i++)
+        if (actions->items[i].kind != AST_ALTER_DROP_KEY) return false;
+    return true;
+}
+
+/* Makes one attempt at the statement. Sets *leaves_columns_out if hidden columns are left unused.
+ */
+static enum status alter_try(struct session *session, const struct ast_alter_table *ast,
+                             bool *leaves_columns_out) {
     struct ddl_alter alter;
     struct alter_clauses clauses = {0};
     enum status status = alter_clauses_of(session, ast->algorithm, ast->lock, &clauses);
@@ -315,10 +320,12 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
         return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
     }
     alter.validates = ast->validation == AST_YES;
+    alter.only_drops_keys = only_drops_keys(&ast->actions);
     ddl_place_open(&alter, ast->actions.count);
     status = alter_actions(&alter, &ast->actions);
     if (status == STATUS_OK) status = check_new_name(&alter);
     if (status == STATUS_OK) status = alter_send(&alter, &clauses);
+    *leaves_columns_out = alter.leaves_columns;
     bool is_mysql_copy =
         alter.needs_copy || clauses.algorithm_kind == ALTER_COPY || ddl_is_temporary(alter.old);
     if (alter.lowers_counter && !is_mysql_copy) session->frame->answer->affected_rows = 0;
@@ -329,12 +336,23 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
 /* How often a statement starts again after a concurrent schema change (ALTER-2). */
 #define ATTEMPTS_MAX 100
 
+/* Drops the hidden columns of indexes that are gone, by an ALTER TABLE without actions. The
+ * client's statement has already taken effect, so an error is not reported (ALTER-SLOTS-1). */
+static void drop_unused_columns(struct session *session, const struct ast_name *name) {
+    const struct ast_alter_table nothing = {.table = *name};
+    bool leaves_columns;
+    if (alter_try(session, &nothing, &leaves_columns) != STATUS_OK)
+        diagnostics_clear(session->frame->diagnostics);
+}
+
 static enum status alter_run(struct session *session, const struct ast_alter_table *ast) {
     enum status status = STATUS_OLD_SCHEMA;
+    bool leaves_columns = false;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++)
-        status = alter_try(session, ast);
+        status = alter_try(session, ast, &leaves_columns);
     if (status == STATUS_OLD_SCHEMA) return ddl_refused(session, status);
     if (status != STATUS_OK) return status;
+    if (leaves_columns) drop_unused_columns(session, &ast->table);
     session->frame->answer->info = slice_of_text(
         arena_printf(session->frame->arena, "Records: %llu  Duplicates: 0  Warnings: %u",
                      (unsigned long long)session->frame->answer->affected_rows,

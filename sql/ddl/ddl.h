@@ -89,9 +89,11 @@ struct ddl_alter {
     const struct ast_orders *order;   /* The ORDER BY for the copied rows, or NULL. */
     int32_t *sources;       /* For each column, its position in `old`, or -1 if it is new. */
     bool needs_copy;        /* The rows must be rewritten into a new table. */
-    bool changes_full_text; /* A FULLTEXT key is added or dropped, which also requires a copy. */
-    bool validates;         /* The statement has WITH VALIDATION. */
-    bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
+    bool changes_full_text; /* A FULLTEXT key is added, which also requires a copy. */
+    bool only_drops_keys;   /* All actions of the statement are DROP KEY. */
+    bool leaves_columns; /* The hidden columns of the dropped keys stay for now (ALTER-SLOTS-1). */
+    bool validates;      /* The statement has WITH VALIDATION. */
+    bool names_counter;  /* The statement has the option AUTO_INCREMENT = n. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
      * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;

@@ -250,6 +250,15 @@ def test_long_values_give_their_space_back(cluster):
         assert run(cursor, "SELECT id, MD5(kept) FROM files ORDER BY id") == digests
 
 
+def test_a_dropped_functional_index_gives_its_hidden_column_back(cluster):
+    with connect(cluster.port) as connection, connection.cursor() as cursor:
+        run(cursor, "CREATE TABLE padded (id INT, KEY wide ((LPAD(id, 600, '0'))))")
+        cursor.executemany("INSERT INTO padded VALUES (%s)", range(2000))
+        assert stored_bytes(cursor, "padded") > 2000 * 1200
+        assert cursor.execute("DROP INDEX wide ON padded") == 0
+        assert wait_until(lambda: stored_bytes(cursor, "padded") < 2000 * 300, 120)
+
+
 def test_a_table_has_64_row_versions_until_it_is_rebuilt(cluster):
     with connect(cluster.port) as connection, connection.cursor() as cursor:
         run(cursor, "CREATE TABLE busy (id INT PRIMARY KEY, c0 INT)")
