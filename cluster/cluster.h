@@ -295,8 +295,8 @@ struct ddl_change {
     uint16_t partition;      /* For DDL_EXCHANGE_PARTITION, the index of the partition. */
     uint32_t based_on;       /* The schema version with which the change was planned. */
     /* Receives the details of the row copy or validation that the caller must perform when
-     * cluster_ddl returns BUSY. If it is NULL, cluster_ddl backfills new unique indexes itself and
-     * never returns BUSY. */
+     * cluster_ddl returns BUSY. If it is NULL, cluster_ddl never returns BUSY. In either case it
+     * backfills new unique indexes itself. */
     struct ddl_copying *copying;
     /* cluster_ddl adds the rows of its backfills to this counter while it runs. It may be NULL. */
     uint64_t *backfilled_rows;
@@ -338,9 +338,10 @@ MUST_USE enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                                  const struct ddl_change *change);
 /* Continues a change for which cluster_ddl returned BUSY. Pass OK as `outcome` if the rows were
  * copied or validated. Any other status makes the controller roll the change back, and the caller
- * reports that error to the client itself. The return values are those of cluster_ddl. */
+ * reports that error to the client itself. The return values are those of cluster_ddl, and
+ * another BUSY updates *copying. */
 MUST_USE enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
-                                        const struct ddl_copying *copying, enum status outcome);
+                                        struct ddl_copying *copying, enum status outcome);
 
 /* Work that a fiber does at intervals while it waits for the controller to make a schema change.
  * `run` may suspend the fiber. */

@@ -9,6 +9,7 @@
  *     any job                  its tables, their constraints    their parents, the databases of all
  *                                                               these, and the whole dictionary
  *     DROP and RENAME TABLE    old and new names, constraints   the parents
+ *     CREATE and DROP TRIGGER                                   its table
  *     CREATE and ALTER VIEW    its name
  *     DROP DATABASE            the database
  *     a table lock             a locked database or dictionary  the locked tables
@@ -115,17 +116,6 @@ static void claim_definition(struct claimant *claimant, struct slice bytes) {
     claim_constraints(claimant, head.database, bytes);
 }
 
-struct claims claims_of_job(const struct meta_dictionary *dictionary, const struct job *job,
-                            struct arena *arena) {
-    struct claimant claimant = {.dictionary = dictionary, .arena = arena};
-    claim_definition(&claimant, job->current);
-    claim_definition(&claimant, job->target);
-    claim_definition(&claimant, job->partitioned);
-    return claimant_finish(&claimant);
-}
-
-/* ---- the claims of a request ---- */
-
 static void claim_renames(struct claimant *claimant, struct slice renames) {
     struct reader reader = reader_of(renames);
     struct pack_rename rename;
@@ -138,6 +128,18 @@ static void claim_renames(struct claimant *claimant, struct slice renames) {
             claim_constraints(claimant, rename.new_database, table->definition_bytes);
     }
 }
+
+struct claims claims_of_job(const struct meta_dictionary *dictionary, const struct job *job,
+                            struct arena *arena) {
+    struct claimant claimant = {.dictionary = dictionary, .arena = arena};
+    claim_definition(&claimant, job->current);
+    claim_definition(&claimant, job->target);
+    claim_definition(&claimant, job->partitioned);
+    claim_renames(&claimant, job->rename);
+    return claimant_finish(&claimant);
+}
+
+/* ---- the claims of a request ---- */
 
 static void claim_partitioned(struct claimant *claimant, struct slice request) {
     struct reader reader = reader_of(request);
@@ -167,6 +169,7 @@ static void claim_request(struct claimant *claimant, const struct ddl *ddl) {
     case DDL_REBUILD_TABLE:
         claim_table(claimant, ddl->database, ddl->name);
         claim_constraints(claimant, ddl->database, ddl->definition);
+        claim_renames(claimant, ddl->rename);
         return;
     case DDL_EXCHANGE_PARTITION:
         claim_table(claimant, ddl->database, ddl->name);
@@ -184,8 +187,8 @@ static void claim_request(struct claimant *claimant, const struct ddl *ddl) {
         if (object_is_view(ddl->name, &view))
             claim(claimant, key_of(OF_TABLE, ddl->database, view), CLAIM_EXCLUSIVE);
         return;
+    case DDL_REQUIRE_TABLE: claim(claimant, key_of(OF_TABLE, ddl->database, ddl->name), 0); return;
     case DDL_LIST:
-    case DDL_REQUIRE_TABLE:
     case DDL_CREATE_DATABASE:
     case DDL_DROP_OBJECT:
     case DDL_FILLED:

@@ -5,13 +5,12 @@
  * unused foreign key is on a new column in which all rows are NULL. A trusted constraint needs no
  * validation. meta/README.md explains why no violating row can remain.
  *
- *     its index   write-only      public                                            public
+ *     its index   write-only      built                                             public
  *     unproven    absent     -->  unproven --(two waits, then validation)---------> public
- *     unused      unused     -->  unused   ---------------------------------------> public
- *     trusted     absent     -->  public
+ *     unused      absent     -->  unused   ---------------------------------------> public
+ *     trusted     absent     -----------------------------------------------------> public
  *
- *   (CONSTRAINT-1) No statement has to search for child rows before their index is public. An
- *       unused foreign key appears earlier, together with its column, but it has no child rows.
+ *   (CONSTRAINT-1) No statement has to search for child rows before their index is complete.
  *   (CONSTRAINT-2) Shards know nothing about constraints. A step that changes only constraints is
  *       not sent to the shards, so it waits for no transaction and blocks no writer.
  *   (CONSTRAINT-3) When no statement uses the previous schema version any more, the controller
@@ -27,23 +26,8 @@
 
 /* ---- steps ---- */
 
-bool constraints_step(struct table_definition *next, const struct table_definition *now,
-                      const struct table_definition *target, struct arena *arena) {
-    bool is_unused = table_has_constraint(target, CONSTRAINT_UNUSED);
-    bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNVALIDATED);
-    if (!alter_has_indexes(next, target)) {
-        /* Hold new constraints back until their indexes are fully built, because enforcing a
-         * foreign key searches its index (CONSTRAINT-1). */
-        if (!is_unused) *next = table_without_pending(next, arena);
-    } else if (is_trusted ||
-               (table_has_pending_constraints(now) && alter_has_indexes(now, target))) {
-        *next = table_with_pending(next, arena);
-    }
-    return table_has_pending_constraints(now) != table_has_pending_constraints(next);
-}
-
 static struct slice bytes_of_rest(const struct table_definition *definition, struct arena *arena) {
-    struct table_definition rest = *definition;
+    struct table_definition rest = stored_for_shards(definition, arena);
     rest.schema_version = 0;
     rest.check_count = rest.foreign_key_count = 0;
     return job_definition_bytes(&rest, arena);

@@ -1,8 +1,10 @@
 /* ddl.c: translates a DDL request into changes of the data dictionary.
  *
- * Databases, objects (such as views, routines and accounts), renames and drops affect only the
+ * Databases, renames, drops and objects such as views and accounts (ddl_list.c) affect only the
  * dictionary, so a single decision completes them. A change in which the shards take part starts a
- * schema change job (job.c).
+ * schema change job (job.c). The RENAME TO of such a change is checked here when the job begins,
+ * and made in the decision that commits the job. The job's claims keep it valid in between
+ * (CLAIM-1).
  *
  * A request that is refused adds nothing to the decision.
  */
@@ -16,6 +18,7 @@ struct ddl_run {
     struct decision *decision;
     const struct meta_dictionary *dictionary;
     const struct ddl *ddl;
+    struct slice renames;  /* The request's list of struct pack_rename. */
     uint32_t *refused_out; /* Tells the requester which rename of a RENAME failed. */
 };
 
@@ -153,7 +156,7 @@ static void rename_in_children(const struct ddl_run *run, const struct renames *
 /* Returns how many bytes the RENAME rewrites, counting its tables, their child tables, triggers and
  * views. */
 static uint64_t rename_bytes(const struct ddl_run *run, const struct renames *renames) {
-    uint64_t cursor = 0, bytes = run->ddl->definition.size;
+    uint64_t cursor = 0, bytes = run->renames.size;
     struct arena scratch;
     for (uint32_t i = 0; i < renames->count; i++)
         bytes += renames->tables[i].table->definition_bytes.size;
@@ -195,7 +198,7 @@ static const struct meta_object *object_named(const struct ddl_run *run, struct 
 /* Returns whether a trigger or view of the RENAME was created, dropped or changed after the
  * requester read it. The RENAME would overwrite that change. */
 static bool rename_is_outdated(const struct ddl_run *run) {
-    struct reader reader = reader_of(run->ddl->definition);
+    struct reader reader = reader_of(run->renames);
     struct pack_rename rename;
     while (unpack_rename(&reader, &rename)) {
         if (rename.object_name.size == 0) continue;
@@ -212,14 +215,14 @@ static bool rename_is_outdated(const struct ddl_run *run) {
 /* Renames the triggers and views. All old names are dropped before any new name is written, because
  * two tables may swap their names. */
 static void rename_objects(const struct ddl_run *run) {
-    struct reader reader = reader_of(run->ddl->definition);
+    struct reader reader = reader_of(run->renames);
     struct pack_rename rename;
     struct arena *arena = run->decision->arena;
     while (unpack_rename(&reader, &rename))
         if (rename.object.size > 0)
             decision_drop_object(run->decision,
                                  object_key(arena, rename.database, rename.object_name));
-    reader = reader_of(run->ddl->definition);
+    reader = reader_of(run->renames);
     while (unpack_rename(&reader, &rename)) {
         if (rename.object.size == 0) continue;
         struct slice key = object_key(arena, rename.database, rename.new_object_name);
@@ -229,12 +232,12 @@ static void rename_objects(const struct ddl_run *run) {
     }
 }
 
-/* Renames tables in the dictionary only. Shards identify tables by id, so they keep their
- * definitions and schema versions. */
-static enum status ddl_rename_table(const struct ddl_run *run) {
+/* Checks the request's renames. Collects the renamed tables in `renames`, and returns their new
+ * definitions in *bytes_out. */
+static enum status rename_check(const struct ddl_run *run, struct renames *renames,
+                                struct slice **bytes_out) {
     struct arena *arena = run->decision->arena;
-    struct renames *renames = arena_new(arena, struct renames);
-    struct reader reader = reader_of(run->ddl->definition);
+    struct reader reader = reader_of(run->renames);
     struct pack_rename rename;
     enum status status = STATUS_OK;
     for (; status == STATUS_OK && unpack_rename(&reader, &rename); ++*run->refused_out)
@@ -246,7 +249,18 @@ static enum status ddl_rename_table(const struct ddl_run *run) {
     for (uint32_t i = 0; i < renames->count && status == STATUS_OK; i++)
         status = rename_encode(run, renames, i, &bytes[i]);
     if (status != STATUS_OK) return status;
-    if (rename_is_outdated(run)) return STATUS_OLD_SCHEMA;
+    *bytes_out = bytes;
+    return rename_is_outdated(run) ? STATUS_OLD_SCHEMA : STATUS_OK;
+}
+
+/* Renames tables in the dictionary only. Shards identify tables by id, so they keep their
+ * definitions and schema versions. */
+static enum status ddl_rename_table(const struct ddl_run *run) {
+    struct arena *arena = run->decision->arena;
+    struct renames *renames = arena_new(arena, struct renames);
+    struct slice *bytes;
+    enum status status = rename_check(run, renames, &bytes);
+    if (status != STATUS_OK) return status;
     decision_next_version(run->decision);
     for (uint32_t i = 0; i < renames->count; i++) {
         const struct meta_table *table = renames->tables[i].table;
@@ -259,6 +273,63 @@ static enum status ddl_rename_table(const struct ddl_run *run) {
     return STATUS_OK;
 }
 
+/* Returns a definition as it is after the one rename in `renames`, or an empty slice if that does
+ * not change it. */
+static struct slice bytes_after_rename(const struct renames *renames, struct slice bytes,
+                                       struct arena *arena) {
+    const struct renamed *renamed = &renames->tables[0];
+    struct table_head head;
+    if (bytes.size == 0 || table_read_head(bytes, &head) != STATUS_OK) return SLICE_EMPTY;
+    bool is_own = slice_equal(head.database, renamed->table->database) &&
+                  slice_equal(head.name, renamed->table->name);
+    if (!is_own && head.foreign_key_count == 0) return SLICE_EMPTY;
+    struct table_definition *definition = job_definition(bytes, arena);
+    if (!renames_follow(renames, definition, arena) && !is_own) return SLICE_EMPTY;
+    if (is_own) {
+        definition->database = renamed->database;
+        definition->name = renamed->name;
+    }
+    return job_definition_bytes(definition, arena);
+}
+
+void rename_with_job(struct decision *decision, struct job *job) {
+    const struct meta_dictionary *dictionary = &decision->state->dictionary;
+    struct arena *arena = decision->arena;
+    struct reader reader = reader_of(job->rename);
+    struct pack_rename rename;
+    if (!unpack_rename(&reader, &rename)) return;
+    const struct meta_table *old = dictionary_table(dictionary, rename.database, rename.name);
+    CHECK(old != NULL); /* No other DDL can drop or rename the table during this job. */
+    struct renames *renames = arena_new(arena, struct renames);
+    renames->tables[renames->count++] = (struct renamed){old, rename.new_database, rename.new_name};
+    uint64_t cursor = 0;
+    for (const struct meta_table *table;
+         (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;) {
+        /* The decision may have changed the table already, or a child for a renamed column. */
+        struct slice bytes = bytes_after_rename(renames, decision_table(decision, table), arena);
+        uint32_t next_index_id =
+            table->id == job->table_id ? job->next_index_id : table->next_index_id;
+        if (bytes.size > 0) decision_put_table(decision, table->id, next_index_id, bytes);
+    }
+    owner_rename(decision, OWNER_OF_TABLE, old->key,
+                 object_key(arena, rename.new_database, rename.new_name));
+    rename_objects(
+        &(struct ddl_run){.decision = decision, .dictionary = dictionary, .renames = job->rename});
+    job->current = bytes_after_rename(renames, job->current, arena);
+    job->target = bytes_after_rename(renames, job->target, arena);
+    job->rename = SLICE_EMPTY;
+}
+
+/* Starts a job, after checking its RENAME TO. The requester has checked the new name too, so a
+ * refusal means that it must look again. */
+static enum status ddl_begin_job(const struct ddl_run *run, const struct message *request) {
+    struct slice *bytes;
+    if (run->renames.size == 0) return job_begin(run->decision, request);
+    enum status status = rename_check(run, arena_new(run->decision->arena, struct renames), &bytes);
+    if (status == STATUS_DUPLICATE || status == STATUS_NOT_FOUND) return STATUS_OLD_SCHEMA;
+    return status == STATUS_OK ? job_begin(run->decision, request) : status;
+}
+
 /* Returns whether the foreign keys of child tables can forbid this kind of DDL. */
 static bool kind_concerns_children(uint8_t kind) {
     return kind == DDL_TRUNCATE_TABLE || kind == DDL_ALTER_TABLE || kind == DDL_REBUILD_TABLE ||
@@ -267,7 +338,10 @@ static bool kind_concerns_children(uint8_t kind) {
 
 static enum status ddl_carry_out(struct decision *decision, const struct message *request,
                                  uint32_t *refused_out) {
-    const struct ddl_run run = {decision, &decision->state->dictionary, &request->ddl, refused_out};
+    const struct ddl *ddl = &request->ddl;
+    const struct ddl_run run = {decision, &decision->state->dictionary, ddl,
+                                ddl->ddl_kind == DDL_RENAME_TABLE ? ddl->definition : ddl->rename,
+                                refused_out};
     if (kind_concerns_children(run.ddl->ddl_kind) && foreign_keys_are_newer(decision, run.ddl))
         return STATUS_OLD_SCHEMA;
     switch ((enum ddl_kind)request->ddl.ddl_kind) {
@@ -276,7 +350,7 @@ static enum status ddl_carry_out(struct decision *decision, const struct message
     case DDL_CREATE_TABLE:
     case DDL_ALTER_TABLE:
     case DDL_REBUILD_TABLE:
-    case DDL_TRUNCATE_TABLE: return job_begin(decision, request);
+    case DDL_TRUNCATE_TABLE: return ddl_begin_job(&run, request);
     case DDL_EXCHANGE_PARTITION: return exchange_begin(decision, request);
     case DDL_RENAME_TABLE: return ddl_rename_table(&run);
     case DDL_ADD_OBJECT:

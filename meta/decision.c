@@ -214,6 +214,16 @@ void decision_put_table(struct decision *decision, uint32_t id, uint32_t next_in
     decision->is_dictionary_changed = true;
 }
 
+struct slice decision_table(const struct decision *decision, const struct meta_table *table) {
+    char key[32];
+    int size = snprintf(key, sizeof key, "table/%010" PRIu32, table->id);
+    const struct config_store_pair *pair =
+        slice_map_find(&decision->by_key, slice_of(key, (size_t)size));
+    if (pair == NULL) return table->definition_bytes;
+    /* The definition follows the version and the next index id. */
+    return pair->value.size == 0 ? SLICE_EMPTY : slice_part(pair->value, 8, pair->value.size);
+}
+
 void decision_forget_table(struct decision *decision, uint32_t id) {
     decision_put(decision, key_numbered(decision, "table/%010" PRIu64, id), SLICE_EMPTY);
 }

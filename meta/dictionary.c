@@ -106,16 +106,19 @@ static bool pending_request_answer_again(struct controller *controller,
     return true;
 }
 
-/* Handles DDL_FILLED and DDL_UNFILLABLE, with which the SQL daemon that requested the schema change
- * reports whether its backfill succeeded. If no backfill was requested, DDL_UNFILLABLE cancels the
- * job, except that a table rebuild takes it as a failed backfill. */
+/* Handles DDL_FILLED and DDL_UNFILLABLE, with which the requester reports the result of its work on
+ * the step `based_on`, or cancels the job. A table rebuild takes a cancellation as a failed copy.
+ */
 static void on_fill_answer(struct running_job *running, const struct message *message) {
     running->request = message->header;
     bool gives_up = message->ddl.ddl_kind == DDL_UNFILLABLE;
-    bool is_copy = running->job.kind == DDL_REBUILD_TABLE;
-    if (running->is_fill_requested || (gives_up && is_copy))
+    bool is_of_step = message->ddl.based_on == running->job.version;
+    if (gives_up ? is_of_step || running->job.kind == DDL_REBUILD_TABLE
+                 : is_of_step && running->is_fill_requested)
         running->fill_answer = message->ddl.ddl_kind;
-    else if (gives_up && running->fill_answer == 0)
+    else if (!gives_up)
+        running->is_fill_requested = false; /* The requester has missed the current step's BUSY. */
+    else if (message->ddl.based_on == 0)
         running->given_up = STATUS_CANCELLED; /* The job will roll back (JOB-4). */
 }
 

@@ -9,18 +9,16 @@
  *            has the definition                        uses the old definition
  *
  *     CREATE, TRUNCATE   one step, which creates the table in the shards and publishes it
- *     ALTER              as many steps as its indexes and constraints need (alter.c)
+ *     CREATE .. SELECT   publishes a hidden table, which the requester fills (job_select.c)
+ *     ALTER              as many steps as its indexes and constraints need (job_alter.c)
  *     REBUILD            copies the rows into a new table (rebuild.c)
  *
  * Each step is in the dictionary before its first SCHEMA message is sent. A restarted
  * controller therefore resumes the job, and shards acknowledge the messages that it repeats.
  * Jobs on different tables run side by side (claim.c).
  *
- *   (JOB-1) The requester fills the index tables of new unique indexes, and validates the rows
- *       against new constraints. The controller asks for this with a DDL_DONE reply that has
- *       STATUS_BUSY. If the requester fails or dies, the job drops the new indexes through the
- *       usual states. New constraints are removed at once, followed by all indexes that the job has
- *       added.
+ *   (JOB-1) The controller hands work that needs SQL to the requester, with a DDL_DONE reply that
+ *       has STATUS_BUSY. If the requester fails or dies, the job rolls back.
  *   (JOB-2) Index ids and table ids are never reused. Their counters are in the store.
  *   (JOB-3) A statement that deletes parent rows must know of a new child table before that table
  *       has rows. So a new table with foreign keys is frozen (read-only) until each statement on
@@ -32,14 +30,15 @@
  */
 #include "meta/job_private.h"
 
-/* How long a schema change that needs its constraints validated waits for the requesting SQL daemon
+/* How long a schema change that cannot commit alone waits for the requesting SQL daemon
  * to repeat its request, for example after a restart of the controller. */
 #define UNHEARD_S 30
 
 /* ---- encoding ---- */
 
 static struct slice job_encode(const struct job *job, struct arena *arena) {
-    size_t size = 80 + job->current.size + job->target.size + job->partitioned.size;
+    size_t size =
+        96 + job->rename.size + job->current.size + job->target.size + job->partitioned.size;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_u8(&writer, job->kind);
     writer_u8(&writer, job->phase);
@@ -58,6 +57,9 @@ static struct slice job_encode(const struct job *job, struct arena *arena) {
     writer_slice(&writer, job->partitioned);
     writer_u32(&writer, job->first_index_id);
     writer_u8(&writer, job->holds_lock);
+    writer_u8(&writer, job->confirms);
+    writer_u8(&writer, job->is_committed);
+    writer_slice(&writer, job->rename);
     CHECK(!writer.failed);
     return writer_written(&writer);
 }
@@ -88,8 +90,13 @@ static void job_decode(const struct meta_dictionary *dictionary, uint16_t slot, 
     job_out->partition = reader_u16(&reader);
     job_out->partitioned = arena_copy(arena, reader_slice(&reader));
     job_out->first_index_id = reader_u32(&reader);
-    /* A job that an older release stored lacks this field. */
+    /* A job that an older release stored lacks these fields. */
     if (reader_left(&reader) > 0) job_out->holds_lock = reader_u8(&reader);
+    if (reader_left(&reader) > 0) {
+        job_out->confirms = reader_u8(&reader);
+        job_out->is_committed = reader_u8(&reader);
+        job_out->rename = arena_copy(arena, reader_slice(&reader));
+    }
     CHECK(!reader.failed); /* The controller encoded the job itself. */
 }
 
@@ -141,27 +148,6 @@ static void job_begin_shards(struct controller *controller, struct running_job *
     if (running->run.item_count == 0) controller->is_decision_wanted = true;
 }
 
-/* Asks the shards to backfill the new indexes. All SQL daemons must already maintain those indexes.
- */
-static void job_begin_backfill(struct controller *controller, struct running_job *running) {
-    const struct job *job = &running->job;
-    struct table_definition *definition = job_definition(job->current, &running->phase_arena);
-    struct table_definition *target = job_definition(job->target, &running->phase_arena);
-    run_begin(controller, &running->run, job_map_of(definition));
-    for (uint32_t i = 1; i < definition->index_count; i++) {
-        const struct index_definition *index = &definition->indexes[i];
-        if (index->state != INDEX_WRITE_ONLY || alter_index(target, index->id) == NULL) continue;
-        struct stored_table stored = {0};
-        while (table_next_stored(definition, &stored)) {
-            struct schema_item item = {.change = SCHEMA_BACKFILL,
-                                       .table_id = (uint32_t)stored.id,
-                                       .version = job->version,
-                                       .index_id = (uint16_t)index->id};
-            if (stored.index == 0) run_add(&running->run, &item);
-        }
-    }
-}
-
 /* Lists the tables for whose statements the job waits. These include the parents, because a
  * statement that deletes parent rows must know of every foreign key to them (JOB-3). */
 static void job_list_drained(struct running_job *running, const struct meta_dictionary *dictionary,
@@ -187,13 +173,15 @@ static void job_derive(struct controller *controller, struct running_job *runnin
     const struct job *job = &running->job;
     struct arena *arena = &running->phase_arena;
     running->claims = claims_of_job(&controller->state.dictionary, job, arena);
-    running->needs_validation = false;
+    running->needs_requester = false;
     if (job->kind == 0) return;
     struct slice bytes = job->target.size > 0 ? job->target : job->current;
     const struct table_definition *target = job_definition(bytes, arena);
     job_list_drained(running, &controller->state.dictionary, target);
-    running->needs_validation =
-        job->kind == DDL_ALTER_TABLE && table_has_constraint(target, CONSTRAINT_UNVALIDATED);
+    running->needs_requester =
+        !job_alter_is_settled(job) &&
+        (job->confirms ||
+         (job->kind == DDL_ALTER_TABLE && table_has_constraint(target, CONSTRAINT_UNVALIDATED)));
     running->reserved_key = object_key(arena, target->database, target->name);
     running->reserved_bytes = owner_table_cost(&controller->state, running->reserved_key, bytes);
 }
@@ -215,12 +203,12 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
     job_decode(&controller->state.dictionary, running->job.slot, &running->phase_arena,
                &running->job);
     running->run.is_active = false;
-    running->is_backfilled = running->is_fill_requested = false;
+    running->is_ready = running->is_fill_requested = false;
     job_derive(controller, running);
     if (is_other_job) running->owner_hash = 0;
     running->fill_answer = 0;
     running->since_us = controller->now_us;
-    if (is_other_job || running->job.status != STATUS_OK) running->given_up = STATUS_OK;
+    if (is_other_job) running->given_up = STATUS_OK;
     if (is_other_job || running->job.kind == 0) running->request.request_id = 0;
     if (running->job.kind != 0 && running->job.phase == JOB_SHARDS)
         job_begin_shards(controller, running);
@@ -229,6 +217,8 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
 /* ---- steps ---- */
 
 void job_finish(struct decision *decision, const struct job *job) {
+    struct job finished = *job;
+    if (job->status == STATUS_OK) rename_with_job(decision, &finished);
     struct meta_done done = {job->nonce, job->status, decision->dictionary_version, job->table_id};
     decision_put_done(decision, &done);
     decision_put_job(decision, job->slot, SLICE_EMPTY);
@@ -254,7 +244,8 @@ static void job_publish(struct controller *controller, struct running_job *runni
     /* A new table with foreign keys starts read-only, until all statements that may delete parent
      * rows know of it (JOB-3). */
     bool is_child = is_new && born->foreign_key_count > 0;
-    if (is_child) born->options |= TABLE_FROZEN;
+    if (is_child || job_is_select(&job))
+        born->options |= job_is_select(&job) ? TABLE_HIDDEN : TABLE_FROZEN;
     if (is_new || job_loses_rows(born, before, decision->arena)) {
         born->creation_version = version;
         job.current = job_definition_bytes(born, decision->arena);
@@ -262,7 +253,7 @@ static void job_publish(struct controller *controller, struct running_job *runni
     decision_put_table(decision, job.table_id, job.next_index_id, job.current);
     const struct meta_table *old = map_find(&dictionary->tables, job.old_table_id);
     if (job.old_table_id != 0 && old != NULL) decision_drop_table(decision, old);
-    if (is_child) {
+    if (is_child || job_is_select(&job)) {
         job.phase = JOB_DRAIN;
         job.version = decision->dictionary_version;
         job_store(decision, &job);
@@ -273,20 +264,12 @@ static void job_publish(struct controller *controller, struct running_job *runni
         return;
     }
     struct table_definition *current = job_definition(job.current, decision->arena);
-    struct table_definition *target = job_definition(job.target, decision->arena);
     if (before != NULL) {
         const struct table_definition *then = meta_table_definition(before, decision->arena);
         stored_drop(decision, then, current);
         foreign_keys_rename(decision, then, current);
     }
-    if (alter_is_done(current, target)) {
-        job_finish(decision, &job);
-        return;
-    }
-    job.phase = JOB_DRAIN;
-    /* The job now waits until no statement uses an older definition. */
-    job.version = decision->dictionary_version;
-    job_store(decision, &job);
+    job_alter_published(decision, &job);
 }
 
 /* Ends the job with `status` and drops the physical tables that it created. It is called when a
@@ -300,146 +283,31 @@ static void job_fail_shards(struct controller *controller, struct running_job *r
         table == NULL ? NULL : meta_table_definition(table, decision->arena);
     decision_next_version(decision);
     stored_drop(decision, definition, before);
-    job.status = (uint8_t)status;
+    if (!job.is_committed) job.status = (uint8_t)status;
     job_finish(decision, &job);
-}
-
-static void job_next_step(struct running_job *running, struct decision *decision) {
-    struct job job = running->job;
-    struct table_definition *current = job_definition(job.current, decision->arena);
-    struct table_definition *target = job_definition(job.target, decision->arena);
-    struct table_definition next;
-    job.version = decision_next_version(decision);
-    job.phase = JOB_SHARDS;
-    job.step = 0;
-    if (!alter_next(current, target, decision->arena, &next)) {
-        job_finish(decision, &job);
-        return;
-    }
-    if (table_has_pending_constraints(current) && !table_has_pending_constraints(&next)) {
-        *target = table_with_pending(target, decision->arena);
-        job.target = job_definition_bytes(target, decision->arena);
-    }
-    job_put(decision, &job, &next);
-}
-
-/* Turns `target`, the definition at which the ALTER TABLE aims, into the goal of its rollback. It
- * removes the indexes that are not fully built in `now`, the constraints that await validation, and
- * the indexes that were added with those constraints. */
-static void job_drop_pending(struct decision *decision, struct job *job,
-                             const struct table_definition *now, struct table_definition *target) {
-    struct index_definition *kept =
-        arena_array(decision->arena, struct index_definition, target->index_count);
-    uint16_t count = 0;
-    uint32_t gone_id = table_has_pending_constraints(target) ? job->first_index_id : UINT32_MAX;
-    for (uint32_t i = 0; i < target->index_count; i++) {
-        const struct index_definition *index = alter_index(now, target->indexes[i].id);
-        if (i == 0 || (index != NULL && index->state == INDEX_PUBLIC && index->id < gone_id))
-            kept[count++] = target->indexes[i];
-    }
-    *target = table_without_pending(target, decision->arena);
-    const struct table_definition whole = *target;
-    target->indexes = kept;
-    target->index_count = count;
-    stored_follow(target, &whole, now, decision->arena);
-    job->target = job_definition_bytes(target, decision->arena);
-}
-
-/* Starts to remove the unfinished indexes and constraints of an ALTER, which will end with `status`
- * (JOB-1). */
-static void job_give_up(struct running_job *running, struct decision *decision,
-                        enum status status) {
-    struct job job = running->job;
-    struct table_definition *current = job_definition(job.current, decision->arena);
-    struct table_definition *target = job_definition(job.target, decision->arena);
-    job_drop_pending(decision, &job, current, target);
-    job.status = (uint8_t)status;
-    struct table_definition next = table_without_pending(current, decision->arena);
-    job.version = decision_next_version(decision);
-    job.phase = JOB_SHARDS;
-    job.step = 0;
-    if (!table_has_pending_constraints(current))
-        (void)alter_next(current, target, decision->arena, &next);
-    job_put(decision, &job, &next);
 }
 
 /* ---- cancellation and timeouts (JOB-4) ---- */
 
 /* Returns when the current phase of the schema change times out. The timeout does not run while the
  * requesting SQL daemon backfills, copies or validates rows. That daemon may have given up while
- * the controller was down, so a change that needs its validation waits at most UNHEARD_S to hear
+ * the controller was down, so a change that needs it waits at most UNHEARD_S to hear
  * from it. */
 uint64_t job_timeout_at(const struct running_job *running) {
-    bool is_unheard = running->needs_validation && running->request.request_id == 0;
+    bool is_unheard = running->needs_requester && running->request.request_id == 0;
     uint32_t wait_s = is_unheard ? UNHEARD_S : running->wait_s;
-    bool waits = running->job.kind != 0 && running->job.status == STATUS_OK && wait_s != 0 &&
-                 !running->is_fill_requested;
+    bool is_awaited = running->job.kind == DDL_ALTER_TABLE && running->request.request_id != 0;
+    bool waits = running->job.kind != 0 && (!job_alter_is_settled(&running->job) || is_awaited) &&
+                 wait_s != 0 && !running->is_fill_requested;
     return waits ? running->since_us + (uint64_t)wait_s * 1000000 : UINT64_MAX;
 }
 
 enum status job_given_up(const struct controller *controller, const struct running_job *running) {
-    if (running->job.status != STATUS_OK) return STATUS_OK; /* The job is already rolling back. */
+    if (job_alter_is_settled(&running->job)) return STATUS_OK;
     if (running->given_up != STATUS_OK) return running->given_up;
-    if (running->needs_validation && !job_requester_is_live(controller, &running->job))
+    if (running->needs_requester && !job_requester_is_live(controller, &running->job))
         return STATUS_ABORTED;
     return controller->now_us >= job_timeout_at(running) ? STATUS_TIMEOUT : STATUS_OK;
-}
-
-/* Rolls back a step of an ALTER TABLE that has not reached the dictionary, by sending the
- * dictionary's table definition to all shards again. */
-static void job_go_back(struct controller *controller, struct running_job *running,
-                        struct decision *decision, enum status status) {
-    struct job job = running->job;
-    const struct meta_table *table = map_find(&controller->state.dictionary.tables, job.table_id);
-    CHECK(table != NULL); /* No other DDL can drop the table during this job. */
-    struct table_definition *before = meta_table_definition(table, decision->arena);
-    struct table_definition *target = meta_table_definition(table, decision->arena);
-    job.status = (uint8_t)status;
-    job.step = ALTER_BACK;
-    job.holds_lock = 0;
-    job.version = decision_next_version(decision);
-    stored_drop(decision, job_definition(job.current, decision->arena), before);
-    job_drop_pending(decision, &job, before, target);
-    job_put(decision, &job, before);
-}
-
-/* Returns whether some index or constraint of the job's target definition is still being built or
- * validated, and so is not visible to users yet. */
-static bool job_has_pending(const struct table_definition *now,
-                            const struct table_definition *target) {
-    return !alter_has_indexes(now, target) || table_has_pending_constraints(now);
-}
-
-/* Handles a schema change that is cancelled or times out while statements still use the previous
- * dictionary version. If all new indexes and constraints are already usable, the change counts as
- * done and the requesting SQL daemon gets OK. Otherwise the change rolls back, and its indexes are
- * dropped after those statements have ended. Returns whether it added anything to the decision. */
-static bool job_drain(struct controller *controller, struct running_job *running,
-                      struct decision *decision) {
-    struct job job = running->job;
-    enum status status = job_given_up(controller, running);
-    if (status == STATUS_OK || running->request.request_id == 0) return false;
-    /* For CREATE and TRUNCATE, the table is already published. */
-    bool is_alter = job.kind == DDL_ALTER_TABLE;
-    struct slice wanted = is_alter ? job.target : job.current;
-    struct table_definition *current = job_definition(job.current, decision->arena);
-    struct table_definition *target = job_definition(wanted, decision->arena);
-    if (!job_has_pending(current, target)) {
-        struct ddl_done done = {STATUS_OK, job.nonce, job.version, job.table_id, 0};
-        dictionary_answer(controller, &running->request, &done);
-        running->request.request_id = 0;
-        return false;
-    }
-    /* Roll back an unvalidated constraint at once. The previous dictionary version lacks it too, so
-     * there is no need to wait for the statements that use that version. */
-    if (table_has_pending_constraints(current)) {
-        job_give_up(running, decision, status);
-        return true;
-    }
-    job_drop_pending(decision, &job, current, target);
-    job.status = (uint8_t)status;
-    job_store(decision, &job);
-    return true;
 }
 
 /* Advances a job in phase JOB_SHARDS. It publishes the step when all shards have accepted it, and
@@ -457,8 +325,9 @@ static bool job_decide_shards(struct controller *controller, struct running_job 
     }
     if (status == STATUS_OK) status = job_given_up(controller, running);
     if (status == STATUS_OK) return false;
-    if (running->job.kind == DDL_ALTER_TABLE && running->job.step != ALTER_BACK)
-        job_go_back(controller, running, decision, status);
+    struct job job = running->job;
+    if (job.kind == DDL_ALTER_TABLE && job.step != ALTER_BACK)
+        job_alter_go_back(decision, &job, status);
     else
         job_fail_shards(controller, running, decision, status);
     return true;
@@ -487,77 +356,17 @@ static void job_thaw(struct running_job *running, struct decision *decision) {
     job_finish(decision, &job);
 }
 
-/* Advances an ALTER TABLE whose new constraints all statements now enforce for their own writes. It
- * waits for older transactions, and then for the requesting SQL daemon to validate the existing
- * rows. */
-static bool job_decide_validation(struct controller *controller, struct running_job *running,
-                                  struct decision *decision) {
-    if (running->fill_answer == DDL_FILLED) {
-        job_next_step(running, decision);
-        return true;
-    }
-    enum status status = running->run.failed;
-    if (status == STATUS_OK) status = job_given_up(controller, running);
-    if (running->fill_answer == DDL_UNFILLABLE) status = STATUS_DUPLICATE;
-    if (status != STATUS_OK) {
-        job_give_up(running, decision, status);
-        return true;
-    }
-    const struct table_definition *current = job_definition(running->job.current, decision->arena);
-    running->is_backfilled = constraints_await(controller, running, current, decision->arena);
-    return false;
-}
-
-/* Advances an ALTER once no statement uses the previous version. It fills the new indexes and then
- * starts the next step. */
-static bool job_decide_drained(struct controller *controller, struct running_job *running,
-                               struct decision *decision) {
-    struct table_definition *current = job_definition(running->job.current, decision->arena);
-    struct table_definition *target = job_definition(running->job.target, decision->arena);
-    if (table_has_constraint(current, CONSTRAINT_UNVALIDATED))
-        return job_decide_validation(controller, running, decision);
-    bool has_unique = alter_has_unfilled(current, target, INDEX_UNIQUE);
-    bool has_ordered = alter_has_unfilled(current, target, INDEX_ORDERED);
-    bool is_given_up = running->given_up != STATUS_OK && running->job.status == STATUS_OK;
-    if (is_given_up && job_has_pending(current, target)) {
-        job_give_up(running, decision, running->given_up);
-        return true;
-    }
-    if ((has_unique || has_ordered) && !running->is_backfilled) {
-        if (!running->run.is_active) job_begin_backfill(controller, running);
-        if (running->run.failed != STATUS_OK) {
-            job_give_up(running, decision, running->run.failed);
-            return true;
-        }
-        if (!run_is_done(&running->run)) return false;
-        running->is_backfilled = true;
-    }
-    if (has_unique && running->fill_answer != DDL_FILLED) {
-        if (running->fill_answer == DDL_UNFILLABLE) {
-            job_give_up(running, decision, STATUS_DUPLICATE);
-            return true;
-        }
-        if (!job_requester_is_live(controller, &running->job)) {
-            job_give_up(running, decision, STATUS_ABORTED);
-            return true;
-        }
-        return false;
-    }
-    job_next_step(running, decision);
-    return true;
-}
-
 bool job_decide(struct controller *controller, struct running_job *running,
                 struct decision *decision) {
     if (running->job.kind == DDL_REBUILD_TABLE)
         return rebuild_decide(controller, running, decision);
     if (running->job.phase == JOB_SHARDS) return job_decide_shards(controller, running, decision);
-    if (!job_is_drained(controller, running)) return job_drain(controller, running, decision);
-    if (running->job.kind != DDL_ALTER_TABLE) {
-        job_thaw(running, decision);
-        return true;
-    }
-    return job_decide_drained(controller, running, decision);
+    if (running->job.kind == DDL_ALTER_TABLE)
+        return job_alter_decide(controller, running, decision);
+    if (job_is_select(&running->job)) return job_select_decide(controller, running, decision);
+    if (!job_is_drained(controller, running)) return false;
+    job_thaw(running, decision);
+    return true;
 }
 
 /* Tells the SQL daemon that requested the schema change to backfill unique indexes, copy the rows
@@ -565,26 +374,30 @@ bool job_decide(struct controller *controller, struct running_job *running,
 static void job_request_fill(struct controller *controller, struct running_job *running) {
     if (running->is_fill_requested || running->fill_answer != 0) return;
     if (running->request.request_id == 0) return;
-    struct table_definition *current = job_definition(running->job.current, &running->phase_arena);
-    struct table_definition *target = job_definition(running->job.target, &running->phase_arena);
-    bool is_copy = running->job.kind == DDL_REBUILD_TABLE;
-    bool is_validation = table_has_constraint(current, CONSTRAINT_UNVALIDATED);
-    if (!is_copy && !is_validation && !alter_has_unfilled(current, target, INDEX_UNIQUE)) return;
     struct ddl_done request = {STATUS_BUSY, running->job.nonce, running->job.version,
                                running->job.table_id, 0};
     dictionary_answer(controller, &running->request, &request);
     running->is_fill_requested = true;
 }
 
-/* Answers a cancelled or timed-out ALTER without waiting for its rollback (JOB-4). An ALTER that
- * copies the table is answered only after the table is writable again. A rollback step that sends
- * nothing to the shards is also completed first, because it takes no time. */
+/* Returns whether the job's result is decided, and no client can see what is left of its work. */
+static bool job_has_result(const struct job *job) {
+    if (job->kind == DDL_ALTER_TABLE) return job_alter_is_settled(job);
+    return job->kind != DDL_REBUILD_TABLE && !job_is_select(job) && job->phase == JOB_DRAIN;
+}
+
+/* Tells a requester that was killed or has waited too long the job's result, without waiting for
+ * the remaining steps (JOB-4). A step that sends nothing to the shards is completed first, because
+ * it takes no time. */
 static void job_answer_early(struct controller *controller, struct running_job *running) {
-    enum status status = (enum status)running->job.status;
-    if (running->request.request_id == 0 || running->job.kind != DDL_ALTER_TABLE) return;
-    if (status != STATUS_CANCELLED && status != STATUS_TIMEOUT) return;
-    if (running->job.phase == JOB_SHARDS && running->run.item_count == 0) return;
-    struct ddl_done done = {running->job.status, running->job.nonce, running->job.version, 0, 0};
+    const struct job *job = &running->job;
+    if (running->request.request_id == 0 || !job_has_result(job)) return;
+    bool has_given_up = job->status == STATUS_CANCELLED || job->status == STATUS_TIMEOUT ||
+                        running->given_up != STATUS_OK ||
+                        controller->now_us >= job_timeout_at(running);
+    if (!has_given_up || (job->phase == JOB_SHARDS && running->run.item_count == 0)) return;
+    if (job->status == STATUS_OK && !members_have_learned(controller, job->version)) return;
+    struct ddl_done done = {job->status, job->nonce, job->version, job->table_id, 0};
     dictionary_answer(controller, &running->request, &done);
     running->request.request_id = 0;
 }
@@ -598,7 +411,7 @@ void job_work(struct controller *controller, struct running_job *running) {
      * keys, which deletes of parent rows must check (JOB-3). */
     bool is_copying = running->job.kind == DDL_REBUILD_TABLE && running->job.step == REBUILD_COPY &&
                       job_is_drained(controller, running);
-    if (running->job.phase == JOB_DRAIN && (running->is_backfilled || is_copying))
+    if (running->job.phase == JOB_DRAIN && (running->is_ready || is_copying))
         job_request_fill(controller, running);
 }
 

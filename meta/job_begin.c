@@ -29,6 +29,8 @@ struct job job_open(const struct decision *decision, const struct message *reque
                         .phase = JOB_SHARDS,
                         .nonce = request->ddl.nonce,
                         .holds_lock = request->ddl.holds_lock,
+                        .confirms = request->ddl.confirms,
+                        .rename = request->ddl.rename,
                         .node = request->header.from_node,
                         .incarnation = request->header.from_incarnation};
 }
@@ -105,7 +107,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     const struct ddl *ddl = &request->ddl;
     const struct meta_table *table =
         dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
-    struct table_definition *target, next;
+    struct table_definition *target;
     if (table == NULL) return STATUS_NOT_FOUND;
     const struct table_definition *now = meta_table_definition(table, decision->arena);
     if (ddl->based_on != 0 && table->version > ddl->based_on) return STATUS_OLD_SCHEMA;
@@ -117,6 +119,8 @@ static enum status alter_begin(struct decision *decision, const struct message *
     target->options = now->options;
     enum status status = alter_check(now, target, decision->arena);
     if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
+    if (status == STATUS_OK && !alter_may_prepare(now, target, decision->arena))
+        status = STATUS_UNSUPPORTED;
     if (status != STATUS_OK) return status;
     if (!index_ids_suffice(table, target)) return STATUS_FULL;
     if (!stored_fit(target, decision->arena) ||
@@ -125,12 +129,9 @@ static enum status alter_begin(struct decision *decision, const struct message *
     struct job job = job_open(decision, request);
     job.table_id = table->id;
     job.next_index_id = job.first_index_id = table->next_index_id;
-    job.version = decision_next_version(decision);
     job_assign_ids(decision, target, now, &job.next_index_id);
-    target->schema_version = job.version;
     job.target = job_definition_bytes(target, decision->arena);
-    (void)alter_next(now, target, decision->arena, &next);
-    job_put(decision, &job, &next);
+    job_alter_advance(decision, &job, now);
     return STATUS_OK;
 }
 

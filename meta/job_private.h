@@ -16,6 +16,7 @@ enum job_step {
     /* An ALTER TABLE is being rolled back, so the shards return to the table definition that the
      * dictionary has (JOB-4). */
     ALTER_BACK = 4,
+    ALTER_COMMIT = 8, /* The step that makes all changes of an ALTER TABLE visible (JOB-ALTER-1). */
     REBUILD_FREEZE = 1, /* The table that is to be copied becomes read-only. */
     /* An online rebuild creates the new table, in which writers begin to delete images. */
     REBUILD_DELETE_ONLY = 16,
@@ -52,6 +53,9 @@ struct job {
     /* The session that requested the change holds a table lock, and the step that is being sent to
      * the shards relies on that lock to keep transactions away. */
     uint8_t holds_lock;
+    uint8_t confirms;     /* The job commits only after the requester's DDL_FILLED (wire/meta.h). */
+    uint8_t is_committed; /* The step ALTER_COMMIT is published, so the job cannot fail any more. */
+    struct slice rename;  /* The struct pack_rename of RENAME TO until the commit, or empty. */
 };
 
 enum claim_flag {
@@ -76,12 +80,10 @@ struct running_job {
     /* The header of the DDL request that gets the job's reply. Its request_id is
      * 0 if no SQL daemon is waiting for one. */
     struct message_header request;
-    /* In the phase JOB_DRAIN, the shards have finished backfilling new indexes, or have finished
-     * waiting for older transactions before a constraint is validated. */
-    bool is_backfilled;
-    /* The SQL daemon that requested the change must check that the existing rows satisfy the new
-     * constraints. */
-    bool needs_validation;
+    /* In the phase JOB_DRAIN, only the requester's part of the step is left. */
+    bool is_ready;
+    /* The job cannot commit without the SQL daemon that requested it. */
+    bool needs_requester;
     /* The SQL daemon that requested the change has been told to backfill unique indexes, copy rows
      * or validate constraints. */
     bool is_fill_requested;
@@ -197,20 +199,35 @@ bool job_is_drained(struct controller *controller, struct running_job *running);
  * registered anew since. */
 bool job_requester_is_live(const struct controller *controller, const struct job *job);
 
-/* ---- the intermediate definitions of an online ALTER TABLE (alter.c) ---- */
+/* ---- whether an ALTER TABLE must rewrite rows (alter.c) ---- */
 
 /* Returns STATUS_OK if the stored rows are also valid under `target`. Returns STATUS_UNSUPPORTED if
  * they would have to be rewritten. */
 MUST_USE enum status alter_check(const struct table_definition *now,
                                  const struct table_definition *target, struct arena *arena);
-/* Computes in the arena the table definition for the next step of an online ALTER TABLE from `now`
- * to `target`. Returns false if no index or constraint changes its state in that step. */
-bool alter_next(const struct table_definition *now, const struct table_definition *target,
-                struct arena *arena, struct table_definition *next_out);
-bool alter_is_done(const struct table_definition *now, const struct table_definition *target);
-/* Returns whether all indexes of the definition `target` are fully built and readable in the
- * definition `now`. */
-bool alter_has_indexes(const struct table_definition *now, const struct table_definition *target);
+/* Returns an index of `now` with its columns numbered as in `target`, which must have them. */
+struct index_definition alter_index_moved(const struct index_definition *index,
+                                          const struct table_definition *now,
+                                          const struct table_definition *target,
+                                          struct arena *arena);
+
+/* ---- the intermediate definitions of an ALTER TABLE in place (alter_step.c) ---- */
+
+/* Returns whether the new indexes and constraints of `target` can be prepared while the table stays
+ * as it is in `now`. */
+bool alter_may_prepare(const struct table_definition *now, const struct table_definition *target,
+                       struct arena *arena);
+/* Computes the next definition before the commit. Returns false if the commit comes next. */
+bool alter_prepare(const struct table_definition *now, const struct table_definition *target,
+                   struct arena *arena, struct table_definition *next_out);
+/* Returns `target`, followed by the indexes that it drops. */
+struct table_definition alter_commit(const struct table_definition *now,
+                                     const struct table_definition *target, struct arena *arena);
+/* Computes the next definition after the commit or a failure. It removes what clients do not see,
+ * and the indexes whose id is at least `first_gone_id`. Returns false if nothing is left to remove.
+ */
+bool alter_clean_up(const struct table_definition *now, uint32_t first_gone_id, struct arena *arena,
+                    struct table_definition *next_out);
 /* Returns whether `now` has a new index of this kind that is write-only and still needs a backfill.
  */
 bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
@@ -218,14 +235,37 @@ bool alter_has_unfilled(const struct table_definition *now, const struct table_d
 /* Returns the secondary index with this id, or NULL. */
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
 
+/* ---- the job for an ALTER TABLE in place (job_alter.c) ---- */
+
+/* Returns whether the job's result is decided, so that only its cleanup is left. */
+bool job_alter_is_settled(const struct job *job);
+/* Begins the prepare step or commit step that follows the definition `now`. */
+void job_alter_advance(struct decision *decision, struct job *job,
+                       const struct table_definition *now);
+/* Continues the job after the decision has published the definition of its step. */
+void job_alter_published(struct decision *decision, struct job *job);
+/* Undoes a step that is not published, by sending the dictionary's definition to all shards again.
+ */
+void job_alter_go_back(struct decision *decision, struct job *job, enum status status);
+/* Does the work of job_decide in the phase JOB_DRAIN. */
+bool job_alter_decide(struct controller *controller, struct running_job *running,
+                      struct decision *decision);
+
+/* ---- the job for CREATE TABLE .. SELECT (job_select.c) ---- */
+
+bool job_is_select(const struct job *job);
+/* Does the work of job_decide in the phase JOB_DRAIN. */
+bool job_select_decide(struct controller *controller, struct running_job *running,
+                       struct decision *decision);
+
+/* ---- RENAME TO as a part of ALTER TABLE (ddl.c) ---- */
+
+/* Adds the job's rename, if it has one, to the decision that commits it. Call it after the decision
+ * has got the table's new definition. */
+void rename_with_job(struct decision *decision, struct job *job);
+
 /* ---- adding constraints to a table that has rows (constraint.c) ---- */
 
-/* Sets the states of the new constraints in `next`, which is the table definition for the step
- * after `now` in an online ALTER TABLE. On entry, `next` has the constraints of the final
- * definition `target`, and its own index states. Returns whether constraints begin or cease to
- * await validation in this step. */
-bool constraints_step(struct table_definition *next, const struct table_definition *now,
-                      const struct table_definition *target, struct arena *arena);
 /* Returns whether the step from `before` to `after` changes constraints and nothing else. */
 bool constraints_step_alone(const struct table_definition *before,
                             const struct table_definition *after, struct arena *arena);
@@ -260,6 +300,9 @@ struct stored_change {
     uint8_t make, alter; /* enum schema_change */
 };
 void stored_enter(struct schema_run *run, const struct stored_change *change);
+/* Returns the definition as the shards get it. For them, an index that is built is public. */
+struct table_definition stored_for_shards(const struct table_definition *definition,
+                                          struct arena *arena);
 /* Returns the total size of the definitions that one shard would store for this table, which has
  * one for each partition and unique index. It stops counting once they are too large. */
 uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena);

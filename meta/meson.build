@@ -1,5 +1,6 @@
 meta_sources = files(
     'alter.c',
+    'alter_step.c',
     'claim.c',
     'constraint.c',
     'controller.c',
@@ -11,7 +12,9 @@ meta_sources = files(
     'dictionary_store.c',
     'exchange.c',
     'job.c',
+    'job_alter.c',
     'job_begin.c',
+    'job_select.c',
     'membership.c',
     'decision_log.c',
     'owner.c',

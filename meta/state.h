@@ -202,6 +202,9 @@ void decision_put_database(struct decision *decision, struct slice name, struct 
 void decision_drop_database(struct decision *decision, struct slice name);
 void decision_put_table(struct decision *decision, uint32_t id, uint32_t next_index_id,
                         struct slice definition);
+/* Returns the table's definition with the decision's changes so far, or an empty slice if the
+ * decision drops it. */
+struct slice decision_table(const struct decision *decision, const struct meta_table *table);
 /* Removes a table from the dictionary but keeps its rows, which another definition takes over. */
 void decision_forget_table(struct decision *decision, uint32_t id);
 void decision_drop_table(struct decision *decision, const struct meta_table *table);

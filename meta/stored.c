@@ -197,6 +197,19 @@ bool stored_may_change(const struct table_definition *before,
 
 /* ---- creating and dropping physical tables ---- */
 
+struct table_definition stored_for_shards(const struct table_definition *definition,
+                                          struct arena *arena) {
+    struct table_definition shown = *definition;
+    struct index_definition *indexes =
+        arena_array(arena, struct index_definition, definition->index_count);
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        indexes[i] = definition->indexes[i];
+        if (indexes[i].state == INDEX_BUILT) indexes[i].state = INDEX_PUBLIC;
+    }
+    shown.indexes = indexes;
+    return shown;
+}
+
 static void enter_one(struct schema_run *run, const struct table_definition *definition,
                       const struct stored_table *stored, uint8_t change) {
     struct arena *arena = &run->run_arena;
@@ -255,7 +268,7 @@ static bool index_table_widens(const struct stored_change *change, uint32_t inde
  */
 void stored_enter(struct schema_run *run, const struct stored_change *change) {
     const struct stored_ids before = ids_of(change->before, &run->run_arena);
-    struct table_definition altered = *change->definition;
+    struct table_definition altered = stored_for_shards(change->definition, &run->run_arena);
     struct table_slots provisional;
     if (begins_row_version(change->before, &altered)) { /* STORED-4 */
         provisional = *altered.slots;

@@ -9,6 +9,8 @@
  */
 #include "sim/sim_cluster.h"
 
+#include "sim/atomic_client.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -162,6 +164,7 @@ struct sql_node_machine {
     struct sql_client peer_server; /* Serves the peer queries of the other SQL daemons. */
     struct ddl_client ddl_clients[DDL_ROLE_COUNT];
     struct cycle_client cycle_clients[CYCLE_CLIENT_COUNT];
+    struct sql_client atomic_client;
     struct oltp_client oltp_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct bulk_client bulk_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct xa_client xa_clients[XA_ROLE_COUNT];
@@ -200,6 +203,11 @@ static void sql_node_open_ddl(struct sql_node_machine *sql_node,
         ddl_client_open(&sql_node->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
                         (enum ddl_role)i);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->ddl_clients[i].sql_client;
+    }
+    if (options->has_ddl_clients) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
+        atomic_client_open(&sql_node->atomic_client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->atomic_client;
     }
     for (uint32_t i = 0; options->has_cycle_clients && i < CYCLE_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
@@ -249,6 +257,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                                         .version_comment = SLICE_LITERAL("sim"),
                                         .seed = common->seed};
     server.skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
+    server.splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
     server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
     server.omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
     sql_node->server = sql_server_open(&server);

@@ -71,6 +71,9 @@ struct sql_server_options {
     /* Enables a deliberate bug that the simulator must detect: an online rebuild switches to the
      * new table without comparing the row counts (V10). */
     uint8_t skips_row_counts;
+    /* Enables a deliberate bug that the simulator must detect: a statement sends each of its
+     * dictionary changes on its own (V9). */
+    uint8_t splits_lists;
     /* Enables a deliberate bug that the simulator must detect: the search for deadlocks through
      * metadata locks omits the waits for row locks (X10). */
     uint8_t omits_row_waits;

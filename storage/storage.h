@@ -33,6 +33,7 @@ enum planted_fault {
     FAULT_KEEP_PLAN,          /* a SQL daemon runs old plans in its next incarnation (V5) */
     FAULT_IGNORE_USERS,       /* a table lock does not wait for open transactions (V4) */
     FAULT_OMIT_ROW_WAITS,     /* deadlocks through metadata locks omit row locks (X10) */
+    FAULT_SPLIT_STATEMENT,    /* each part of a DDL statement is a change of its own (V9) */
     FAULT_OPEN_RANGES,        /* a locking read takes no range locks (X12) */
     FAULT_HIDE_HOSTS,         /* nodes do not tell the controller their host (R8) */
     FAULT_FALSE_LEADER_CHECK, /* a backup confirms a term that it knows to be over (T10) */

@@ -22,10 +22,12 @@ enum ddl_kind {
     DDL_DROP_OBJECT = 9,
     /* Continues the change with the same nonce, which the controller answered with BUSY. The SQL
      * daemon has finished its part: it has backfilled the new unique indexes, validated the new
-     * constraints, or copied the rows. */
+     * constraints, or copied the rows. `based_on` is the version in the BUSY reply, because one
+     * change may get several. */
     DDL_FILLED = 10,
     /* Abandons the change with the same nonce, because the backfill failed or the statement was
-     * killed. The controller rolls the change back if that is still possible. */
+     * killed. The controller rolls the change back if that is still possible. `based_on` is
+     * the version in the BUSY reply after a failure, and 0 after a KILL or a timeout. */
     DDL_UNFILLABLE = 11,
     /* Alters a table by copying its rows. The controller replies BUSY with the id of the new table.
      * The SQL daemon then copies the rows and sends DDL_FILLED or DDL_UNFILLABLE. */
@@ -85,9 +87,14 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(bytes, statement)                                                                            \
     F(bytes, current_database)                                                                     \
     F(bytes, database)                                                                             \
-    F(bytes, name) F(bytes, definition) F(bytes, rename) F(u8, confirms) F(u32, wait_s)            \
-        F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max) F(u64, all_bytes_max)            \
-            F(u8, only_waits) F(bytes, locked_names)
+    F(bytes, name)                                                                                 \
+    F(bytes, definition)                                                                           \
+    F(bytes, rename)                                                                               \
+    F(u8, confirms)                                                                                \
+    F(u32, wait_s)                                                                                 \
+    F(u8, holds_lock)                                                                              \
+    F(bytes, owner)                                                                                \
+    F(u64, owner_bytes_max) F(u64, all_bytes_max) F(u8, only_waits) F(bytes, locked_names)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 

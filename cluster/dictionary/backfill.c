@@ -33,7 +33,8 @@ struct backfill {
     struct row_write writes[FILL_ROWS];
     struct slice entry_keys[FILL_ROWS];
     uint32_t count;
-    uint32_t read_count; /* The number of rows that the current batch has read. */
+    struct slice refused; /* The entry whose key another row has too. */
+    uint32_t read_count;  /* The number of rows that the current batch has read. */
 };
 
 static void backfill_open(struct backfill *backfill, struct cluster *cluster, struct waiter *waiter,
@@ -128,6 +129,7 @@ static enum status backfill_compare(struct backfill *backfill, struct txn *txn) 
             if (at >= backfill->count) continue;
             is_there[at] = true;
             if (slice_equal(batch.rows[i].bytes, backfill->writes[at].row)) continue;
+            backfill->refused = backfill->writes[at].row;
             scan_close(scan);
             return STATUS_DUPLICATE;
         }
@@ -152,7 +154,9 @@ static enum status backfill_try(struct backfill *backfill, struct txn *txn,
     struct write_spec spec = {.table = &backfill->entry.schema_table.table,
                               .writes = backfill->writes,
                               .count = backfill->count};
-    return txn_write(txn, &spec, backfill->batch_arena);
+    status = txn_write(txn, &spec, backfill->batch_arena);
+    if (status == STATUS_DUPLICATE) backfill->refused = txn_error(txn)->row;
+    return status;
 }
 
 /* Backfills one batch of rows in a transaction of its own. Returns END when the table is done. */
@@ -181,16 +185,38 @@ static bool status_is_repeated(enum status status) {
            status == STATUS_UNKNOWN_OUTCOME || status == STATUS_LOCK_TIMEOUT;
 }
 
+/* Prints the key of the refused entry, for the client's error message. */
+static void backfill_describe(const struct backfill *backfill, struct ddl_duplicate *out) {
+    const struct table_definition *definition = backfill->table->definition;
+    const struct index_definition *index = &definition->indexes[backfill->index];
+    struct buffer key = buffer_of(out->arena);
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        uint32_t column = index->parts[i].column, place = 0;
+        while (backfill->index_table->base_columns[place] != column) place++;
+        const struct value value =
+            row_value(backfill->index_table->layout, backfill->refused, place, out->arena);
+        if (i > 0) buffer_append_byte(&key, '-');
+        buffer_append(&key,
+                      value_text_typed(&value, &definition->columns[column].type, out->arena));
+    }
+    out->index_name = arena_copy(out->arena, index->name);
+    out->key = buffer_slice(&key);
+}
+
 enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
-                           const struct table *table, uint32_t index, uint64_t *row_count) {
+                           const struct table *table, uint32_t index,
+                           const struct backfill_report *report) {
     struct call_arena *call = call_arena_take(cluster);
     struct backfill *backfill = arena_new(&call->arena, struct backfill);
     backfill_open(backfill, cluster, waiter, table, index);
     enum status status;
     do {
         status = backfill_batch(backfill);
-        if (status == STATUS_OK && row_count != NULL) *row_count += backfill->read_count;
+        if (status == STATUS_OK && report->row_count != NULL)
+            *report->row_count += backfill->read_count;
     } while (status_is_repeated(status));
+    if (status == STATUS_DUPLICATE && report->duplicate != NULL && backfill->refused.size > 0)
+        backfill_describe(backfill, report->duplicate);
     backfill_close(backfill);
     call_arena_give(cluster, call);
     return status == STATUS_END ? STATUS_OK : status;

@@ -81,7 +81,8 @@ struct ddl_call {
      * that with a BUSY reply. */
     bool caller_helps;
     bool ignores_kill, waits_for_controller;
-    uint64_t *backfilled_rows; /* As in struct ddl_change. */
+    struct backfill_report report;
+    enum status failure; /* Why the backfill of a unique index has failed, or STATUS_OK. */
 };
 
 void cluster_set_ddl_watch(struct cluster *cluster, const struct ddl_watch *watch) {
@@ -137,7 +138,7 @@ static enum status ddl_fill(const struct ddl_call *call) {
         const struct index_definition *index = &table->definition->indexes[i];
         if (index->kind != INDEX_UNIQUE || index->state != INDEX_WRITE_ONLY) continue;
         if (status == STATUS_OK)
-            status = backfill_index(cluster, call->waiter, table, i, call->backfilled_rows);
+            status = backfill_index(cluster, call->waiter, table, i, &call->report);
     }
     schema_release(cluster, schema);
     return status;
@@ -150,27 +151,6 @@ static bool ddl_defer_kill(struct ddl_call *call) {
     call->killed = MAX(call->killed, call->waiter->cancel);
     waiter_clear_cancel(call->waiter);
     return true;
-}
-
-/* Exchanges requests with the controller until its reply is final. The reply BUSY asks this daemon
- * to backfill the new unique indexes. The function does that and continues, unless the caller of
- * cluster_ddl does the work itself. */
-static enum status ddl_exchange(struct ddl_call *call) {
-    while (true) {
-        enum status status = ddl_request(call);
-        if (status == STATUS_CANCELLED) {
-            if (!call->is_sent && !call->ignores_kill) return status;
-            if (!ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
-            if (!call->ignores_kill) call->ddl.ddl_kind = DDL_UNFILLABLE;
-            continue;
-        }
-        if (status != STATUS_OK || call->done.status != STATUS_BUSY) return status;
-        if (call->ddl.ddl_kind == DDL_UNFILLABLE) continue;
-        if (call->caller_helps) return STATUS_OK;
-        status = ddl_fill(call);
-        if (status == STATUS_CANCELLED && !ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
-        call->ddl.ddl_kind = status == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE;
-    }
 }
 
 /* Waits until this daemon has received the dictionary version and the cluster configuration that
@@ -193,10 +173,46 @@ static enum status ddl_await(struct ddl_call *call) {
     return (enum status)done->status;
 }
 
+/* Turns the request into the report of this daemon's work on the step `version`. A KILL or a
+ * timeout belongs to no step. */
+static void ddl_report(struct ddl_call *call, enum status outcome, uint32_t version) {
+    bool has_given_up = outcome == STATUS_CANCELLED || outcome == STATUS_TIMEOUT;
+    call->ddl = (struct ddl){.ddl_kind = outcome == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE,
+                             .nonce = call->ddl.nonce,
+                             .based_on = has_given_up ? 0 : version};
+}
+
+/* Exchanges requests with the controller until its reply is final. After the reply BUSY, it
+ * backfills the new unique indexes. It then continues, unless the caller of cluster_ddl has work of
+ * its own. */
+static enum status ddl_exchange(struct ddl_call *call) {
+    while (true) {
+        enum status status = ddl_request(call);
+        if (status == STATUS_CANCELLED) {
+            if (!call->is_sent && !call->ignores_kill) return status;
+            if (!ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
+            if (!call->ignores_kill) ddl_report(call, STATUS_CANCELLED, 0);
+            continue;
+        }
+        if (status != STATUS_OK || call->done.status != STATUS_BUSY) return status;
+        /* A restarted controller asks again for work that is already done. */
+        bool is_done = call->ddl.ddl_kind == DDL_FILLED && call->ddl.based_on == call->done.version;
+        if (is_done || call->ddl.ddl_kind == DDL_UNFILLABLE) continue;
+        status = ddl_await(call);
+        call->failure = status == STATUS_BUSY ? ddl_fill(call) : STATUS_ABORTED;
+        if (call->failure == STATUS_OK && call->caller_helps) return STATUS_OK;
+        if (call->failure == STATUS_CANCELLED && !ddl_defer_kill(call))
+            return STATUS_UNKNOWN_OUTCOME;
+        ddl_report(call, call->failure, call->done.version);
+    }
+}
+
 static enum status ddl_run(struct ddl_call *call) {
     struct waiter *waiter = call->waiter;
     enum status status = ddl_exchange(call);
     if (status == STATUS_OK) status = ddl_await(call);
+    /* The controller does not know why the backfill has failed. */
+    if (status == STATUS_DUPLICATE && call->failure != STATUS_OK) status = call->failure;
     if (call->killed > waiter->cancel) waiter_cancel(waiter, call->killed);
     return status;
 }
@@ -210,7 +226,7 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                             .incarnation = cluster->incarnation,
                             .caller_helps = change->copying != NULL,
                             .ignores_kill = change->ignores_kill,
-                            .backfilled_rows = change->backfilled_rows,
+                            .report = {change->backfilled_rows, change->duplicate_out},
                             .waits_for_controller = change->waits_for_controller};
     call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,
@@ -245,16 +261,19 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
 }
 
 enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
-                               const struct ddl_copying *copying, enum status outcome) {
+                               struct ddl_copying *copying, enum status outcome) {
     struct ddl_call call = {.cluster = cluster,
                             .waiter = waiter,
-                            .ddl = {.ddl_kind = outcome == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE,
-                                    .nonce = copying->nonce},
+                            .ddl = {.nonce = copying->nonce},
+                            .caller_helps = true,
                             .incarnation = copying->incarnation,
                             .is_sent = true,
                             /* The caller may hold a table lock on which the report relies (V10). It
                              * must not release the lock while the report can still arrive. */
                             .waits_for_controller = true};
+    ddl_report(&call, outcome, copying->version);
     (void)ddl_defer_kill(&call);
-    return ddl_run(&call);
+    enum status status = ddl_run(&call);
+    if (status == STATUS_BUSY) copying->version = call.done.version;
+    return status;
 }

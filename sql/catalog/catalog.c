@@ -33,7 +33,10 @@ static enum status find_table(const struct bind_catalog *base, struct slice sche
     *virtual_out = info_schema_find(session->server->info, schema, name);
     if (*virtual_out != NULL) return STATUS_OK;
     *base_out = schema_table(session->schema, schema, name);
-    return *base_out != NULL ? STATUS_OK : STATUS_NOT_FOUND;
+    if (*base_out != NULL) return STATUS_OK;
+    session->frame->missing_database = arena_copy(session->frame->arena, schema);
+    session->frame->missing_table = arena_copy(session->frame->arena, name);
+    return STATUS_NOT_FOUND;
 }
 
 struct ast_name catalog_name_of(const struct table_definition *table, struct arena *arena) {

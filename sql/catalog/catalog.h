@@ -128,7 +128,7 @@ MUST_USE enum status dictionary_list_commit(const struct dictionary_list *list);
 /* Tells the controller the outcome of copying or validating a table's rows (cluster_ddl_copied).
  * dictionary_change returns BUSY when it leaves that work to the caller. The session holds no
  * dictionary version while it waits for the reply. */
-MUST_USE enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
+MUST_USE enum status dictionary_copied(struct session *session, struct ddl_copying *copying,
                                        enum status outcome);
 uint16_t database_collation(struct session *session, struct slice database);
 /* Selects the session's default database, or none if `name` is empty. Also updates

@@ -113,10 +113,16 @@ struct ddl_change dictionary_list_change(const struct dictionary_list *list) {
 
 enum status dictionary_list_commit(const struct dictionary_list *list) {
     struct ddl_change change = dictionary_list_change(list);
-    return list->count == 0 ? STATUS_OK : dictionary_change(list->session, &change);
+    enum status status = STATUS_OK;
+    if (list->session->server->options.splits_lists) change.part_count = 1;
+    for (uint32_t i = 0; i < list->count && status == STATUS_OK; i += change.part_count) {
+        change.parts = &list->parts[i];
+        status = dictionary_change(list->session, &change);
+    }
+    return status;
 }
 
-enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
+enum status dictionary_copied(struct session *session, struct ddl_copying *copying,
                               enum status outcome) {
     struct cluster *cluster = session_cluster(session);
     session_stage_begin(session, outcome == STATUS_OK ? STAGE_COMMIT : STAGE_ALTER, NULL);

@@ -33,8 +33,8 @@ bool index_serves_columns(const struct table_definition *table, uint32_t index,
     const struct index_definition *key = &table->indexes[index];
     for (uint16_t i = 0; i < MIN(count, key->part_count); i++)
         if (!part_is_column(&key->parts[i], columns[i])) return false;
-    if (key->state != INDEX_PUBLIC || key->kind > INDEX_ORDERED || index_has_key_list(key))
-        return false;
+    bool is_complete = key->state == INDEX_PUBLIC || key->state == INDEX_BUILT;
+    if (!is_complete || key->kind > INDEX_ORDERED || index_has_key_list(key)) return false;
     if (want == INDEX_WANT_UNIQUE) return key->kind != INDEX_ORDERED && key->part_count == count;
     return key->part_count >= count ||
            (want == INDEX_WANT_EXTENDED && primary_key_follows(table, key, columns, count));
@@ -65,6 +65,11 @@ bool foreign_key_resolve_tables(const struct schema *schema, const struct table 
     const struct foreign_key_definition *definition = &child->definition->foreign_keys[foreign_key];
     struct resolved_foreign_key relation = {.foreign_key = definition, .child = child};
     relation.parent = schema_table(schema, definition->database, definition->table);
+    /* The table of a CREATE TABLE .. SELECT is hidden while it is filled, but may be its own
+     * parent. */
+    if (relation.parent == NULL && slice_equal(definition->table, child->definition->name) &&
+        slice_equal(definition->database, child->definition->database))
+        relation.parent = child;
     *relation_out = relation;
     if (relation.parent == NULL) return false;
     const struct table_definition *parent = relation.parent->definition;

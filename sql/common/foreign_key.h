@@ -36,7 +36,7 @@ enum index_want {
     /* The index begins with the columns when the primary key is appended to it, as in InnoDB. */
     INDEX_WANT_EXTENDED,
 };
-/* Returns whether the index is ready for use (INDEX_PUBLIC) and fits these columns. */
+/* Returns whether the index is complete and fits these columns. */
 bool index_serves_columns(const struct table_definition *table, uint32_t index,
                           const uint16_t *columns, uint16_t count, enum index_want want);
 /* Returns the number of the first such index, or -1. */

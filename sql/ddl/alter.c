@@ -203,11 +203,15 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_clause
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
     if (status == STATUS_OK) status = alter_inherit_slots(alter, clauses, definition);
+    const struct ddl_rename *rename = alter->rename.renames;
+    if (status == STATUS_OK && rename != NULL)
+        status = ddl_foreign_keys_check_rename(alter->table.session, definition,
+                                               rename->new_database, rename->new_name);
     return status == STATUS_OK ? alter_by_best_method(alter, clauses, definition) : status;
 }
 
-/* Checks RENAME TO before anything is changed, because the rename is a second change. A temporary
- * table needs the privileges on its new name too, since it will hide any table of that name. */
+/* Checks the name of RENAME TO. A temporary table needs the privileges on its new name too, since
+ * it will hide any table of that name. */
 static enum status check_new_name(const struct ddl_alter *alter) {
     struct session *session = alter->table.session;
     struct slice database;
@@ -228,21 +232,37 @@ static enum status check_new_name(const struct ddl_alter *alter) {
                              ddl_text(&alter->table, alter->rename_to->object));
 }
 
-static enum status alter_rename(struct ddl_alter *alter, const struct ast_name *from) {
+static struct ast_rename rename_of(const struct ddl_alter *alter, const struct ast_name *from) {
+    return (struct ast_rename){.from = {.items = (struct ast_name *)from, .count = 1},
+                               .to = {.items = (struct ast_name *)alter->rename_to, .count = 1}};
+}
+
+/* Prepares RENAME TO, so that it commits together with the other actions. */
+static enum status plan_rename(struct ddl_alter *alter, const struct ast_name *from) {
     struct session *session = alter->table.session;
-    struct ast_rename rename = {.from = {.items = (struct ast_name *)from, .count = 1},
-                                .to = {.items = (struct ast_name *)alter->rename_to, .count = 1}};
-    const struct ast_statement statement = {.kind = AST_RENAME_TABLE, .rename = &rename};
     struct slice database;
     enum status status = catalog_database(session, alter->rename_to->schema, &database);
     if (status != STATUS_OK) return status;
-    bool is_same_name = slice_equal(database, alter->table.definition.database) &&
-                        slice_equal(alter->rename_to->object, alter->table.definition.name);
-    if (is_same_name) return STATUS_OK;
+    if (slice_equal(database, alter->old->database) &&
+        slice_equal(alter->rename_to->object, alter->old->name))
+        alter->rename_to = NULL;
+    if (alter->rename_to == NULL || ddl_is_temporary(alter->old)) return STATUS_OK;
+    const struct ast_rename rename = rename_of(alter, from);
+    return ddl_rename_plan(session, &rename, &alter->rename);
+}
+
+/* Renames a temporary table, or a table whose definition the statement does not change otherwise.
+ */
+static enum status alter_rename(struct ddl_alter *alter, const struct ast_name *from) {
+    struct session *session = alter->table.session;
+    struct ast_rename rename = rename_of(alter, from);
+    const struct ast_statement statement = {.kind = AST_RENAME_TABLE, .rename = &rename};
     if (!ddl_is_temporary(alter->old)) return ddl_rename_table_run(session, &statement);
-    const struct table *own =
-        temporary_find(session, alter->table.definition.database, alter->table.definition.name);
-    temporary_rename(session, own, database, alter->rename_to->object);
+    struct slice database;
+    enum status status = catalog_database(session, alter->rename_to->schema, &database);
+    if (status != STATUS_OK) return status;
+    temporary_rename(session, temporary_find(session, alter->old->database, alter->old->name),
+                     database, alter->rename_to->object);
     return STATUS_OK;
 }
 
@@ -324,6 +344,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     ddl_place_open(&alter, ast->actions.count);
     status = alter_actions(&alter, &ast->actions);
     if (status == STATUS_OK) status = check_new_name(&alter);
+    if (status == STATUS_OK && alter.rename_to != NULL) status = plan_rename(&alter, &ast->table);
     if (status == STATUS_OK) status = alter_send(&alter, &clauses);
     *leaves_columns_out = alter.leaves_columns;
     bool is_mysql_copy =

@@ -44,15 +44,11 @@ MUST_USE enum status alter_inherit_slots(struct ddl_alter *alter,
 
 /* ---- alter_install.c ---- */
 
-/* Changes the definition and builds new indexes, without rewriting rows. Returns without an error
- * in the diagnostics
- *   UNSUPPORTED  if the controller cannot make the change in place
- *   DUPLICATE    if existing rows violate a new unique key */
+/* Changes the definition, builds new indexes and validates new constraints, without rewriting rows.
+ * Returns UNSUPPORTED, without an error in the diagnostics, if the controller cannot do that
+ * atomically. */
 MUST_USE enum status alter_in_place(struct ddl_alter *alter,
                                     const struct table_definition *pending);
-/* Adds constraints in place and checks the existing rows against them. */
-MUST_USE enum status alter_with_validation(struct ddl_alter *alter,
-                                           const struct table_definition *pending);
 /* Rewrites the rows into a new table. Writers continue unless the clauses or the change rule that
  * out. In the second case, LOCK=NONE fails with ER_ALTER_OPERATION_NOT_SUPPORTED_REASON (1846). */
 MUST_USE enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses *clauses,

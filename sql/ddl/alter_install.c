@@ -4,6 +4,7 @@
  * back, such as copying or validating rows. alter_method.c chooses between them.
  */
 #include "sql/ddl/alter.h"
+#include "sql/dml/dml.h"
 
 /* A blocking copy of this many rows delays writers no longer than the cut-over of an online one. */
 #define SMALL_ROWS_MAX 2000
@@ -16,12 +17,22 @@ static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind 
                                .definition = definition};
 }
 
-/* Sends the change to the controller under a table lock. With RENAME TO the statement makes two
- * changes, so it keeps the lock until both are done. */
+/* Adds the statement's RENAME TO to the change, which then commits both at once. */
+static void take_rename(struct ddl_alter *alter, struct ddl_change *change) {
+    change->renames = alter->rename.renames;
+    change->moved = alter->rename.moved;
+    change->rename_count = alter->rename.rename_count;
+    alter->rename_to = NULL;
+}
+
+/* Sends the change to the controller under a table lock, together with the statement's RENAME TO.
+ */
 static enum status alter_change(struct ddl_alter *alter, struct ddl_change *change) {
-    enum ddl_lock_kind kind =
-        change->kind == DDL_ALTER_TABLE ? DDL_LOCK_ONLINE : DDL_LOCK_FIRST_STEP;
-    if (alter->rename_to != NULL) kind = DDL_LOCK_WHOLE;
+    enum ddl_lock_kind kind = DDL_LOCK_ONLINE;
+    /* A copy takes no second lock, so the first one must keep readers of the old name away. */
+    if (change->kind != DDL_ALTER_TABLE)
+        kind = alter->rename.rename_count > 0 ? DDL_LOCK_WHOLE : DDL_LOCK_FIRST_STEP;
+    take_rename(alter, change);
     return ddl_change_locked(alter->table.session, kind, change->name, change);
 }
 
@@ -36,11 +47,60 @@ static enum status alter_refused(struct session *session, const struct ddl_chang
     return ddl_refused(session, status);
 }
 
+/* Returns whether the statement does more than add indexes and constraints. Its commit must then
+ * wait for the transactions that use the table (JOB-ALTER-3). */
+static bool changes_more(const struct ddl_alter *alter, const struct table_definition *pending) {
+    struct table_definition rest = table_without_pending(pending, alter->table.arena);
+    struct index_definition *kept =
+        arena_array(alter->table.arena, struct index_definition, pending->index_count);
+    rest.index_count = 0;
+    for (uint32_t i = 0; i < pending->index_count; i++)
+        if (i == 0 || pending->indexes[i].id != 0) kept[rest.index_count++] = pending->indexes[i];
+    /* If the primary key is on a hidden row id, ddl_table_finish has made it anew without an index
+     * id. The old id is restored, so that this does not count as a change. */
+    kept[0].id = alter->old->indexes[0].id;
+    rest.indexes = kept;
+    return alter->rename.rename_count > 0 || !alter_is_same(alter, &rest);
+}
+
+/* Does the statement's part of a step before the commit. It validates the new constraints if the
+ * step has them, and locks the table if the commit comes next. */
+static enum status prepare_step(struct ddl_alter *alter, const struct ddl_change *change) {
+    struct session *session = alter->table.session;
+    const struct table *table = schema_table_by_id(session->schema, alter->old->id);
+    if (table == NULL) return STATUS_ABORTED;
+    bool is_last = table_has_pending_constraints(table->definition) ||
+                   (!table_has_constraint(change->definition, CONSTRAINT_UNVALIDATED) &&
+                    !table_has_constraint(change->definition, CONSTRAINT_UNUSED));
+    enum status status = STATUS_OK;
+    if (table_has_constraint(table->definition, CONSTRAINT_UNVALIDATED))
+        status = ddl_validation_run(session, table, change->name,
+                                    &session->frame->answer->affected_rows);
+    if (status != STATUS_OK || !is_last || !change->confirms) return status;
+    const struct table_access access = {change->database, change->name, TABLE_LOCK_WRITE};
+    return table_lock_take_again(session, &(struct ddl_lock){DDL_LOCK_ONLINE, &access, 1});
+}
+
 enum status alter_in_place(struct ddl_alter *alter, const struct table_definition *pending) {
+    struct session *session = alter->table.session;
+    struct ddl_copying step;
+    struct ddl_duplicate duplicate = {.arena = alter->table.arena};
     struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, pending);
+    change.copying = &step;
+    change.duplicate_out = &duplicate;
+    change.confirms = changes_more(alter, pending);
     enum status status = alter_change(alter, &change);
-    if (status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE) return status;
-    return alter_refused(alter->table.session, &change, status);
+    while (status == STATUS_BUSY) {
+        enum status outcome = prepare_step(alter, &change);
+        /* A failure that is not due to the rows does not wait for the rollback. */
+        bool has_given_up = outcome != STATUS_OK && outcome != STATUS_INVALID;
+        status = dictionary_copied(session, &step, has_given_up ? STATUS_CANCELLED : outcome);
+        if (outcome != STATUS_OK) return ddl_refused(session, outcome);
+    }
+    if (status == STATUS_DUPLICATE && duplicate.index_name.size > 0)
+        return dml_duplicate_key_error(alter->table.diagnostics, duplicate.key, change.name,
+                                       duplicate.index_name);
+    return status == STATUS_UNSUPPORTED ? status : alter_refused(session, &change, status);
 }
 
 /* Rebuilds the table. The controller answers BUSY once it has frozen the old table and created the
@@ -70,6 +130,7 @@ static enum status alter_by_online_rebuild(struct ddl_alter *alter,
     struct ddl_copying copying;
     struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, &request);
     change.copying = &copying;
+    take_rename(alter, &change);
     enum status status = ddl_change_locked(session, DDL_LOCK_ONLINE, change.name, &change);
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
     status = alter_rebuild_rows(alter, copying.copy_id, &session->frame->answer->affected_rows);
@@ -124,24 +185,6 @@ enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses
     if (!clauses->is_lock_none) return alter_by_copy(alter, definition);
     return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON,
                              "LOCK=NONE", obstacle, "LOCK=SHARED");
-}
-
-/* Adds constraints online and checks the existing rows against them. The controller answers
- * DUPLICATE whenever it is told to give the constraints up, for whatever reason. If the validation
- * itself has not failed, the reason is that the statement was killed. */
-enum status alter_with_validation(struct ddl_alter *alter, const struct table_definition *pending) {
-    struct session *session = alter->table.session;
-    struct ddl_copying validating;
-    struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, pending);
-    change.copying = &validating;
-    enum status status = alter_change(alter, &change);
-    if (status == STATUS_DUPLICATE) status = STATUS_CANCELLED;
-    if (status != STATUS_BUSY) return alter_refused(session, &change, status);
-    status = ddl_validation_run(session, schema_table_by_id(session->schema, validating.copy_id),
-                                alter->old->name, &session->frame->answer->affected_rows);
-    enum status ended = dictionary_copied(session, &validating, status);
-    if (ended == STATUS_DUPLICATE) ended = STATUS_CANCELLED;
-    return status != STATUS_OK ? status : alter_refused(session, &change, ended);
 }
 
 /* Alters a temporary table. This is always a copy, because no other session has to wait for it. */

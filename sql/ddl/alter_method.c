@@ -3,11 +3,8 @@
  * We prefer a change in place, and fall back to a copy if the controller answers UNSUPPORTED. See
  * "How ALTER TABLE chooses its method" in sql/ddl/README.md.
  *
- *   (ALTER-METHOD-1) Existing rows may violate a new unique key. The key is built online only if
- *       the statement changes nothing but new indexes, because other online changes could not be
- *       undone after a failure. A key that failed online is tried again by copy, which can report
- *       the duplicate value. A new CHECK or FOREIGN KEY is added online if only other such
- *       constraints and non-unique keys come with it, or if no row can violate it.
+ *   (ALTER-METHOD-1) A change in place is atomic, because the controller prepares new indexes and
+ *       constraints unseen. It refuses the combinations for which it cannot (meta/alter_step.c).
  *   (ALTER-METHOD-2) AUTO_INCREMENT = n below the counter sets it back to n, or to the value after
  *       the largest one in the table. A counter can never decrease, because statements and caches
  *       in all SQL daemons hold ranges of it. So the rows are copied into a table with a new
@@ -90,29 +87,6 @@ bool alter_is_same(const struct ddl_alter *alter, const struct table_definition 
     return slice_equal(buffer_slice(&old), buffer_slice(&made));
 }
 
-/* Returns whether the statement adds a key or constraint that existing rows may violate, and also
- * makes other changes. Online, those changes could not be undone after a violation, so such a
- * statement copies the table (ALTER-METHOD-1). */
-static bool is_mixed(const struct ddl_alter *alter, const struct table_definition *wanted) {
-    struct table_definition rest = table_without_pending(wanted, alter->table.arena);
-    struct index_definition *kept =
-        arena_array(alter->table.arena, struct index_definition, wanted->index_count);
-    bool has_unique = false;
-    rest.index_count = 0;
-    for (uint32_t i = 0; i < wanted->index_count; i++) {
-        const struct index_definition *index = &wanted->indexes[i];
-        bool is_new = i > 0 && index->id == 0;
-        has_unique |= is_new && index->kind == INDEX_UNIQUE;
-        if (!is_new) kept[rest.index_count++] = *index;
-    }
-    /* If the primary key is on a hidden row id, ddl_table_finish has made it anew without an index
-     * id. The old id is restored, so that this does not count as a change. */
-    kept[0].id = alter->old->indexes[0].id;
-    rest.indexes = kept;
-    if (has_unique) return table_has_pending_constraints(wanted) || !alter_is_same(alter, &rest);
-    return table_has_constraint(wanted, CONSTRAINT_UNVALIDATED) && !alter_is_same(alter, &rest);
-}
-
 /* Sets lowers_counter if AUTO_INCREMENT = n is below the table's counter (ALTER-METHOD-2). */
 static enum status note_lowered_counter(struct ddl_alter *alter) {
     struct session *session = alter->table.session;
@@ -144,19 +118,14 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
     bool is_too_slow =
         clauses->algorithm_kind == ALTER_INSTANT && (needs_validation || alter->adds_foreign_key);
     bool is_copy = alter->needs_copy || alter->changes_full_text ||
-                   clauses->algorithm_kind == ALTER_COPY || alter->lowers_counter || is_too_slow ||
-                   is_mixed(alter, &pending);
-    if (!is_copy && needs_validation) return alter_with_validation(alter, &pending);
+                   clauses->algorithm_kind == ALTER_COPY || alter->lowers_counter || is_too_slow;
     if (!is_copy) {
         status = alter_in_place(alter, &pending);
-        /* If the controller cannot make the change online, or a new unique key met a duplicate, the
-         * table is copied instead. The copy can report the duplicate value (ALTER-METHOD-1). */
-        if (status != STATUS_UNSUPPORTED && status != STATUS_DUPLICATE) return status;
+        if (status != STATUS_UNSUPPORTED) return status;
     }
     bool is_in_place = clauses->algorithm_kind != ALTER_INSTANT && !alter->adds_foreign_key &&
                        alter_rebuild_obstacle(alter, definition) == NULL;
-    bool is_accepted =
-        status == STATUS_DUPLICATE || is_in_place || clauses->algorithm_kind == ALTER_DEFAULT;
+    bool is_accepted = is_in_place || clauses->algorithm_kind == ALTER_DEFAULT;
     status = is_accepted ? STATUS_OK : alter_check_copy(alter, clauses);
     return status == STATUS_OK ? alter_by_rebuild(alter, clauses, definition) : status;
 }

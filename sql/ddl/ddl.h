@@ -85,8 +85,10 @@ struct ddl_alter {
     /* A private copy of the old definition, because the session's dictionary version changes
      * meanwhile. */
     const struct table_definition *old;
-    const struct ast_name *rename_to; /* The name of RENAME TO, or NULL. */
-    const struct ast_orders *order;   /* The ORDER BY for the copied rows, or NULL. */
+    /* The name of RENAME TO. It is NULL if there is none, or once a change has taken it along. */
+    const struct ast_name *rename_to;
+    struct ddl_change rename; /* The renames of that clause, if the table gets another name. */
+    const struct ast_orders *order; /* The ORDER BY for the copied rows, or NULL. */
     int32_t *sources;       /* For each column, its position in `old`, or -1 if it is new. */
     bool needs_copy;        /* The rows must be rewritten into a new table. */
     bool changes_full_text; /* A FULLTEXT key is added, which also requires a copy. */
@@ -314,9 +316,15 @@ MUST_USE enum status ddl_select_columns(struct ddl_table *table,
 /* Checks the names and privileges in the query of CREATE TABLE .. SELECT, without running it. */
 MUST_USE enum status ddl_select_check(struct session *session,
                                       const struct ast_create_table *create);
-/* Inserts the query's rows into the table `made` that CREATE TABLE .. SELECT has created. */
-MUST_USE enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,
-                                     const struct table *made);
+/* Fills the new temporary table of a CREATE TABLE .. SELECT, and drops it if that fails. */
+MUST_USE enum status ddl_select_temporary(struct ddl_table *table,
+                                          const struct ast_create_table *create,
+                                          const struct table *made);
+/* Sends the change that creates the table of a CREATE TABLE .. SELECT, and fills the table.
+ * DUPLICATE and OLD_SCHEMA come without an error, as from dictionary_change. */
+MUST_USE enum status ddl_select_create(struct ddl_table *table,
+                                       const struct ast_create_table *create,
+                                       struct ddl_change *change);
 
 /* Fails with ER_TOO_LONG_IDENT (1059) if the name has more than 64 characters. */
 MUST_USE enum status ddl_name_fits(struct session *session, struct slice name);
@@ -356,6 +364,10 @@ MUST_USE enum status ddl_triggers_check_move(struct session *session, struct sli
  * at the end of the RENAME statement. */
 struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_rename *rename,
                                    struct slice last);
+/* Checks the pairs of a RENAME TABLE, and builds the change that renames them with their triggers.
+ * Returns OLD_SCHEMA, without an error, if the statement must start again. */
+MUST_USE enum status ddl_rename_plan(struct session *session, const struct ast_rename *rename,
+                                     struct ddl_change *change_out);
 /* Returns the dictionary change that gives a view its final name `last`. */
 struct ddl_moved ddl_view_move(struct session *session, const struct ddl_rename *rename,
                                struct slice last);

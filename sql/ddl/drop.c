@@ -337,30 +337,36 @@ static enum status check_orphans(struct session *session, const struct ddl_renam
                                          rename->new_name);
 }
 
-/* Renames all pairs in one dictionary change, so other sessions see all of them or none. Returns
- * OLD_SCHEMA, without an error, if the triggers have changed meanwhile. */
-static enum status rename_once(struct session *session, const struct ast_rename *rename) {
-    uint32_t count = rename->from.count;
+enum status ddl_rename_plan(struct session *session, const struct ast_rename *rename,
+                            struct ddl_change *change_out) {
+    uint32_t count = rename->from.count, version = schema_version(session->schema);
     struct ddl_rename *renames = arena_array(session->frame->arena, struct ddl_rename, count);
+    struct ddl_moved *moved = arena_array(session->frame->arena, struct ddl_moved, count);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
         status = rename_name(session, &rename->from.items[i], &rename->to.items[i], &renames[i]);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
         if (schema_table(session->schema, renames[i].new_database, renames[i].new_name) == NULL)
             status = ddl_triggers_drop(session, renames[i].new_database, renames[i].new_name);
-    if (status != STATUS_OK) return status;
-    uint32_t refused = 0;
-    struct ddl_change change = {.kind = DDL_RENAME_TABLE,
-                                .renames = renames,
-                                .rename_count = count,
-                                .refused_out = &refused};
-    struct ddl_moved *moved = arena_array(session->frame->arena, struct ddl_moved, count);
+    if (status == STATUS_OK && schema_version(session->schema) != version) return STATUS_OLD_SCHEMA;
+    *change_out = (struct ddl_change){
+        .kind = DDL_RENAME_TABLE, .renames = renames, .moved = moved, .rename_count = count};
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
-        status = rename_object(session, &change, i, &moved[i]);
+        status = rename_object(session, change_out, i, &moved[i]);
+    return status;
+}
+
+/* Renames all pairs in one dictionary change, so other sessions see all of them or none. Returns
+ * OLD_SCHEMA, without an error, if the triggers have changed meanwhile. */
+static enum status rename_once(struct session *session, const struct ast_rename *rename) {
+    uint32_t count = rename->from.count, refused = 0;
+    struct ddl_change change;
+    enum status status = ddl_rename_plan(session, rename, &change);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
-        status = check_orphans(session, renames, i);
+        status = check_orphans(session, change.renames, i);
     if (status != STATUS_OK) return status;
-    change.moved = moved;
+    const struct ddl_rename *renames = change.renames;
+    change.refused_out = &refused;
     struct table_access *tables = arena_array(session->frame->arena, struct table_access, count);
     for (uint32_t i = 0; i < count; i++)
         tables[i] = (struct table_access){renames[i].database, renames[i].name, TABLE_LOCK_WRITE};

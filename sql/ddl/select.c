@@ -4,9 +4,10 @@
  * declared column with the name of a query column overrides that column's definition. Otherwise the
  * type comes from the query's result, and a plain column reference keeps its default.
  *
- * Once the table is public, an INSERT .. SELECT fills it in one transaction. If that fails, the
- * table is dropped again. The statement is not atomic: other sessions can see the empty table in
- * between.
+ * The controller creates the table as a hidden one, and an INSERT .. SELECT fills it in one
+ * transaction. The controller then makes it visible, or drops it if the INSERT has failed or this
+ * daemon has died (meta/job_select.c). The statement holds a table lock on the name throughout, so
+ * other statements that name the table wait for the outcome, as in MySQL.
  */
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_make.h"
@@ -156,29 +157,9 @@ static const struct ast_statement *insert_of(const struct ddl_table *table,
     return statement;
 }
 
-/* Drops the new table after a failed INSERT, unless another table has taken its name. The INSERT's
- * error stays in the diagnostics. */
-static void drop_new_table(struct session *session, const struct ast_name *name) {
-    const struct table *made = temporary_find(session, name->schema, name->object);
-    if (made != NULL && made->definition->id == name->table_id) {
-        temporary_drop(session, made);
-        return;
-    }
-    made = schema_table(session->schema, name->schema, name->object);
-    if (made == NULL || made->definition->id != name->table_id) return;
-    struct ddl_change change = {
-        .kind = DDL_DROP_TABLE, .database = name->schema, .name = name->object};
-    change.ignores_kill = 1;
-    (void)!dictionary_change(session, &change);
-}
-
-enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,
-                            const struct table *made) {
+static enum status insert_rows(struct ddl_table *table, const struct ast_create_table *create,
+                               const struct table *made) {
     struct session *session = table->session;
-    if (made == NULL) /* Another session has already dropped or renamed the new table. */
-        return diagnostics_error(table->diagnostics, ER_NO_SUCH_TABLE,
-                                 ddl_text(table, table->definition.database),
-                                 ddl_text(table, table->definition.name));
     const struct ast_name name = catalog_name_of(made->definition, table->arena);
     frame_push(session)->filled = create->is_temporary ? made : NULL;
     enum status status = query_run_tree(session, insert_of(table, create, &name));
@@ -189,6 +170,32 @@ enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_tab
     else if (ends)
         transaction_roll_back(session);
     frame_pop(session);
-    if (status != STATUS_OK) drop_new_table(session, &name);
     return status;
+}
+
+enum status ddl_select_temporary(struct ddl_table *table, const struct ast_create_table *create,
+                                 const struct table *made) {
+    const struct ast_name name = catalog_name_of(made->definition, table->arena);
+    enum status status = insert_rows(table, create, made);
+    if (status == STATUS_OK) return STATUS_OK;
+    made = temporary_find(table->session, name.schema, name.object);
+    if (made != NULL && made->definition->id == name.table_id) temporary_drop(table->session, made);
+    return status;
+}
+
+enum status ddl_select_create(struct ddl_table *table, const struct ast_create_table *create,
+                              struct ddl_change *change) {
+    struct session *session = table->session;
+    struct ddl_copying filling;
+    change->database = arena_copy(table->arena, change->database);
+    change->confirms = 1;
+    change->copying = &filling;
+    enum status status = ddl_change_locked(session, DDL_LOCK_WHOLE, change->name, change);
+    if (status != STATUS_BUSY) return status;
+    const struct table *made = schema_table_by_id(session->schema, filling.copy_id);
+    enum status filled = made == NULL ? STATUS_ABORTED : insert_rows(table, create, made);
+    status = dictionary_copied(session, &filling, filled);
+    if (filled == STATUS_OK) return status;
+    (void)!ddl_refused(session, filled);
+    return STATUS_INVALID; /* The INSERT's own status could be taken for that of the change. */
 }

@@ -47,16 +47,18 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
     const struct table_definition declared = table_with_spatial_keys(stored, session->frame->arena);
     const struct table_definition *definition = &declared;
     uint32_t columns = table_visible_column_count(definition);
-    uint32_t indexes = definition->index_count - 1u;
+    uint32_t indexes = 0;
     *table = (struct ddl_table){.session = session,
                                 .arena = session->frame->arena,
                                 .diagnostics = session->frame->diagnostics,
                                 .definition = *definition};
     table->columns = arena_array(table->arena, struct column_definition, columns + 1);
-    table->indexes = arena_array(table->arena, struct index_definition, indexes + 1);
+    table->indexes = arena_array(table->arena, struct index_definition, definition->index_count);
     memcpy(table->columns, definition->columns, columns * sizeof *table->columns);
-    if (indexes > 0)
-        memcpy(table->indexes, definition->indexes + 1, indexes * sizeof *table->indexes);
+    /* An index that an ALTER TABLE is still adding or dropping is not part of the table. */
+    for (uint32_t i = 1; i < definition->index_count; i++)
+        if (definition->indexes[i].state == INDEX_PUBLIC)
+            table->indexes[indexes++] = definition->indexes[i];
     table->checks = arena_array(table->arena, struct check_definition, definition->check_count);
     table->check_count = table->check_capacity = definition->check_count;
     for (uint32_t i = 0; i < definition->check_count; i++) table->checks[i] = definition->checks[i];
@@ -441,7 +443,7 @@ static enum status create_temporary(struct session *session, const struct ast_cr
     const struct table *made;
     if (status == STATUS_OK) status = temporary_create(session, definition, &made);
     if (status != STATUS_OK) return status;
-    return create->query == NULL ? STATUS_OK : ddl_select_rows(&table, create, made);
+    return create->query == NULL ? STATUS_OK : ddl_select_temporary(&table, create, made);
 }
 
 static enum status create_table(struct session *session, const struct ast_statement *statement) {
@@ -474,13 +476,11 @@ static enum status create_table(struct session *session, const struct ast_statem
                                 .database = definition->database,
                                 .name = definition->name,
                                 .definition = definition};
-    status = dictionary_change(session, &change);
+    status = create->query == NULL ? dictionary_change(session, &change)
+                                   : ddl_select_create(&table, create, &change);
     if (status == STATUS_DUPLICATE) return table_exists(session, create);
-    if (status == STATUS_OLD_SCHEMA) return status;
-    if (status != STATUS_OK) return ddl_refused(session, status);
-    if (create->query == NULL) return STATUS_OK;
-    return ddl_select_rows(&table, create,
-                           schema_table(session->schema, change.database, change.name));
+    return status == STATUS_OK || status == STATUS_OLD_SCHEMA ? status
+                                                              : ddl_refused(session, status);
 }
 
 enum status ddl_create_table_run(struct session *session, const struct ast_statement *statement) {

@@ -5,8 +5,9 @@
  * statement can see a table with another table's triggers. The change also lists the tables that
  * have no triggers, and the controller refuses it if one has got some meanwhile.
  *
- * DROP TABLE removes the object in the same change as the table. An older release could leave an object without a table.
- * CREATE TABLE and RENAME TABLE remove such an object before they reuse its name.
+ * DROP TABLE removes the object in the same change as the table. An older release could leave an
+ * object without a table. CREATE TABLE and RENAME TABLE remove such an object before they reuse its
+ * name.
  */
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"

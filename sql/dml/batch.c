@@ -143,21 +143,32 @@ static void print_key(struct execution *execution, const struct txn_error *error
     }
 }
 
-/* Formats the message "Duplicate entry '1-a' for key 't.PRIMARY'". A nonempty `shown` replaces the
- * table's name. */
+/* Formats the message "Duplicate entry '1-a' for key 't.PRIMARY'". */
+static const char *duplicate_key_text(struct arena *arena, struct slice key, struct slice table,
+                                      struct slice index) {
+    /* The message shows at most 64 bytes of the key, cut at a UTF-8 character boundary. */
+    size_t size = MIN(key.size, (size_t)64);
+    for (int i = 0; i < 3 && size < key.size && (key.data[size] & 0xc0) == 0x80; i++) size--;
+    return arena_printf(arena, "Duplicate entry '%.*s' for key '%.*s.%.*s'", (int)size,
+                        (const char *)key.data, (int)table.size, (const char *)table.data,
+                        (int)index.size, (const char *)index.data);
+}
+
+enum status dml_duplicate_key_error(struct diagnostics *diagnostics, struct slice key,
+                                    struct slice table, struct slice index) {
+    return diagnostics_error_text(diagnostics, ER_DUP_ENTRY, "%s",
+                                  duplicate_key_text(diagnostics->arena, key, table, index));
+}
+
+/* Formats the message for a failed write. A nonempty `shown` replaces the table's name. */
 static const char *duplicate_text(struct execution *execution, const struct txn_error *error,
                                   struct slice shown) {
     const struct table_definition *table = error->table->definition;
     if (shown.size == 0) shown = table->name;
     struct buffer key = buffer_of(execution->eval->arena);
     print_key(execution, error, &key);
-    struct slice name = table->indexes[error->index].name;
-    /* The message shows at most 64 bytes of the key, cut at a UTF-8 character boundary. */
-    size_t size = MIN(key.size, (size_t)64);
-    for (int i = 0; i < 3 && size < key.size && (key.data[size] & 0xc0) == 0x80; i++) size--;
-    return arena_printf(execution->eval->arena, "Duplicate entry '%.*s' for key '%.*s.%.*s'",
-                        (int)size, (const char *)key.data, (int)shown.size,
-                        (const char *)shown.data, (int)name.size, (const char *)name.data);
+    return duplicate_key_text(execution->eval->arena, buffer_slice(&key), shown,
+                              table->indexes[error->index].name);
 }
 
 enum status dml_duplicate_error(struct execution *execution, const struct txn_error *error,

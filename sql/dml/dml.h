@@ -13,4 +13,8 @@ MUST_USE enum status dml_statement(struct exec_context *context, struct exec_res
 MUST_USE enum status dml_assign(struct eval_context *eval, const struct column_definition *variable,
                                 const struct value *given, struct value *out);
 
+/* Reports ER_DUP_ENTRY (1062) for a key whose values are already printed. */
+MUST_USE enum status dml_duplicate_key_error(struct diagnostics *diagnostics, struct slice key,
+                                             struct slice table, struct slice index);
+
 #endif

@@ -438,6 +438,9 @@ enum status entry_open(struct session *session, const struct query *query,
                        struct plan_entry **entry_out) {
     for (;;) {
         enum status status = entry_acquire(session, query, entry_out);
+        if (status == STATUS_INVALID &&
+            (status = table_lock_pass_missing(session, status)) == STATUS_OLD_SCHEMA)
+            continue;
         if (status != STATUS_OK) return status;
         status = entry_check(session, query, *entry_out);
         if (status == STATUS_OK) status = pin_accesses(session, (*entry_out)->bound);

@@ -314,154 +314,168 @@ static void wait_begin(struct session *session, const struct obstacle *obstacle,
  * short, because the owner of the lock may be waiting for their pins to be released. */
 static enum status pass_inner(struct session *session, const struct needs *needs,
                               struct obstacle *obstacle) {
-     struct table_wait wait = table_wait_open(session);
-     struct table_access wanted;
-     enum status status = obstacle->lock == NULL ? STATUS_OLD_SCHEMA : STATUS_BUSY;
-     wait.until_us = MIN(wait.until_us, session->waiter->now_us + INNER_WAIT_US);
-     wait_begin(session, obstacle, &wanted);
-     while (status == STATUS_BUSY) {
-         status = table_wait_for(session, &wait, obstacle->lock);
-         if (status == STATUS_OK) status = check_incarnation(session);
-         if (status == STATUS_OK) status = gate_pass(session, needs, obstacle);
-     }
-     (void)metadata_wait_end(session);
-     if (status == STATUS_OK) return STATUS_OK;
-     session->table_locks->was_blocked = status == STATUS_TIMEOUT;
-     return table_lock_refused(session, status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
- }
+    struct table_wait wait = table_wait_open(session);
+    struct table_access wanted;
+    enum status status = obstacle->lock == NULL ? STATUS_OLD_SCHEMA : STATUS_BUSY;
+    wait.until_us = MIN(wait.until_us, session->waiter->now_us + INNER_WAIT_US);
+    wait_begin(session, obstacle, &wanted);
+    while (status == STATUS_BUSY) {
+        status = table_wait_for(session, &wait, obstacle->lock);
+        if (status == STATUS_OK) status = check_incarnation(session);
+        if (status == STATUS_OK) status = gate_pass(session, needs, obstacle);
+    }
+    (void)metadata_wait_end(session);
+    if (status == STATUS_OK) return STATUS_OK;
+    session->table_locks->was_blocked = status == STATUS_TIMEOUT;
+    return table_lock_refused(session, status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
+}
 
- /* Finds the lock `like` again in the newest dictionary. Returns NULL if its owner has released it,
+/* Finds the lock `like` again in the newest dictionary. Returns NULL if its owner has released it,
  * or if it now blocks other statements than before. */
- static const struct table_lock *lock_find(struct session * session,
-                                           const struct table_lock *like) {
-     for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
-         if (lock->owner.incarnation == like->owner.incarnation &&
-             lock->owner.session_id == like->owner.session_id &&
-             lock->is_sealed == like->is_sealed && lock->has_lapsed == like->has_lapsed &&
-             lock->is_copying == like->is_copying &&
-             table_accesses_conflict(&lock->access, &like->access))
-             return lock;
-     return NULL;
- }
+static const struct table_lock *lock_find(struct session *session, const struct table_lock *like) {
+    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
+        if (lock->owner.incarnation == like->owner.incarnation &&
+            lock->owner.session_id == like->owner.session_id &&
+            lock->is_sealed == like->is_sealed && lock->has_lapsed == like->has_lapsed &&
+            lock->is_copying == like->is_copying &&
+            table_accesses_conflict(&lock->access, &like->access))
+            return lock;
+    return NULL;
+}
 
- /* Waits until the obstacle's lock has been released or has changed. All waits of one statement
+/* Waits until the obstacle's lock has been released or has changed. All waits of one statement
  * share one lock_wait_timeout. The deadline is kept in session->frame->answer, because the
  * statement is planned again between the waits. */
- static enum status wait_for_obstacle(struct session * session, const struct obstacle *obstacle) {
-     struct answer *answer = session->frame->answer;
-     struct table_wait wait = table_wait_open(session);
-     const struct table_lock *lock = obstacle->lock;
-     struct table_lock like = *lock;
-     if (answer->lock_wait_until_us == 0) {
-         answer->lock_wait_until_us = wait.until_us;
-         session->counts.transactions.tables_waited++;
-     }
-     wait.until_us = answer->lock_wait_until_us;
-     wait_begin(session, obstacle, &like.access);
-     enum status status = STATUS_OK;
-     for (; lock != NULL && status == STATUS_OK; lock = lock_find(session, &like))
-         status = table_wait_for(session, &wait, lock);
-     (void)metadata_wait_end(session);
-     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
- }
+static enum status wait_for_obstacle(struct session *session, const struct obstacle *obstacle) {
+    struct answer *answer = session->frame->answer;
+    struct table_wait wait = table_wait_open(session);
+    const struct table_lock *lock = obstacle->lock;
+    struct table_lock like = *lock;
+    if (answer->lock_wait_until_us == 0) {
+        answer->lock_wait_until_us = wait.until_us;
+        session->counts.transactions.tables_waited++;
+    }
+    wait.until_us = answer->lock_wait_until_us;
+    wait_begin(session, obstacle, &like.access);
+    enum status status = STATUS_OK;
+    for (; lock != NULL && status == STATUS_OK; lock = lock_find(session, &like))
+        status = table_wait_for(session, &wait, lock);
+    (void)metadata_wait_end(session);
+    return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
+}
 
- /* Handles a statement that gate_pass has refused. */
- static enum status pass_later(struct session * session, const struct needs *needs,
-                               struct obstacle *obstacle) {
-     if (session->transaction->is_running) return pass_inner(session, needs, obstacle);
-     enum status status = obstacle->lock == NULL ? STATUS_OK : wait_for_obstacle(session, obstacle);
-     session_renew_schema(session);
-     return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
- }
+/* Handles a statement that gate_pass has refused. */
+static enum status pass_later(struct session *session, const struct needs *needs,
+                              struct obstacle *obstacle) {
+    if (session->transaction->is_running) return pass_inner(session, needs, obstacle);
+    enum status status = obstacle->lock == NULL ? STATUS_OK : wait_for_obstacle(session, obstacle);
+    session_renew_schema(session);
+    return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
+}
 
- enum status table_lock_pass_accesses(struct session * session,
-                                      const struct bound_statement *bound) {
-     if (bound->access_count + bound->call_count == 0) return STATUS_OK;
-     const struct needs needs = {.bound = bound};
-     struct obstacle obstacle;
-     enum status status = check_incarnation(session);
-     if (status == STATUS_OK && session->table_locks->has_locks)
-         status = check_own_all(session, bound);
-     if (status != STATUS_OK) return status;
-     if (gate_pass(session, &needs, &obstacle) != STATUS_OK)
-         return pass_later(session, &needs, &obstacle);
-     session->counts.transactions.tables_passed += bound->access_count;
-     return STATUS_OK;
- }
+enum status table_lock_pass_accesses(struct session *session, const struct bound_statement *bound) {
+    if (bound->access_count + bound->call_count == 0) return STATUS_OK;
+    const struct needs needs = {.bound = bound};
+    struct obstacle obstacle;
+    enum status status = check_incarnation(session);
+    if (status == STATUS_OK && session->table_locks->has_locks)
+        status = check_own_all(session, bound);
+    if (status != STATUS_OK) return status;
+    if (gate_pass(session, &needs, &obstacle) != STATUS_OK)
+        return pass_later(session, &needs, &obstacle);
+    session->counts.transactions.tables_passed += bound->access_count;
+    return STATUS_OK;
+}
 
- enum status table_lock_pass_procedure(struct session * session, struct slice database,
-                                       struct slice name) {
-     const struct transaction *transaction = session->transaction;
-     bool is_in_transaction = transaction->txn != NULL || transaction->is_explicit;
-     if (!is_in_transaction && table_locks_of(session) == NULL) return STATUS_OK;
-     struct arena *arena = session->frame->arena;
-     const struct table_access procedure = {arena_copy(arena, database),
-                                            routine_lock_name(arena, AST_PROCEDURE, name),
-                                            TABLE_LOCK_READ};
-     const struct needs needs = {.procedure = &procedure};
-     struct obstacle obstacle;
-     enum status status;
-     do {
-         status = check_incarnation(session);
-         if (status == STATUS_OK && gate_pass(session, &needs, &obstacle) != STATUS_OK)
-             status = pass_later(session, &needs, &obstacle);
-     } while (status == STATUS_OLD_SCHEMA && !transaction->is_running);
-     /* Without a transaction, no commit would end the use. */
-     if (!is_in_transaction) table_lock_end_uses(session, 0);
-     return status;
- }
+enum status table_lock_pass_procedure(struct session *session, struct slice database,
+                                      struct slice name) {
+    const struct transaction *transaction = session->transaction;
+    bool is_in_transaction = transaction->txn != NULL || transaction->is_explicit;
+    if (!is_in_transaction && table_locks_of(session) == NULL) return STATUS_OK;
+    struct arena *arena = session->frame->arena;
+    const struct table_access procedure = {arena_copy(arena, database),
+                                           routine_lock_name(arena, AST_PROCEDURE, name),
+                                           TABLE_LOCK_READ};
+    const struct needs needs = {.procedure = &procedure};
+    struct obstacle obstacle;
+    enum status status;
+    do {
+        status = check_incarnation(session);
+        if (status == STATUS_OK && gate_pass(session, &needs, &obstacle) != STATUS_OK)
+            status = pass_later(session, &needs, &obstacle);
+    } while (status == STATUS_OLD_SCHEMA && !transaction->is_running);
+    /* Without a transaction, no commit would end the use. */
+    if (!is_in_transaction) table_lock_end_uses(session, 0);
+    return status;
+}
 
- bool table_lock_take_blocked(struct session * session) {
-     bool was_blocked = session->table_locks->was_blocked;
-     session->table_locks->was_blocked = false;
-     return was_blocked;
- }
+bool table_lock_take_blocked(struct session *session) {
+    bool was_blocked = session->table_locks->was_blocked;
+    session->table_locks->was_blocked = false;
+    return was_blocked;
+}
 
- enum status table_lock_pass(struct session * session, const struct table_access *access) {
-     enum status status = table_lock_check_own(session, access);
-     while (status == STATUS_OK) {
-         struct gate gate = {.session = session, .locks = table_locks_of(session)};
-         gate_check(&gate, access, 0);
-         if (gate.obstacle.lock == NULL) break;
-         status = wait_for_obstacle(session, &gate.obstacle);
-     }
-     return status;
- }
+enum status table_lock_pass(struct session *session, const struct table_access *access) {
+    enum status status = table_lock_check_own(session, access);
+    while (status == STATUS_OK) {
+        struct gate gate = {.session = session, .locks = table_locks_of(session)};
+        gate_check(&gate, access, 0);
+        if (gate.obstacle.lock == NULL) break;
+        status = wait_for_obstacle(session, &gate.obstacle);
+    }
+    return status;
+}
 
- /* ---- commits ---- */
+enum status table_lock_pass_missing(struct session *session, enum status status) {
+    struct frame *frame = session->frame;
+    const struct table_access access = {frame->missing_database, frame->missing_table,
+                                        TABLE_LOCK_READ};
+    if (frame->diagnostics->error.number != ER_NO_SUCH_TABLE || access.table.size == 0 ||
+        session->transaction->is_running)
+        return status;
+    struct gate gate = {.session = session, .locks = table_locks_of(session)};
+    gate_check(&gate, &access, 0);
+    if (gate.obstacle.lock == NULL) return status;
+    diagnostics_clear(frame->diagnostics);
+    status = table_lock_pass(session, &access);
+    session_renew_schema(session);
+    return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
+}
 
- static const struct table_lock *global_lock(struct session * session) {
-     for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
-         if (lock->access.mode == TABLE_LOCK_ALL_READ && lock->is_sealed &&
-             !table_lock_is_own(session, lock))
-             return lock;
-     return NULL;
- }
+/* ---- commits ---- */
 
- enum status table_lock_pass_decision(struct session * session) {
-     const struct table_lock *lock = global_lock(session);
-     if (lock == NULL) return STATUS_OK;
-     struct table_wait wait = table_wait_open(session);
-     enum status status = STATUS_OK;
-     const struct table_access global = {.mode = TABLE_LOCK_WRITE};
-     metadata_wait_begin(session, METADATA_WAIT_COMMIT,
-                         &(struct metadata_objects){METADATA_USE, &global, 1});
-     for (; lock != NULL && status == STATUS_OK; lock = global_lock(session)) {
-         bool is_over =
-             cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
-         if (!is_over) metadata_wait_set_blocker(session, lock->owner.session_id);
-         status = is_over ? table_wait_for(session, &wait, lock)
-                          : table_wait_sleep(session, &wait, WAITING_FOR_COMMIT);
-     }
-     (void)metadata_wait_end(session);
-     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
- }
+static const struct table_lock *global_lock(struct session *session) {
+    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
+        if (lock->access.mode == TABLE_LOCK_ALL_READ && lock->is_sealed &&
+            !table_lock_is_own(session, lock))
+            return lock;
+    return NULL;
+}
 
- enum status table_lock_pass_commit(struct session * session) {
-     const struct txn *txn = session->transaction->txn;
-     if (session->table_uses.is_writing || !txn_has_written(txn) || txn_may_have_committed(txn))
-         return STATUS_OK;
-     enum status status = table_lock_pass_decision(session);
-     session->table_uses.is_writing = status == STATUS_OK;
-     return status;
- }
+enum status table_lock_pass_decision(struct session *session) {
+    const struct table_lock *lock = global_lock(session);
+    if (lock == NULL) return STATUS_OK;
+    struct table_wait wait = table_wait_open(session);
+    enum status status = STATUS_OK;
+    const struct table_access global = {.mode = TABLE_LOCK_WRITE};
+    metadata_wait_begin(session, METADATA_WAIT_COMMIT,
+                        &(struct metadata_objects){METADATA_USE, &global, 1});
+    for (; lock != NULL && status == STATUS_OK; lock = global_lock(session)) {
+        bool is_over =
+            cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
+        if (!is_over) metadata_wait_set_blocker(session, lock->owner.session_id);
+        status = is_over ? table_wait_for(session, &wait, lock)
+                         : table_wait_sleep(session, &wait, WAITING_FOR_COMMIT);
+    }
+    (void)metadata_wait_end(session);
+    return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
+}
+
+enum status table_lock_pass_commit(struct session *session) {
+    const struct txn *txn = session->transaction->txn;
+    if (session->table_uses.is_writing || !txn_has_written(txn) || txn_may_have_committed(txn))
+        return STATUS_OK;
+    enum status status = table_lock_pass_decision(session);
+    session->table_uses.is_writing = status == STATUS_OK;
+    return status;
+}

@@ -90,6 +90,8 @@ struct frame {
     uint8_t is_made_read;
     /* The temporary table that CREATE .. SELECT fills. Names in the SELECT do not resolve to it. */
     const struct table *filled;
+    /* The last name that the binder has looked up in vain, in `arena`. */
+    struct slice missing_database, missing_table;
     struct exec_copy *copy;   /* The destination of the rows that ALTER TABLE copies. */
     struct plan_entry *entry; /* The plan that the statement is building or executing. */
     struct routine_run *run;  /* The stored program that the statement belongs to (sql/routine/). */

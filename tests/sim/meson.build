@@ -38,6 +38,7 @@ foreach fault : [
     'keep-plan',
     'ignore-users',
     'omit-row-waits',
+    'split-statement',
     'open-ranges',
     'hide-hosts',
     'false-leader-check',

@@ -26,7 +26,8 @@ void sql_pool_cancel_at(struct sql_pool *pool, uint32_t wait_count);
 void sql_pool_cancel_with(struct sql_pool *pool, enum cancel_cause cause);
 enum sql_pool_process { POOL_CONTROLLER, POOL_STORE, POOL_DAEMON };
 /* Makes a process crash and restart once a later function has waited `wait_count` times. A count of
- * 0 turns that off. A crash of the SQL daemon abandons the function, and replaces the cluster handle.
+ * 0 turns that off. A crash of the SQL daemon abandons the function, and replaces the cluster
+ * handle.
  */
 void sql_pool_crash_at(struct sql_pool *pool, enum sql_pool_process process, uint32_t wait_count);
 /* Returns how often the SQL daemon has started. */

@@ -83,7 +83,7 @@ static void add_key(struct test_cluster_fiber *fiber) {
     if (adding->is_asked) {
         cr_assert_eq(key_state(fiber->test_cluster, OTHER), CONSTRAINT_UNVALIDATED);
         cr_assert_eq(child_at(fiber->test_cluster, OTHER)->indexes[wanted.index_count - 1].state,
-                     INDEX_PUBLIC);
+                     adding->index_count > 0 ? INDEX_BUILT : INDEX_PUBLIC);
         status = cluster_ddl_copied(fiber->cluster, &fiber->waiter, &proving, adding->proof);
     }
     adding->status = status;
@@ -146,10 +146,11 @@ Test(constraint, without_validation_is_not_public_before_its_index) {
         for (uint32_t i = 0; i < 1000 && adding.status == STATUS_BUSY; i++) {
             test_cluster_run_messages(test_cluster, 1);
             const struct table_definition *child = child_at(test_cluster, OTHER);
-            bool has_index = child->index_count == 3 && child->indexes[2].state == INDEX_PUBLIC;
-            cr_assert(has_index || key_state(test_cluster, OTHER) != CONSTRAINT_PUBLIC);
+            uint8_t index_state = child->index_count == 3 ? child->indexes[2].state : UINT8_MAX;
+            cr_assert_eq(index_state == INDEX_PUBLIC,
+                         key_state(test_cluster, OTHER) == CONSTRAINT_PUBLIC);
             was_unused_with_index |=
-                has_index && key_state(test_cluster, OTHER) == CONSTRAINT_UNUSED;
+                index_state == INDEX_BUILT && key_state(test_cluster, OTHER) == CONSTRAINT_UNUSED;
         }
         cr_assert(!adding.is_asked && adding.status == STATUS_OK);
         cr_assert_eq(was_unused_with_index, state == CONSTRAINT_UNUSED);

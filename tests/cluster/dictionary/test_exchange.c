@@ -74,7 +74,7 @@ static struct ddl_copying prepare(struct test_cluster_fiber *fiber) {
 
 static void exchange(struct test_cluster_fiber *fiber) {
     struct trial *trial = fiber->argument;
-    const struct ddl_copying copying = prepare(fiber);
+    struct ddl_copying copying = prepare(fiber);
     trial->status = cluster_ddl_copied(fiber->cluster, &fiber->waiter, &copying, STATUS_OK);
 }
 
@@ -139,7 +139,7 @@ Test(exchange, is_atomic_if_its_daemon_dies) {
 
 /* Both tables refuse writes while a statement still uses an old definition (EXCHANGE-2). */
 static void exchange_beside_a_reader(struct test_cluster_fiber *fiber) {
-    const struct ddl_copying copying = prepare(fiber);
+    struct ddl_copying copying = prepare(fiber);
     struct schema *older = schema_hold(fiber->cluster);
     test_cluster_pin(fiber, "parted", PIN_DEFINITION);
     CHECK(cluster_ddl_copied(fiber->cluster, &fiber->waiter, &copying, STATUS_OK) == STATUS_OK);

@@ -185,3 +185,39 @@ Test(atomic, programs_and_their_grants) {
     expect_atomic("CREATE TRIGGER h BEFORE INSERT ON n FOR EACH ROW SET @h = 1", "ok");
     expect_atomic("SET PERSIST_ONLY max_connections = 99, PERSIST_ONLY wait_timeout = 99", "ok");
 }
+
+Test(atomic, create_table_select) {
+    expect_atomic("CREATE TABLE x (UNIQUE (a)) SELECT * FROM t", "ok 3");
+    expect_atomic("CREATE TABLE x (FOREIGN KEY (a) REFERENCES t (id)) SELECT a, b FROM t", "ok 3");
+    expect_atomic("CREATE TABLE x (UNIQUE (c)) SELECT * FROM t", "error 1062");
+}
+
+Test(atomic, an_alter_that_adds_an_index_among_other_changes) {
+    expect_atomic("ALTER TABLE t DROP KEY ka, ADD UNIQUE ka (b), ALGORITHM = INPLACE", "ok 0");
+    expect_atomic("ALTER TABLE t RENAME COLUMN id TO k, DROP CHECK t_chk_1, ADD KEY (b)", "ok 0");
+    expect_atomic("ALTER TABLE t DROP c, ADD z INT FIRST, ADD KEY (b), ADD UNIQUE (a)", "ok 0");
+    expect_atomic("ALTER TABLE t DROP KEY ka, COMMENT 'x', ADD UNIQUE (c)", "error 1062");
+}
+
+Test(atomic, an_alter_that_indexes_a_new_column) {
+    expect_atomic("ALTER TABLE t ADD z INT NOT NULL DEFAULT 5 FIRST, ADD KEY (z, b)", "ok 0");
+    expect_atomic("ALTER TABLE n ADD z INT, ADD FOREIGN KEY (z) REFERENCES t (id)", "ok 0");
+    expect_atomic("ALTER TABLE n ADD z INT DEFAULT 5, ADD UNIQUE (z)", "error 1062");
+}
+
+Test(atomic, an_alter_that_adds_constraints_among_other_changes) {
+    expect_atomic("ALTER TABLE t DROP KEY ka, ADD UNIQUE (b), ADD CHECK (c > 0), "
+                  "ADD FOREIGN KEY (b) REFERENCES t (id)",
+                  "ok 3");
+    expect_atomic("ALTER TABLE t COMMENT 'x', ADD FOREIGN KEY (c) REFERENCES u (id)", "error 1452");
+}
+
+Test(atomic, an_alter_that_renames_its_table) {
+    expect_atomic("ALTER TABLE t ADD z INT, RENAME TO x", "ok 0");
+    expect_atomic("ALTER TABLE t DROP KEY ka, ADD UNIQUE (b), RENAME TO x", "ok 0");
+}
+
+Test(atomic, a_rebuild_that_renames_its_table) {
+    expect_atomic("ALTER TABLE t MODIFY c BIGINT, RENAME TO x, LOCK = NONE", "ok");
+    expect_atomic("ALTER TABLE t MODIFY c BIGINT, RENAME TO x, ALGORITHM = COPY", "ok 3");
+}
