@@ -93,7 +93,7 @@ struct ddl_alter {
     bool needs_copy;        /* The rows must be rewritten into a new table. */
     bool changes_full_text; /* A FULLTEXT key is added, which also requires a copy. */
     bool only_drops_keys;   /* All actions of the statement are DROP KEY. */
-    bool leaves_columns; /* The hidden columns of the dropped keys stay for now (ALTER-SLOTS-1). */
+    bool leaves_columns; /* The hidden columns of the dropped keys are kept (ALTER-SLOTS-1). */
     bool validates;      /* The statement has WITH VALIDATION. */
     bool names_counter;  /* The statement has the option AUTO_INCREMENT = n. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
