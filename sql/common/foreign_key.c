@@ -63,13 +63,18 @@ static uint16_t same_collation_count(const struct resolved_foreign_key *relation
 bool foreign_key_resolve_tables(const struct schema *schema, const struct table *child,
                                 uint32_t foreign_key, struct resolved_foreign_key *relation_out) {
     const struct foreign_key_definition *definition = &child->definition->foreign_keys[foreign_key];
-    struct resolved_foreign_key relation = {.foreign_key = definition, .child = child};
-    relation.parent = schema_table(schema, definition->database, definition->table);
+    const struct table *parent = schema_table(schema, definition->database, definition->table);
     /* The table of a CREATE TABLE .. SELECT is hidden while it is filled, but may be its own
      * parent. */
-    if (relation.parent == NULL && slice_equal(definition->table, child->definition->name) &&
-        slice_equal(definition->database, child->definition->database))
-        relation.parent = child;
+    if (parent == NULL && foreign_key_references(definition, child->definition)) parent = child;
+    return foreign_key_resolve_with(parent, child, foreign_key, relation_out);
+}
+
+bool foreign_key_resolve_with(const struct table *parent_table, const struct table *child,
+                              uint32_t foreign_key, struct resolved_foreign_key *relation_out) {
+    const struct foreign_key_definition *definition = &child->definition->foreign_keys[foreign_key];
+    struct resolved_foreign_key relation = {
+        .foreign_key = definition, .child = child, .parent = parent_table};
     *relation_out = relation;
     if (relation.parent == NULL) return false;
     const struct table_definition *parent = relation.parent->definition;

@@ -28,6 +28,15 @@ struct resolved_foreign_key {
  * index on them is missing, or if the child has no index on the foreign key's columns. */
 bool foreign_key_resolve_tables(const struct schema *schema, const struct table *child,
                                 uint32_t foreign_key, struct resolved_foreign_key *relation_out);
+/* Does the same with a given parent, whatever its name is. `parent_table` may be NULL. */
+bool foreign_key_resolve_with(const struct table *parent_table, const struct table *child,
+                              uint32_t foreign_key, struct resolved_foreign_key *relation_out);
+/* Returns whether the foreign key names this table as its parent. */
+static inline bool foreign_key_references(const struct foreign_key_definition *foreign_key,
+                                          const struct table_definition *table) {
+    return slice_equal(foreign_key->database, table->database) &&
+           slice_equal(foreign_key->table, table->name);
+}
 
 /* What a foreign key requires of an index. The columns must always be in the same order. */
 enum index_want {

@@ -10,6 +10,7 @@
  * defaults, and the AUTO_INCREMENT counter continues from that of the old table.
  */
 #include "sql/dml/copy.h"
+#include "sql/common/foreign_key.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_make.h"
@@ -114,6 +115,25 @@ enum status ddl_copy_report_null(struct session *session, enum status status) {
     return diagnostics_error(diagnostics, ER_INVALID_USE_OF_NULL);
 }
 
+enum parent_kind { PARENT_OTHER, PARENT_SELF };
+
+/* Marks the foreign keys with this kind of parent that the ALTER adds and must check. Returns NULL
+ * if there are none. A self-reference is checked after the copy, because its parents must be read
+ * in their new form, and a row may precede its parent. */
+static const uint8_t *new_keys(const struct ddl_alter *alter, enum parent_kind kind) {
+    const struct ddl_table *table = &alter->table;
+    uint8_t *is_marked = NULL;
+    if (!alter->adds_foreign_key) return NULL;
+    for (uint32_t i = table->kept_foreign_key_count; i < table->foreign_key_count; i++) {
+        if (foreign_key_references(&table->foreign_keys[i], alter->old) != (kind == PARENT_SELF))
+            continue;
+        if (is_marked == NULL)
+            is_marked = arena_alloc_zeroed(table->arena, table->foreign_key_count);
+        is_marked[i] = 1;
+    }
+    return is_marked;
+}
+
 enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old,
                           const struct table *copy, uint64_t *row_count_out) {
     struct session *session = alter->table.session;
@@ -127,11 +147,14 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .floor = session->transaction->floor,
                                .keeps_zero = table_auto_increment_column(alter->old) >= 0,
-                               .checks_foreign_keys = alter->adds_foreign_key,
+                               .checked_keys = new_keys(alter, PARENT_OTHER),
                                .shown_table = alter->table.definition.name};
     session_stage_begin(session, STAGE_COPY, old->definition);
     enum status status = copy_run(session, statement, &pieces);
     if (status != STATUS_OK) return ddl_copy_report_null(session, status);
+    const uint8_t *self_keys = new_keys(alter, PARENT_SELF);
+    if (self_keys != NULL) status = ddl_validation_of_copy(alter, copy, self_keys);
+    if (status != STATUS_OK) return status;
     *row_count_out = pieces.row_count;
     /* If the ALTER lowers AUTO_INCREMENT, the new table must not inherit the old table's counter
      * (ALTER-METHOD-2). */

@@ -309,6 +309,9 @@ struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alt
  * name in the message. */
 MUST_USE enum status ddl_validation_run(struct session *session, const struct table *table,
                                         struct slice shown, uint64_t *row_count_out);
+/* Checks the finished copy of an ALTER TABLE against the self-references that `self_keys` marks. */
+MUST_USE enum status ddl_validation_of_copy(const struct ddl_alter *alter, const struct table *copy,
+                                            const uint8_t *self_keys);
 
 /* Adds the columns of CREATE TABLE .. SELECT, both the declared ones and those of the query. */
 MUST_USE enum status ddl_select_columns(struct ddl_table *table,

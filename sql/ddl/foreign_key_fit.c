@@ -258,8 +258,7 @@ static enum status check_parent(struct ddl_table *table, const struct table_defi
     struct foreign_key_definition *foreign_key = &table->foreign_keys[place];
     struct ends ends = {foreign_key, definition, definition,
                         .is_new = place >= table->kept_foreign_key_count};
-    if (slice_equal(foreign_key->database, definition->database) &&
-        slice_equal(foreign_key->table, definition->name)) {
+    if (foreign_key_references(foreign_key, definition)) {
         if (!ends.is_new) ends.parent_before = table->before;
     } else {
         const struct table *parent =

@@ -76,6 +76,8 @@ struct validation {
     struct session *session;
     const struct table *table;
     struct slice shown_table; /* The table's name in error messages. */
+    /* In the copy of a table, marks the foreign keys whose parent is that copy. Otherwise NULL. */
+    const uint8_t *self_keys;
     struct txn *txn;
     struct arena batch_arena;
     struct eval_context eval; /* Its slots hold the columns of the current row. */
@@ -152,10 +154,13 @@ static enum status validate_foreign_key(struct validation *validation, uint32_t 
     const struct write_spec spec = {
         .table = validation->table, .writes = rows, .count = batch->count};
     struct resolved_foreign_key constraint;
-    if (!foreign_key_resolve_tables(validation->session->schema, validation->table, place,
-                                    /* The parent was dropped after the ALTER checked it, so no row
-                                     * has a parent. */
-                                    &constraint))
+    const struct foreign_key_definition *key = &definition->foreign_keys[place];
+    const struct table *parent =
+        validation->self_keys != NULL
+            ? validation->table
+            : schema_table(validation->session->schema, key->database, key->table);
+    /* If the parent was dropped after the ALTER checked it, no row has a parent. */
+    if (!foreign_key_resolve_with(parent, validation->table, place, &constraint))
         constraint.parent = NULL;
     enum status status =
         dml_parents_find(validation->txn, &constraint, &spec, &validation->batch_arena);
@@ -163,9 +168,9 @@ static enum status validate_foreign_key(struct validation *validation, uint32_t 
     if (status == STATUS_OK) return validation_yield(validation);
     if (status != STATUS_NOT_FOUND) return validation_refused(validation, status);
     const struct frame *frame = validation->session->frame;
-    return diagnostics_error(frame->diagnostics, ER_NO_REFERENCED_ROW_2,
-                             foreign_key_text(definition, validation->shown_table,
-                                              constraint.foreign_key, frame->arena));
+    return diagnostics_error(
+        frame->diagnostics, ER_NO_REFERENCED_ROW_2,
+        foreign_key_text(definition, validation->shown_table, key, frame->arena));
 }
 
 static enum status validate_batch(struct validation *validation, const struct scan_batch *batch) {
@@ -174,7 +179,9 @@ static enum status validate_batch(struct validation *validation, const struct sc
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++)
         if (validation->conditions[i] != NULL) status = validate_check(validation, i, batch);
     for (uint32_t i = 0; i < definition->foreign_key_count && status == STATUS_OK; i++)
-        if (definition->foreign_keys[i].state == CONSTRAINT_UNVALIDATED)
+        if (validation->self_keys != NULL
+                ? validation->self_keys[i]
+                : definition->foreign_keys[i].state == CONSTRAINT_UNVALIDATED)
             status = validate_foreign_key(validation, i, batch);
     validation->row_count += batch->count;
     session_stage_add(validation->session, batch->count);
@@ -202,25 +209,40 @@ static enum status validate_table(struct validation *validation) {
                                                      : validation_refused(validation, read);
 }
 
-enum status ddl_validation_run(struct session *session, const struct table *table,
-                               struct slice shown, uint64_t *row_count_out) {
-    struct validation validation = {.session = session, .table = table, .shown_table = shown};
+static enum status validation_run(struct validation *validation) {
+    struct session *session = validation->session;
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                         .kind = TXN_EXPLICIT,
                                         .access = TXN_READ_ONLY,
                                         .lock_wait_ms = session->settings->lock_wait_ms,
                                         .session_floor = session->transaction->floor};
     uint64_t floor = options.session_floor;
-    if (table == NULL) return validation_refused(&validation, STATUS_ABORTED);
-    enum status status = conditions_bind(&validation);
+    enum status status = conditions_bind(validation);
     if (status != STATUS_OK) return status;
-    session_stage_begin(session, STAGE_VALIDATE, table->definition);
-    arena_open(&validation.batch_arena, session_source(session), 0);
-    validation.txn = txn_open(session_cluster(session), session->waiter, &options);
-    status = validate_table(&validation);
-    txn_rollback(validation.txn, &floor);
+    session_stage_begin(session, STAGE_VALIDATE, validation->table->definition);
+    arena_open(&validation->batch_arena, session_source(session), 0);
+    validation->txn = txn_open(session_cluster(session), session->waiter, &options);
+    status = validate_table(validation);
+    txn_rollback(validation->txn, &floor);
     transaction_raise_floor(session, floor);
-    arena_close(&validation.batch_arena);
+    arena_close(&validation->batch_arena);
+    return status;
+}
+
+enum status ddl_validation_run(struct session *session, const struct table *table,
+                               struct slice shown, uint64_t *row_count_out) {
+    struct validation validation = {.session = session, .table = table, .shown_table = shown};
+    if (table == NULL) return validation_refused(&validation, STATUS_ABORTED);
+    enum status status = validation_run(&validation);
     *row_count_out = validation.row_count;
     return status;
+}
+
+enum status ddl_validation_of_copy(const struct ddl_alter *alter, const struct table *copy,
+                                   const uint8_t *self_keys) {
+    struct validation validation = {.session = alter->table.session,
+                                    .table = copy,
+                                    .shown_table = alter->old->name,
+                                    .self_keys = self_keys};
+    return validation_run(&validation);
 }

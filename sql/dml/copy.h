@@ -17,8 +17,8 @@ struct exec_copy {
     uint64_t *rows_done; /* The counter of the session's stage, which rises with row_count. */
     /* A 0 in the AUTO_INCREMENT column is kept, not replaced by a generated value. */
     uint8_t keeps_zero;
-    /* The ALTER adds a foreign key, so the copied rows must be checked. */
-    uint8_t checks_foreign_keys;
+    /* For each foreign key, whether the copied rows must be checked against it. NULL for none. */
+    const uint8_t *checked_keys;
     struct slice shown_table; /* The name that the new table will have, for error messages. */
     /* The new table's generated columns, if the rows are written without a statement (image.h). */
     const struct bound_generated *generated;

@@ -44,9 +44,11 @@ static void open_parents(struct dml_foreign_keys *foreign_keys) {
     uint32_t count = table->definition->foreign_key_count;
     foreign_keys->parents =
         arena_array(foreign_keys->execution->arena, struct resolved_foreign_key, count);
-    foreign_keys->parent_count = count;
+    const struct exec_copy *copy = foreign_keys->execution->context->copy;
     for (uint32_t i = 0; i < count; i++) {
-        struct resolved_foreign_key *constraint = &foreign_keys->parents[i];
+        if (copy != NULL && !copy->checked_keys[i]) continue;
+        struct resolved_foreign_key *constraint =
+            &foreign_keys->parents[foreign_keys->parent_count++];
         bool has_parent = foreign_key_resolve_tables(foreign_keys->execution->context->schema,
                                                      table, i, constraint);
         /* The parent table or its index is missing, so no row can have a parent. */
@@ -86,7 +88,7 @@ struct dml_foreign_keys *dml_foreign_keys_open(struct execution *execution,
                                                const struct dml_foreign_keys *cause) {
     const struct exec_context *context = execution->context;
     bool has_some = table->definition->foreign_key_count + table->child_key_count > 0;
-    bool is_due = context->copy != NULL ? context->copy->checks_foreign_keys != 0
+    bool is_due = context->copy != NULL ? context->copy->checked_keys != NULL
                                         : context->checks_foreign_keys != 0;
     if (!has_some || !is_due) return NULL;
     struct dml_foreign_keys *foreign_keys = arena_new(execution->arena, struct dml_foreign_keys);
@@ -217,19 +219,13 @@ static enum status parent_open(struct txn *txn, struct parent_lookup *lookup,
     return count == 0 ? STATUS_OK : parent_scan_open(lookup, 0, count);
 }
 
-static enum status parent_lookup_start(struct dml_foreign_keys *foreign_keys, struct txn *txn,
-                                       struct parent_lookup *lookup) {
+static enum status parent_lookup_start(struct txn *txn, struct parent_lookup *lookup) {
     const struct resolved_foreign_key *constraint = lookup->keys.constraint;
     /* ALTER TABLE is still adding this foreign key and may yet remove it. OLD_SCHEMA makes the
      * statement wait for the next dictionary version and run again (FOREIGN-KEY-6). */
     if (constraint->foreign_key->state == CONSTRAINT_UNUSED && lacks_parent(lookup))
         return STATUS_OLD_SCHEMA;
-    /* In an ALTER by copy of a self-referencing table, the parent is the old table, which is
-     * frozen: it accepts no writes during the copy. Its rows cannot be locked, but they cannot
-     * change either. */
-    bool is_frozen = foreign_keys->execution->context->copy != NULL && constraint->parent != NULL &&
-                     (constraint->parent->definition->options & TABLE_FROZEN) != 0;
-    return parent_open(txn, lookup, is_frozen ? LOCK_NONE : LOCK_SHARED);
+    return parent_open(txn, lookup, LOCK_SHARED);
 }
 
 static bool position_lacks_parent(const struct parent_lookup *lookup, uint32_t position) {
@@ -294,7 +290,7 @@ static enum status parent_lookups_start(struct dml_foreign_keys *foreign_keys,
         bool is_self_reference = constraint->parent == foreign_keys->table;
         if (is_self_reference != (parent_tables == PARENTS_IN_SAME_TABLE)) continue;
         parent_keys(&lookups[i], constraint, spec, foreign_keys->arena);
-        status = parent_lookup_start(foreign_keys, sending->txn, &lookups[i]);
+        status = parent_lookup_start(sending->txn, &lookups[i]);
     }
     return status;
 }
@@ -385,8 +381,7 @@ static enum status filter_by_parent(struct dml_foreign_keys *foreign_keys,
                                     struct write_spec *spec) {
     struct parent_lookup lookup;
     parent_keys(&lookup, constraint, spec, foreign_keys->arena);
-    enum status status =
-        parent_lookup_start(foreign_keys, foreign_keys->execution->context->txn, &lookup);
+    enum status status = parent_lookup_start(foreign_keys->execution->context->txn, &lookup);
     if (status == STATUS_OK) status = parent_lookup_finish(&lookup);
     lookups_close(&lookup, 1);
     if (status != STATUS_OK) return status;

@@ -34,6 +34,7 @@ live_tests = {
     'schema/alter_under_load': ['extended'],
     'schema/dictionary': [],
     'schema/exchange_partition': [],
+    'schema/foreign_key_migrations': [],
     'schema/foreign_keys': ['extended'],
     'schema/instant_columns': [],
     'schema/metadata_locks': [],

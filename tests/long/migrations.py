@@ -4,14 +4,16 @@
 Each seed creates three tables, and then mixes ALTER TABLE at both ends of their foreign keys with INSERT, UPDATE and DELETE,
 while it switches foreign_key_checks and restrict_fk_on_non_standard_key. Both servers run every statement. They must give
 the same error, and afterwards the same SHOW CREATE TABLE and the same rows. A difference is printed with the statements that
-led to it. Both servers must accept root without a password. The last line is "N passed, M failed".
+led to it. Both servers must accept root without a password. Use a MySQL of your own, because some seeds crash it.
+The last line is "N passed, M failed".
 
 These deliberate differences (docs/reference/mysql-compatibility.md) are not reported:
 
 - MySQL cannot rename a column of a foreign key while it copies the table, and InnoDB confuses columns that exchange
-  their names. In these cases MySQL gets the renames as further statements.
+  their names, or loses track of a foreign key if RENAME TO comes with other changes. In these cases MySQL gets the renames
+  as further statements.
 - Tessera checks a row that references itself after the write, so it allows more changes of such a row.
-- MySQL refuses some changes only because of a foreign key that they do not touch. Tessera does not get such a statement.
+- MySQL refuses some changes only because of a foreign key whose values they do not touch. Tessera does not get such a statement.
 - A cascade that makes a duplicate key has another error number, and so has NULL in a column that becomes NOT NULL.
 - A statement with several faults may report any of them. --exact-errors compares the numbers nevertheless.
 - InnoDB compares the bytes of different character sets, so all texts are lowercase ASCII.
@@ -30,7 +32,6 @@ ACTIONS = ["", "", " ON DELETE CASCADE", " ON UPDATE CASCADE", " ON DELETE CASCA
            " ON DELETE SET NULL", " ON UPDATE SET NULL", " ON DELETE RESTRICT"]
 # ER_FOREIGN_DUPLICATE_KEY_WITH_CHILD_INFO counts as ER_DUP_ENTRY, and WARN_DATA_TRUNCATED as ER_INVALID_USE_OF_NULL.
 SAME_ERRORS = {1761: 1062, 1265: 1138}
-ER_ROW_IS_REFERENCED_2 = 1451
 ER_FK_INCOMPATIBLE_COLUMNS, ER_FK_NO_UNIQUE_INDEX_PARENT = 3780, 6125
 
 
@@ -54,6 +55,8 @@ class Server:
             self.cursor.execute(statement)
             return 0, ""
         except pymysql.Error as error:
+            if not self.cursor.connection.open:
+                raise ConnectionError(f"port {self.cursor.connection.port} is gone after {statement}") from error
             return error.args
 
     def definition(self, table):
@@ -81,6 +84,15 @@ class Table:
         return "char" in self.types[column]
 
 
+def is_order_of_checks(statement, error, row):
+    """Returns whether MySQL's error may come from checking a self-reference before the row is completely written."""
+    key = re.search(r"`(\w+)`, CONSTRAINT .* KEY \((.*?)\) REFERENCES `\1` \((.*?)\)", error[1])
+    if key is None or not statement.startswith("INSERT"):
+        return key is not None
+    child, parent = ([row.get(name) for name in re.findall(r"\w+", names)] for names in key.groups()[1:])
+    return child == parent
+
+
 class Migration:
     def __init__(self, seed, options):
         self.random, self.options = random.Random(seed), options
@@ -98,7 +110,7 @@ class Migration:
         self.log.append(statement + ";" + (f" -- {expected[0]}" if expected[0] else ""))
         found = self.tessera.error_of(statement)
         wanted, number = (SAME_ERRORS.get(error[0], error[0]) for error in (expected, found))
-        has_one_fault = statement.startswith("ALTER") and ", " not in statement
+        has_one_fault = statement.startswith("ALTER") and ", " not in statement and "ADD PRIMARY" not in statement
         if number != wanted and (not number or not wanted or has_one_fault or self.options.exact_errors):
             raise Difference(f"MySQL: {expected}\nTessera: {found}")
         self.tables = []
@@ -165,20 +177,24 @@ class Migration:
                                           [(first, second), (second, self.new_name("c"))]])
         actions = [self.action(table, columns) for _ in range(self.random.choice([1, 1, 1, 2, 3]))]
         actions = [action for i, action in enumerate(actions) if i == 0 or not action.startswith("CONVERT")]
+        if any(f"REFERENCES {table.name} " in action for action in actions):
+            renames = []
         last = [f"RENAME TO {self.new_name('t')}"] if self.random.random() < 0.05 else []
 
         def statement(pairs, items):
             return f"ALTER TABLE {table.name} " + ", ".join([f"RENAME COLUMN {old} TO {new}" for old, new in pairs] + items)
 
-        expected = self.mysql.error_of(statement(renames, actions + last)) if len(renames) < 2 else None
+        expected = self.mysql.error_of(statement(renames, actions)) if len(renames) < 2 else None
         if expected is None or "Columns participating in a foreign key are renamed" in expected[1]:
             expected = self.mysql.error_of(statement([], actions))
             steps = [statement([(old, f"{new}_")], []) for old, new in renames]
             steps += [statement([(f"{new}_", new)], []) for _, new in renames]
             if not expected[0] and any(self.mysql.error_of(step)[0] for step in steps):
                 renames = []
+        if last and not expected[0] and self.mysql.error_of(statement([], last))[0]:
             last = []
-        if "<unknown key name>" not in expected[1]:
+        may_only_forbid_null = len(actions) > 1 and re.search("NOT NULL|ADD PRIMARY", " ".join(actions))
+        if "<unknown key name>" not in expected[1] and not (may_only_forbid_null and "Cannot change column" in expected[1]):
             self.compare(statement(renames, actions + last), expected)
 
     def rename(self, table):
@@ -197,11 +213,12 @@ class Migration:
         column, other = self.random.choice(table.columns), self.random.choice(table.columns)
         # Tessera checks a statement's rows together and InnoDB one by one, which only shows if rows depend on each other.
         where = f" WHERE {other} = {self.value(table, other)} ORDER BY {', '.join(table.columns)}" + (" LIMIT 1" if table.parents else "")
-        insert = f"INTO {table.name} VALUES ({', '.join(self.value(table, name) for name in table.columns)})"
+        values = [self.value(table, name) for name in table.columns]
+        insert = f"INTO {table.name} VALUES ({', '.join(values)})"
         statement = self.random.choice(["INSERT " + insert] * 4 + [f"DELETE FROM {table.name}{where}"]
                                        + [f"UPDATE {table.name} SET {column} = {self.value(table, column)}{where}"] * 3)
         expected = self.mysql.error_of(statement)
-        if expected[0] != ER_ROW_IS_REFERENCED_2 or not re.search(r"`(\w+)`, CONSTRAINT .* REFERENCES `\1`", expected[1]):
+        if not is_order_of_checks(statement, expected, dict(zip(table.columns, values))):
             self.compare(statement, expected)
 
     def play(self):
