@@ -165,7 +165,9 @@ static void read_twice(struct ddl_client *client) {
 static void copy_tally(struct ddl_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     const char *type = random_chance(&client->sql_client.random, 0.5) ? "INT" : "BIGINT";
-    history_of(client)->changes += sql_run(&answer, "ALTER TABLE tally MODIFY n %s", type);
+    const char *lock = random_chance(&client->sql_client.random, 0.5) ? "SHARED" : "NONE";
+    history_of(client)->changes +=
+        sql_run(&answer, "ALTER TABLE tally MODIFY n %s, LOCK = %s", type, lock);
 }
 
 /* ---- Pairs of rows (DDL-CLIENT-4) ---- */

@@ -202,6 +202,15 @@ def test_a_new_foreign_key_refuses_no_write_but_admits_no_orphan(connect, writes
     assert_like_model(client, "COMMENT ''" if number else change)
 
 
+def test_a_rename_in_the_same_statement_takes_effect_with_the_switch(connect):
+    client = connect()
+    with rebuilding(connect, "MODIFY n BIGINT, RENAME TO renamed") as alter:
+        on_both(client, *WRITES)
+    assert alter.error is None
+    client("RENAME TABLE renamed TO t")
+    assert_like_model(client, "MODIFY n BIGINT")
+
+
 def test_a_long_primary_key_is_dropped(connect):
     client = connect()
     with rebuilding(connect, "DROP PRIMARY KEY", ", PRIMARY KEY (note, id)") as alter:
