@@ -3,8 +3,6 @@
 
 #define PAUSE_US_MAX 12000
 #define HOLD_US_MAX  10000
-/* The features that one statement may combine. */
-#define COMBINED_FEATURES FEATURE_RENAMED
 
 static bool chance(struct migration_client *client, double probability) {
     return random_chance(&client->sql_client.random, probability);
@@ -106,8 +104,8 @@ static uint32_t draw_features(struct migration_client *client) {
     if (chance(client, 0.06)) return BIT(FEATURE_TRUNCATE);
     if (chance(client, 0.2)) return BIT(FEATURE_FOREIGN_KEY);
     uint32_t features = (uint32_t)BIT(below(client, FEATURE_COUNT));
-    while (chance(client, 0.3)) features |= (uint32_t)BIT(below(client, COMBINED_FEATURES));
-    return features >= BIT(COMBINED_FEATURES) ? BIT(FEATURE_RENAMED) : features;
+    while (chance(client, 0.3)) features |= (uint32_t)BIT(below(client, FEATURE_COUNT));
+    return features;
 }
 
 static void change_table(struct migration_client *client, struct migration_change *change) {
