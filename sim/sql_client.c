@@ -152,6 +152,8 @@ void count_outcome(struct sql_client *sql_client, enum history_outcome outcome) 
 void sql_client_sleep(struct sql_client *sql_client, uint64_t us) {
     uint64_t until = sql_client->waiter.now_us + us;
     while (sql_client->waiter.now_us < until) {
+        /* As in a real server, KILL QUERY does not outlast the statement that it was meant for. */
+        if (sql_client->waiter.cancel == CANCEL_QUERY) waiter_clear_cancel(&sql_client->waiter);
         sql_client->waiter.deadline_us = until;
         if (waiter_wait(&sql_client->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
     }
