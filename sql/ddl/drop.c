@@ -7,6 +7,7 @@
 #include "base/slice_map.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
+#include "sql/catalog/system_table.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
@@ -297,6 +298,18 @@ static bool is_view_name(struct session *session, const struct ast_name *name) {
     return name->object.size > 0 && view_find(session, name->schema, name->object, &view);
 }
 
+/* Returns whether the table's new name would send statements to other shards than those that have
+ * its rows. The tables of the database `mysql` are all in the system shard. System tables are
+ * refused later, with an error of their own. */
+static bool changes_shards(struct session *session, const struct ast_name *from,
+                           const struct ddl_rename *rename) {
+    return slice_equal(rename->database, SYSTEM_DATABASE) !=
+               slice_equal(rename->new_database, SYSTEM_DATABASE) &&
+           schema_table(session->schema, from->schema, from->object) != NULL &&
+           !system_table_is_named(rename->database, rename->name) &&
+           !system_table_is_named(rename->new_database, rename->new_name);
+}
+
 /* Builds the dictionary change that renames the view, or moves the table's triggers, for pair
  * `place` of a RENAME TABLE. The controller treats a view as an opaque object, so clashes with view
  * names are checked here. */
@@ -315,6 +328,9 @@ static enum status rename_object(struct session *session, const struct ddl_chang
         return diagnostics_error(session->frame->diagnostics, ER_FORBID_SCHEMA_CHANGE,
                                  arena_text(arena, rename->database),
                                  arena_text(arena, rename->new_database));
+    if (!is_view && changes_shards(session, &from, rename))
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "renaming a table into or out of the database mysql");
     struct slice last;
     if (follow_renames(change, place, &last))
         *out = is_view ? ddl_view_move(session, rename, last)
