@@ -5,7 +5,7 @@ sim_sources = files(
     'cycle_client.c',
     'daemon_pause.c',
     'ddl_client.c',
-    'atomic_client.c',
+    'atomicity_client.c',
     'bulk_client.c',
     'dictionary_checker.c',
     'disk.c',

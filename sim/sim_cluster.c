@@ -9,7 +9,7 @@
  */
 #include "sim/sim_cluster.h"
 
-#include "sim/atomic_client.h"
+#include "sim/atomicity_client.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -164,7 +164,7 @@ struct sql_node_machine {
     struct sql_client peer_server; /* Serves the peer queries of the other SQL daemons. */
     struct ddl_client ddl_clients[DDL_ROLE_COUNT];
     struct cycle_client cycle_clients[CYCLE_CLIENT_COUNT];
-    struct sql_client atomic_client;
+    struct sql_client atomicity_client;
     struct oltp_client oltp_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct bulk_client bulk_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct xa_client xa_clients[XA_ROLE_COUNT];
@@ -206,8 +206,8 @@ static void sql_node_open_ddl(struct sql_node_machine *sql_node,
     }
     if (options->has_ddl_clients) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
-        atomic_client_open(&sql_node->atomic_client, &sql_client);
-        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->atomic_client;
+        atomicity_client_open(&sql_node->atomicity_client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->atomicity_client;
     }
     for (uint32_t i = 0; options->has_cycle_clients && i < CYCLE_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);

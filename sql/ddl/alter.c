@@ -1,11 +1,8 @@
 /* alter.c: ALTER TABLE, CREATE INDEX and DROP INDEX.
  *
  * The statement's actions are applied to a copy of the table's definition. The controller then
- * installs the new definition, either online or by copying the rows into a new table. RENAME TO
- * follows as a second change.
- *
- *     old definition --actions--> new definition --+--> online change ---------+--> RENAME TO
- *                                                  '--> freeze, copy, switch --'
+ * installs the new definition, either in place or by rebuilding the table. RENAME TO is part of the
+ * same change, so the statement is atomic (V9).
  *
  * This file handles keys, constraints and options. Columns are in alter_column.c and partitions in
  * partition_alter.c. alter_method.c chooses how the new definition is installed, and

@@ -47,7 +47,8 @@ enum status ddl_columns_rename(struct ddl_alter *alter, const struct ast_alters 
 
 /* ---- names that pass to another column ---- */
 
-/* Marks the columns that have taken the name of a renamed column. Returns NULL if there are none. */
+/* Marks the columns that have taken the name of a renamed column. Returns NULL if there are none.
+ */
 static const uint8_t *reused_names(const struct ddl_alter *alter) {
     const struct ddl_table *table = &alter->table;
     uint8_t *is_reused = NULL;

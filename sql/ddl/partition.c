@@ -28,9 +28,9 @@ static enum status refuse(const struct ddl_table *table, enum mysql_error error)
 #define OF_DATES (1u << COLUMN_DATE | 1u << COLUMN_DATETIME)
 #define OF_TIMES (1u << COLUMN_TIME | 1u << COLUMN_DATETIME)
 
-/* A function that a partitioning expression may call. `kinds` is a bit set of column types. At least
- * one argument must be a plain column of such a type, unless `kinds` is 0. A string is not accepted
- * as a date, because its meaning depends on the sql_mode. */
+/* A function that a partitioning expression may call. `kinds` is a bit set of column types. At
+ * least one argument must be a plain column of such a type, unless `kinds` is 0. A string is not
+ * accepted as a date, because its meaning depends on the sql_mode. */
 struct allowed_function {
     const char *name;
     uint32_t kinds;

@@ -32,6 +32,8 @@ live_tests = {
     'limits/yielding': ['extended'],
     'schema/alter_table': [],
     'schema/alter_under_load': ['extended'],
+    'schema/atomic_statements': [],
+    'schema/concurrent_changes': [],
     'schema/dictionary': [],
     'schema/exchange_partition': [],
     'schema/foreign_key_migrations': [],

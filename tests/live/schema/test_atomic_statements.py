@@ -1,4 +1,4 @@
-"""Tests what other sessions see while CREATE TABLE .. SELECT runs (V9)."""
+"""Tests what other sessions see while CREATE TABLE .. SELECT or an ALTER with several changes runs (V9)."""
 import pytest
 
 from live import Cluster, wait_until
@@ -55,3 +55,40 @@ def test_a_killed_create_select_leaves_no_table_and_delays_no_other_ddl(sessions
     holder.do(f"KILL QUERY {victim}")
     assert (filling.result(), waiting.result()) == (1317, 1146)
     third.do("CREATE TABLE x (id INT)")
+
+
+def is_refused(session, sql):
+    session.do("BEGIN")
+    error = session.error(sql)
+    session.do("ROLLBACK")
+    return error is not None
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_an_alter_shows_nothing_until_the_transactions_that_began_meanwhile_have_ended(sessions, is_killed):
+    """A running DELETE on the parent keeps the ALTER in its last prepare step, in which its foreign key refuses rows."""
+    alterer, reader, deleter, holder = sessions
+    holder.do("CREATE TABLE p (id INT PRIMARY KEY)", "INSERT INTO p VALUES (1), (2)", "DO GET_LOCK('gate', 60)")
+    before, victim = holder.rows("SHOW CREATE TABLE t"), alterer.rows("SELECT CONNECTION_ID()")[0][0]
+    deleting = deleter.start(f"DELETE FROM p WHERE id = 1 AND NOT ({GATE})", "DO RELEASE_ALL_LOCKS()")
+    assert wait_until(lambda: holder.rows("SELECT IS_USED_LOCK('arrived')")[0][0])
+    altering = alterer.start("ALTER TABLE t DROP KEY a, ADD z INT FIRST, ADD KEY (z), "
+                             "ADD FOREIGN KEY (b) REFERENCES p (id), RENAME TO x")
+    assert wait_until(lambda: is_refused(reader, "INSERT INTO t VALUES (9, 9, 9)"))
+    reader.do("UPDATE t SET a = 5 WHERE id = 1", "BEGIN", "SELECT * FROM t")
+    holder.do("DO RELEASE_ALL_LOCKS()")
+    assert deleting.result() is None
+    assert wait_until(lambda: holder.rows("SELECT 1 FROM performance_schema.metadata_locks "
+                                          "WHERE object_name = 't' AND lock_status = 'PENDING'"))
+    assert reader.rows("SHOW CREATE TABLE t") == before
+    assert list(reader.rows("SELECT * FROM t WHERE a = 5")) == [(1, 5, 1)]
+    if is_killed:
+        holder.do(f"KILL QUERY {victim}")
+        assert altering.result() == 1317
+    reader.do("COMMIT")
+    if is_killed:
+        holder.do("ALTER TABLE t ADD KEY k (b)", "ALTER TABLE t DROP KEY k", "INSERT INTO t VALUES (9, 9, 9)")
+        assert holder.rows("SHOW CREATE TABLE t") == before
+    else:
+        assert altering.result() is None
+        assert list(holder.rows("SELECT * FROM x FORCE INDEX (z) WHERE z IS NULL AND id = 1")) == [(None, 1, 5, 1)]

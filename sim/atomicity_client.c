@@ -1,5 +1,5 @@
-/* sim/atomic_client.c: the workload for atomic DDL. The invariants are in atomic_client.h. */
-#include "sim/atomic_client.h"
+/* sim/atomicity_client.c: the workload for atomic DDL. The invariants are in atomicity_client.h. */
+#include "sim/atomicity_client.h"
 
 #define PAUSE_US_MAX 30000
 
@@ -7,18 +7,17 @@
 static const char *const changes[] = {
     "CREATE USER left_user, right_user",
     "DROP USER left_user, right_user",
-    "ALTER TABLE plain ADD extra INT, ADD KEY by_extra (extra), DROP KEY by_n, ADD UNIQUE once "
-    "(n), "
-    "RENAME TO changed",
-    "ALTER TABLE changed DROP KEY by_extra, DROP KEY once, DROP extra, ADD KEY by_n (n), "
-    "RENAME TO plain",
+    ("ALTER TABLE plain ADD extra INT, ADD KEY by_extra (extra), DROP KEY by_n, "
+     "ADD UNIQUE once (n), RENAME TO changed"),
+    ("ALTER TABLE changed DROP KEY by_extra, DROP KEY once, DROP extra, ADD KEY by_n (n), "
+     "RENAME TO plain"),
     "CREATE TABLE filled SELECT 1 AS n UNION SELECT 2 UNION SELECT 3",
     "DROP TABLE filled",
 };
 
 static void report(struct sql_client *client, const char *what, int64_t count) {
     history_violation(client->options.common.history, FOUND_ATOMICITY,
-                      "atomic: a client has seen %ld %s", (long)count, what);
+                      "atomicity: a client has seen %ld %s", (long)count, what);
 }
 
 static void check_accounts(struct sql_client *client) {
@@ -68,7 +67,7 @@ static void make_tables(struct sql_client *client) {
         (void)sql_run(&answer, "CREATE TABLE made (id INT PRIMARY KEY)");
 }
 
-static void atomic_turn(struct sql_client *client) {
+static void atomicity_turn(struct sql_client *client) {
     const struct workload_options *options = &client->options.common;
     struct sql_client_answer answer = sql_answer_new(client);
     if (*options->phase == WORKLOAD_AUDIT) return;
@@ -86,9 +85,9 @@ static void atomic_turn(struct sql_client *client) {
     check_filled(client);
 }
 
-void atomic_client_open(struct sql_client *client, const struct sql_client_options *options) {
+void atomicity_client_open(struct sql_client *client, const struct sql_client_options *options) {
     struct sql_client_options own = *options;
     own.pause_us_max = PAUSE_US_MAX;
-    own.turn = atomic_turn;
+    own.turn = atomicity_turn;
     sql_client_open(client, &own);
 }
