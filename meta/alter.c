@@ -9,7 +9,7 @@
 static bool members_are_kept(const struct column_type *from, const struct column_type *to) {
     if (from->member_count > to->member_count) return false;
     for (uint32_t i = 0; i < from->member_count; i++) {
-        if (!slice_equal(from->members[i], to->members[i])) return false;
+        if (!collation_equal(from->collation, from->members[i], to->members[i])) return false;
     }
     return true;
 }
@@ -17,8 +17,13 @@ static bool members_are_kept(const struct column_type *from, const struct column
 /* Returns whether the values of `from` have the same stored bytes and the same index keys in `to`.
  */
 static bool type_is_kept(const struct column_type *from, const struct column_type *to) {
-    return from->kind == to->kind && from->flags == to->flags && from->precision == to->precision &&
-           from->scale == to->scale && from->collation == to->collation && from->srid == to->srid &&
+    /* ZEROFILL and an integer's display width only affect how a value is shown. */
+    const bool has_srid = (to->flags & COLUMN_HAS_SRID) != 0;
+    const uint8_t ignored = COLUMN_ZEROFILL | (has_srid ? 0 : COLUMN_HAS_SRID);
+    if (from->kind != to->kind || ((from->flags ^ to->flags) & ~ignored) != 0) return false;
+    if (column_kind_is_integer(from->kind)) return true;
+    return from->precision == to->precision && from->scale == to->scale &&
+           from->collation == to->collation && (!has_srid || from->srid == to->srid) &&
            from->length <= to->length && members_are_kept(from, to);
 }
 

@@ -139,12 +139,12 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_RENAME_TABLE: alter->rename_to = &action->table; return STATUS_OK;
     case AST_ALTER_OPTION:
         alter->names_counter |= action->option.kind == AST_OPTION_AUTO_INCREMENT;
+        alter->is_forced |= action->option.kind == AST_OPTION_ENGINE;
         return ddl_table_option(&alter->table, &action->option);
-    /* A rebuild would not improve the table's storage, so FORCE does nothing. */
-    case AST_ALTER_FORCE:
-    case AST_ALTER_ENABLE_KEYS:
+    case AST_ALTER_FORCE: alter->is_forced = true; return STATUS_OK;
     /* InnoDB also ignores ENABLE KEYS and DISABLE KEYS. mysqldump writes them around the rows of
      * each table. */
+    case AST_ALTER_ENABLE_KEYS:
     case AST_ALTER_DISABLE_KEYS: return STATUS_OK;
     case AST_ALTER_DROP_CHECK: return ddl_check_drop(&alter->table, action->name);
     case AST_ALTER_DROP_CONSTRAINT: return drop_constraint(alter, action->name);
@@ -196,6 +196,7 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
 static enum status alter_send(struct ddl_alter *alter, const struct alter_clauses *clauses) {
     struct table_definition *definition;
     ddl_place_identify(alter);
+    ddl_virtuals_redefine(alter);
     enum status status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
@@ -328,11 +329,11 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
                              bool *leaves_columns_out) {
     struct ddl_alter alter;
     struct alter_clauses clauses = {0};
-    enum status status = alter_clauses_of(session, ast->algorithm, ast->lock, &clauses);
+    enum status status = alter_clauses_of(session, ast, &clauses);
     if (status == STATUS_OK) status = alter_open(&alter, session, &ast->table);
     if (status != STATUS_OK) return status;
     if (ast->actions.count == 1 && ast->actions.items[0].kind == AST_ALTER_EXCHANGE_PARTITION) {
-        status = alter_check_copy(&alter, &clauses);
+        status = alter_check_exchange(&alter, &clauses);
         if (status != STATUS_OK) return status;
         return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
     }
@@ -344,9 +345,6 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     if (status == STATUS_OK && alter.rename_to != NULL) status = plan_rename(&alter, &ast->table);
     if (status == STATUS_OK) status = alter_send(&alter, &clauses);
     *leaves_columns_out = alter.leaves_columns;
-    bool is_mysql_copy =
-        alter.needs_copy || clauses.algorithm_kind == ALTER_COPY || ddl_is_temporary(alter.old);
-    if (alter.lowers_counter && !is_mysql_copy) session->frame->answer->affected_rows = 0;
     if (status == STATUS_OK && alter.rename_to != NULL) status = alter_rename(&alter, &ast->table);
     return status;
 }

@@ -1,4 +1,4 @@
-/* alter.h: the interface between the three parts of ALTER TABLE.
+/* alter.h: the interface between the parts of ALTER TABLE.
  *
  * alter.c applies the statement's actions to the definition, alter_method.c chooses how the new
  * definition is installed, and alter_install.c runs each of these methods. A function that fails
@@ -18,14 +18,42 @@ struct alter_clauses {
     bool blocks_writers; /* LOCK = SHARED or LOCK = EXCLUSIVE */
 };
 
+/* ---- alter_compare.c ---- */
+
+/* The kinds of change that bear on the method. Any other change needs only a new definition. */
+enum alter_change {
+    ALTER_DEMANDS_COPY = 1 << 0, /* ALGORITHM=COPY */
+    ALTER_ORDERS_ROWS = 1 << 1,
+    ALTER_REPARTITIONS = 1 << 2,       /* PARTITION BY or REMOVE PARTITIONING */
+    ALTER_COMPUTES_COLUMN = 1 << 3,    /* a new column that is STORED or has a default expression */
+    ALTER_ADDS_CHECK = 1 << 4,         /* a CHECK constraint that must be validated */
+    ALTER_CHANGES_EXPRESSION = 1 << 5, /* a new expression or type for a generated column */
+    ALTER_VALIDATES = 1 << 6,          /* WITH VALIDATION */
+    ALTER_CHANGES_TYPE = 1 << 7,       /* a change of type for which InnoDB copies the table */
+    ALTER_ADDS_FOREIGN_KEY = 1 << 8,   /* while foreign_key_checks is on */
+    ALTER_DROPS_PRIMARY_KEY = 1 << 9,  /* without adding another */
+    ALTER_ADDS_COUNTER = 1 << 10,      /* a new AUTO_INCREMENT column */
+    ALTER_ADDS_FULL_TEXT = 1 << 11,
+    ALTER_INDEXES_NEW_VIRTUAL = 1 << 12, /* an index on an expression or a new VIRTUAL column */
+    ALTER_ADDS_INDEX = 1 << 13,
+    ALTER_REWRITES_ROWS = 1 << 14, /* any other reason for a rebuild */
+};
+/* Returns the statement's set of enum alter_change. `pending` is the result of
+ * ddl_with_pending_constraints. */
+uint32_t alter_compare(const struct ddl_alter *alter, const struct table_definition *pending);
+/* Returns whether InnoDB gives the column at `place` of `old` the type `to` without a copy (MySQL
+ * manual, "Online DDL Operations"). */
+bool alter_innodb_keeps_type(const struct table_definition *old, uint32_t place,
+                             const struct column_type *to);
+
 /* ---- alter_method.c ---- */
 
-/* Reads the words of the ALGORITHM and LOCK clauses. An empty word stands for DEFAULT. */
-MUST_USE enum status alter_clauses_of(struct session *session, struct slice algorithm,
-                                      struct slice lock, struct alter_clauses *clauses_out);
-/* Fails if the ALGORITHM or LOCK clause rules out the copy that this change needs. */
-MUST_USE enum status alter_check_copy(const struct ddl_alter *alter,
-                                      const struct alter_clauses *clauses);
+/* Reads the ALGORITHM and LOCK clauses, and refuses those that contradict each other. */
+MUST_USE enum status alter_clauses_of(struct session *session, const struct ast_alter_table *ast,
+                                      struct alter_clauses *clauses_out);
+/* Fails if the ALGORITHM or LOCK clause rules out EXCHANGE PARTITION, during which writers wait. */
+MUST_USE enum status alter_check_exchange(const struct ddl_alter *alter,
+                                          const struct alter_clauses *clauses);
 /* Returns whether `wanted` has the same encoding as the old definition. */
 bool alter_is_same(const struct ddl_alter *alter, const struct table_definition *wanted);
 /* Installs the finished definition by the cheapest method that the change and the clauses allow. */

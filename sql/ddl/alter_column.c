@@ -96,23 +96,6 @@ static enum status add_column(struct ddl_alter *alter, const struct ast_alter *a
     return STATUS_OK;
 }
 
-/* Enforces MySQL's rule that a column cannot become virtual or stop being virtual, although Tessera
- * stores both kinds of generated column. A new expression requires a copy. */
-static enum status change_generated(struct ddl_alter *alter, const struct column_definition *old,
-                                    const struct column_definition *made) {
-    bool was_virtual = (old->options & COLUMN_GENERATED_VIRTUAL) != 0;
-    bool is_virtual = (made->options & COLUMN_GENERATED_VIRTUAL) != 0;
-    if (was_virtual != is_virtual)
-        return diagnostics_error(alter->table.diagnostics,
-                                 ER_UNSUPPORTED_ACTION_ON_GENERATED_COLUMN,
-                                 "Changing the STORED status");
-    bool is_generated = (made->options & COLUMN_GENERATED) != 0;
-    bool is_same = (old->options & COLUMN_GENERATED) != 0 &&
-                   slice_equal(old->default_text, made->default_text);
-    if (is_generated && !is_same) alter->needs_copy = true;
-    return STATUS_OK;
-}
-
 /* Applies MODIFY or CHANGE COLUMN. The controller later decides whether the new type needs a copy.
  */
 static enum status change_column(struct ddl_alter *alter, const struct ast_alter *action) {
@@ -127,10 +110,11 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
     if (status == STATUS_OK) status = ddl_column_make(table, action->column, &made);
     if (status == STATUS_OK) status = ddl_spatial_check_change(table, (uint32_t)place, &made);
     if (status != STATUS_OK) return status;
-    status = change_generated(alter, &table->columns[place], &made);
-    if (status != STATUS_OK) return status;
-    made.options |= table->columns[place].options & COLUMN_UNSTORED;
+    if (((made.options ^ table->columns[place].options) & COLUMN_GENERATED_VIRTUAL) != 0)
+        return diagnostics_error(table->diagnostics, ER_UNSUPPORTED_ACTION_ON_GENERATED_COLUMN,
+                                 "Changing the STORED status");
     made.absent_value = table->columns[place].absent_value;
+    if (column_is_unstored(&table->columns[place])) ddl_virtual_unstore(&made);
     if (!value_is_null(&made.absent_value) && !value_fits(&made.absent_value, &made.type)) {
         made.absent_value = value_null();
         alter->needs_copy = true;

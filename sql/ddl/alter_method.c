@@ -1,17 +1,74 @@
 /* alter_method.c: chooses how ALTER TABLE installs a new definition, and checks ALGORITHM and LOCK.
  *
- * We prefer a change in place, and fall back to a copy if the controller answers UNSUPPORTED. See
- * "How ALTER TABLE chooses its method" in sql/ddl/README.md.
+ * Each kind of change needs at least a certain method (`rules`), and the statement runs with the
+ * most expensive one. Whether stored values are valid for a new type is known only to the
+ * controller, so we rebuild the table if it answers UNSUPPORTED to a change in place.
+ *
+ * A clause is judged by what Tessera does, so it is accepted in more cases than in MySQL:
+ *
+ *     ALGORITHM=INSTANT   no row is read or written
+ *     ALGORITHM=INPLACE   writers can run, or MySQL would not copy the table either. As in
+ *                         MySQL, a rebuild that also checks a new foreign key is refused.
+ *     LOCK=NONE           writers can run
  *
  *   (ALTER-METHOD-1) A change in place is atomic, because the controller prepares new indexes and
  *       constraints unseen. It refuses the combinations for which it cannot (meta/alter_step.c).
  *   (ALTER-METHOD-2) AUTO_INCREMENT = n below the counter sets it back to n, or to the value after
  *       the largest one in the table. A counter can never decrease, because statements and caches
- *       in all SQL daemons hold ranges of it. So the rows are copied into a table with a new
- *       counter.
+ *       in all SQL daemons hold ranges of it. So the table is rebuilt with a new counter.
  */
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
+
+/* The methods, in the order of their cost. */
+enum method {
+    METHOD_INSTANT,  /* Only the definition changes. */
+    METHOD_IN_PLACE, /* Indexes are built and constraints are validated, while writers run. */
+    METHOD_REBUILD,  /* The rows are written to a new table, online if possible (rebuild.c). */
+};
+enum mysql_method { MYSQL_IN_PLACE, MYSQL_COPY };
+
+static const struct rule {
+    enum alter_change change;
+    enum method method;
+    /* MySQL reports the table's rows as affected if it copies them, and 0 otherwise. */
+    enum mysql_method in_mysql;
+    const char *reason; /* MySQL's reason for refusing ALGORITHM=INSTANT, or NULL. */
+} rules[] = {
+    {ALTER_DEMANDS_COPY, METHOD_REBUILD, MYSQL_COPY, NULL},
+    {ALTER_ORDERS_ROWS, METHOD_REBUILD, MYSQL_COPY, NULL},
+    {ALTER_REPARTITIONS, METHOD_REBUILD, MYSQL_COPY, NULL},
+    {ALTER_COMPUTES_COLUMN, METHOD_REBUILD, MYSQL_COPY, NULL},
+    {ALTER_ADDS_CHECK, METHOD_IN_PLACE, MYSQL_COPY, NULL},
+    {ALTER_CHANGES_EXPRESSION, METHOD_INSTANT, MYSQL_COPY, NULL},
+    {ALTER_VALIDATES, METHOD_INSTANT, MYSQL_COPY, NULL},
+    {ALTER_CHANGES_TYPE, METHOD_INSTANT, MYSQL_COPY,
+     "Need to rebuild the table to change column type"},
+    {ALTER_ADDS_FOREIGN_KEY, METHOD_IN_PLACE, MYSQL_COPY,
+     "Adding foreign keys needs foreign_key_checks=OFF"},
+    {ALTER_DROPS_PRIMARY_KEY, METHOD_REBUILD, MYSQL_COPY,
+     "Dropping a primary key is not allowed without also adding a new primary key"},
+    {ALTER_ADDS_COUNTER, METHOD_REBUILD, MYSQL_IN_PLACE,
+     "Adding an auto-increment column requires a lock"},
+    {ALTER_ADDS_FULL_TEXT, METHOD_REBUILD, MYSQL_IN_PLACE,
+     "Fulltext index creation requires a lock"},
+    {ALTER_INDEXES_NEW_VIRTUAL, METHOD_REBUILD, MYSQL_IN_PLACE,
+     "ADD COLUMN col...VIRTUAL, ADD INDEX(col)"},
+    {ALTER_ADDS_INDEX, METHOD_IN_PLACE, MYSQL_IN_PLACE, NULL},
+    {ALTER_REWRITES_ROWS, METHOD_REBUILD, MYSQL_IN_PLACE, NULL},
+};
+
+/* Combines the rules for a statement's changes. It takes the first reason that they give. */
+static struct rule rule_of(uint32_t changes) {
+    struct rule all = {.method = METHOD_INSTANT, .in_mysql = MYSQL_IN_PLACE};
+    for (size_t i = ARRAY_COUNT(rules); i-- > 0;) {
+        if ((changes & rules[i].change) == 0) continue;
+        all.method = MAX(all.method, rules[i].method);
+        all.in_mysql = MAX(all.in_mysql, rules[i].in_mysql);
+        if (rules[i].reason != NULL) all.reason = rules[i].reason;
+    }
+    return all;
+}
 
 /* ---- ALGORITHM and LOCK ---- */
 
@@ -22,45 +79,49 @@ static int32_t word_of(struct slice word, const char *const *words, uint32_t cou
     return -1;
 }
 
-enum status alter_clauses_of(struct session *session, struct slice algorithm, struct slice lock,
+/* Refuses a clause, and suggests another. `reason` may be NULL. */
+static enum status refuse(struct diagnostics *diagnostics, const char *clause, const char *reason,
+                          const char *other) {
+    if (reason == NULL)
+        return diagnostics_error(diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED, clause, other);
+    return diagnostics_error(diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON, clause, reason,
+                             other);
+}
+
+enum status alter_clauses_of(struct session *session, const struct ast_alter_table *ast,
                              struct alter_clauses *clauses_out) {
     static const char *const algorithms[] = {"DEFAULT", "INSTANT", "INPLACE", "COPY"};
     static const char *const locks[] = {"DEFAULT", "NONE", "SHARED", "EXCLUSIVE"};
-    int32_t algorithm_kind = word_of(algorithm, algorithms, ARRAY_COUNT(algorithms));
-    int32_t kept = word_of(lock, locks, ARRAY_COUNT(locks));
-    const char *text = arena_text(session->frame->arena, algorithm_kind < 0 ? algorithm : lock);
-    if (algorithm_kind < 0)
-        return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_ALGORITHM, text);
-    if (kept < 0)
-        return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_LOCK, text);
-    *clauses_out =
-        (struct alter_clauses){(enum alter_algorithm)algorithm_kind, kept == 1, kept > 1};
-    if (algorithm_kind != ALTER_COPY || kept != 1) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON,
-                             "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    int32_t algorithm = word_of(ast->algorithm, algorithms, ARRAY_COUNT(algorithms));
+    int32_t lock = word_of(ast->lock, locks, ARRAY_COUNT(locks));
+    const char *text =
+        arena_text(session->frame->arena, algorithm < 0 ? ast->algorithm : ast->lock);
+    if (algorithm < 0) return diagnostics_error(diagnostics, ER_UNKNOWN_ALTER_ALGORITHM, text);
+    if (lock < 0) return diagnostics_error(diagnostics, ER_UNKNOWN_ALTER_LOCK, text);
+    if (ast->validation != AST_UNSET && ast->actions.count == 0)
+        return diagnostics_error(diagnostics, ER_WRONG_USAGE, "ALTER", "WITH VALIDATION");
+    /* As in MySQL, every clause suits TRUNCATE PARTITION, which copies no row. */
+    if (ast->actions.count == 1 && ast->actions.items[0].kind == AST_ALTER_TRUNCATE_PARTITIONS)
+        algorithm = lock = 0;
+    *clauses_out = (struct alter_clauses){(enum alter_algorithm)algorithm, lock == 1, lock > 1};
+    if (algorithm == ALTER_INSTANT && lock != 0)
+        return diagnostics_error(diagnostics, ER_WRONG_USAGE, "ALGORITHM=INSTANT",
+                                 "LOCK=NONE/SHARED/EXCLUSIVE");
+    if (algorithm == ALTER_COPY && clauses_out->is_lock_none)
+        return refuse(diagnostics, "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
+    return STATUS_OK;
 }
 
-enum status alter_check_copy(const struct ddl_alter *alter, const struct alter_clauses *clauses) {
-    struct session *session = alter->table.session;
-    /* MySQL accepts ALGORITHM=INPLACE for FULLTEXT keys and AUTO_INCREMENT, so we do too, although
-     * we copy the table. */
-    bool is_in_place = (alter->changes_full_text || alter->lowers_counter) && !alter->needs_copy &&
-                       clauses->algorithm_kind == ALTER_INPLACE;
-    bool is_refused = !is_in_place && (clauses->algorithm_kind == ALTER_INSTANT ||
-                                       clauses->algorithm_kind == ALTER_INPLACE);
-    if (clauses->algorithm_kind == ALTER_INPLACE && alter->adds_foreign_key)
-        return diagnostics_error(session->frame->diagnostics,
-                                 ER_ALTER_OPERATION_NOT_SUPPORTED_REASON, "ALGORITHM=INPLACE",
-                                 "Adding foreign keys needs foreign_key_checks=OFF",
-                                 "ALGORITHM=COPY");
-    if (is_refused)
-        return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
-                                 clauses->algorithm_kind == ALTER_INSTANT ? "ALGORITHM=INSTANT"
-                                                                          : "ALGORITHM=INPLACE",
-                                 "ALGORITHM=COPY");
+static enum status refuse_instant(const struct ddl_alter *alter, const char *reason) {
+    return refuse(alter->table.diagnostics, "ALGORITHM=INSTANT", reason, "ALGORITHM=COPY/INPLACE");
+}
+
+enum status alter_check_exchange(const struct ddl_alter *alter,
+                                 const struct alter_clauses *clauses) {
+    if (clauses->algorithm_kind == ALTER_INSTANT) return refuse_instant(alter, NULL);
     if (!clauses->is_lock_none) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
-                             "LOCK=NONE", "LOCK=SHARED");
+    return refuse(alter->table.diagnostics, "LOCK=NONE", NULL, "LOCK=SHARED");
 }
 
 /* ---- the choice ---- */
@@ -104,28 +165,63 @@ static enum status note_lowered_counter(struct ddl_alter *alter) {
     return STATUS_OK;
 }
 
+static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_clauses *clauses,
+                           const struct table_definition *pending) {
+    /* FORCE gains nothing on other tables, because the shards free space continuously. */
+    bool resets_versions = alter->is_forced && table_row_version(alter->old) > 0;
+    bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||
+                    resets_versions || ddl_virtuals_need_rebuild(alter, pending);
+    return alter_compare(alter, pending) | (rewrites ? ALTER_REWRITES_ROWS : 0) |
+           (clauses->algorithm_kind == ALTER_COPY ? ALTER_DEMANDS_COPY : 0);
+}
+
+static enum status by_temporary(struct ddl_alter *alter, const struct alter_clauses *clauses,
+                                struct table_definition *definition) {
+    enum alter_algorithm algorithm = clauses->algorithm_kind;
+    if (algorithm == ALTER_INSTANT || algorithm == ALTER_INPLACE)
+        return refuse(alter->table.diagnostics,
+                      algorithm == ALTER_INSTANT ? "ALGORITHM=INSTANT" : "ALGORITHM=INPLACE", NULL,
+                      "ALGORITHM=COPY");
+    bool is_same =
+        alter_is_same(alter, definition) && !alter->lowers_counter && alter->order == NULL;
+    return is_same ? STATUS_OK : alter_temporary(alter, definition);
+}
+
+static enum status by_rebuild(struct ddl_alter *alter, const struct alter_clauses *clauses,
+                              const struct rule *rule, struct table_definition *definition) {
+    if (clauses->algorithm_kind == ALTER_INSTANT) return refuse_instant(alter, rule->reason);
+    const char *obstacle = alter->adds_foreign_key
+                               ? "Adding foreign keys needs foreign_key_checks=OFF"
+                               : alter_rebuild_obstacle(alter, definition);
+    if (clauses->algorithm_kind == ALTER_INPLACE && rule->in_mysql == MYSQL_COPY &&
+        obstacle != NULL)
+        return refuse(alter->table.diagnostics, "ALGORITHM=INPLACE",
+                      rule->reason != NULL ? obstacle : NULL, "ALGORITHM=COPY");
+    return alter_by_rebuild(alter, clauses, definition);
+}
+
+/* Returns UNSUPPORTED, without an error, if the table must be rebuilt instead. */
+static enum status without_rebuild(struct ddl_alter *alter, const struct alter_clauses *clauses,
+                                   const struct rule *rule,
+                                   const struct table_definition *pending) {
+    if (clauses->algorithm_kind == ALTER_INSTANT &&
+        (rule->method != METHOD_INSTANT || alter->is_forced))
+        return refuse_instant(alter, rule->reason);
+    return alter_is_same(alter, pending) ? STATUS_OK : alter_in_place(alter, pending);
+}
+
 enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_clauses *clauses,
                                  struct table_definition *definition) {
     enum status status = note_lowered_counter(alter);
     if (status != STATUS_OK) return status;
     decide_order(alter, definition);
-    if (alter_is_same(alter, definition) && !alter->lowers_counter && alter->order == NULL)
-        return STATUS_OK;
-    if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
+    if (ddl_is_temporary(alter->old)) return by_temporary(alter, clauses, definition);
     const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
-    alter->needs_copy |= ddl_virtuals_need_rebuild(alter, &pending);
-    bool needs_validation = table_has_constraint(&pending, CONSTRAINT_UNVALIDATED);
-    bool is_too_slow =
-        clauses->algorithm_kind == ALTER_INSTANT && (needs_validation || alter->adds_foreign_key);
-    bool is_copy = alter->needs_copy || alter->changes_full_text ||
-                   clauses->algorithm_kind == ALTER_COPY || alter->lowers_counter || is_too_slow;
-    if (!is_copy) {
-        status = alter_in_place(alter, &pending);
-        if (status != STATUS_UNSUPPORTED) return status;
-    }
-    bool is_in_place = clauses->algorithm_kind != ALTER_INSTANT && !alter->adds_foreign_key &&
-                       alter_rebuild_obstacle(alter, definition) == NULL;
-    bool is_accepted = is_in_place || clauses->algorithm_kind == ALTER_DEFAULT;
-    status = is_accepted ? STATUS_OK : alter_check_copy(alter, clauses);
-    return status == STATUS_OK ? alter_by_rebuild(alter, clauses, definition) : status;
+    const struct rule rule = rule_of(changes_of(alter, clauses, &pending));
+    status = rule.method == METHOD_REBUILD ? STATUS_UNSUPPORTED
+                                           : without_rebuild(alter, clauses, &rule, &pending);
+    if (status == STATUS_UNSUPPORTED && alter->table.diagnostics->error.number == 0)
+        status = by_rebuild(alter, clauses, &rule, definition);
+    if (rule.in_mysql == MYSQL_IN_PLACE) alter->table.session->frame->answer->affected_rows = 0;
+    return status;
 }

@@ -250,6 +250,17 @@ int32_t ddl_text_find_column(const struct ddl_table *table, struct slice text,
     return named_column(table, result.expr, columns);
 }
 
+/* Refuses AUTO_INCREMENT for a column that an existing constraint reads. */
+static enum status check_no_counter(const struct ddl_table *table,
+                                    const struct check_definition *check) {
+    uint8_t *counters = arena_alloc(table->arena, table->column_count);
+    for (uint32_t i = 0; i < table->column_count; i++)
+        counters[i] = (table->columns[i].options & COLUMN_AUTO_INCREMENT) != 0;
+    if (ddl_text_find_column(table, check->text, counters) < 0) return STATUS_OK;
+    return diagnostics_error(table->diagnostics, ER_CHECK_CONSTRAINT_REFERS_AUTO_INCREMENT_COLUMN,
+                             ddl_text(table, check->name));
+}
+
 /* Checks an existing constraint against the new columns. Returns END if all its columns are
  * dropped, so that it is dropped too. */
 static enum status check_stays(const struct ddl_alter *alter,
@@ -263,7 +274,7 @@ static enum status check_stays(const struct ddl_alter *alter,
      * error. */
     if (status != STATUS_OK) return STATUS_OK;
     follow_columns(&changes, result.expr);
-    if (changes.drops + changes.renames == 0) return STATUS_OK;
+    if (changes.drops + changes.renames == 0) return check_no_counter(table, check);
     if (changes.stays + changes.renames == 0) return STATUS_END;
     return diagnostics_error(table->diagnostics, ER_DEPENDENT_BY_CHECK_CONSTRAINT,
                              ddl_text(table, check->name), ddl_text(table, changes.gone));

@@ -93,9 +93,12 @@ struct ddl_alter {
     bool needs_copy;        /* The rows must be rewritten into a new table. */
     bool changes_full_text; /* A FULLTEXT key is added, which also requires a copy. */
     bool only_drops_keys;   /* All actions of the statement are DROP KEY. */
-    bool leaves_columns; /* The hidden columns of the dropped keys are kept (ALTER-SLOTS-1). */
-    bool validates;      /* The statement has WITH VALIDATION. */
-    bool names_counter;  /* The statement has the option AUTO_INCREMENT = n. */
+    bool leaves_columns;    /* The hidden columns of the dropped keys are kept (ALTER-SLOTS-1). */
+    bool validates;         /* The statement has WITH VALIDATION. */
+    bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
+    bool is_forced;         /* The statement has FORCE or ENGINE, which ask for a rebuild. */
+    bool repartitions;      /* The statement has PARTITION BY or REMOVE PARTITIONING. */
+    bool redefines_column;  /* A generated column gets a new expression or type. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
      * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;
@@ -391,6 +394,9 @@ MUST_USE enum status grant_show_create_user(struct session *session, const struc
 
 /* Makes a VIRTUAL column that an ALTER adds or redefines an unstored one. */
 void ddl_virtual_unstore(struct column_definition *column);
+/* Finds the existing generated columns whose values change. It makes them unstored, or sets
+ * needs_copy if their values must be stored or checked (DDL-VIRTUAL-3). */
+void ddl_virtuals_redefine(struct ddl_alter *alter);
 /* Makes all VIRTUAL columns stored ones, for a table that starts without rows (DDL-VIRTUAL-2). */
 void ddl_virtuals_store(struct column_definition *columns, uint32_t count);
 /* Returns whether the new definition needs the stored values of an unstored column (DDL-VIRTUAL-1).

@@ -200,7 +200,7 @@ static enum status rebuild_partitions(struct ddl_alter *alter, const struct ast_
 
 enum status ddl_partitions_alter(struct ddl_alter *alter, const struct ast_alter *action) {
     if (action->kind == AST_ALTER_PARTITION_BY) {
-        alter->needs_copy = true;
+        alter->needs_copy = alter->repartitions = true;
         return ddl_partition_by(&alter->table, action->partitioning);
     }
     if (alter->table.partitioning == NULL)
@@ -208,7 +208,7 @@ enum status ddl_partitions_alter(struct ddl_alter *alter, const struct ast_alter
     switch ((int)action->kind) {
     case AST_ALTER_REMOVE_PARTITIONING:
         alter->table.partitioning = NULL;
-        alter->needs_copy = true;
+        alter->needs_copy = alter->repartitions = true;
         return STATUS_OK;
     case AST_ALTER_ADD_PARTITIONS: return add_partitions(alter, action);
     case AST_ALTER_DROP_PARTITIONS: return drop_partitions(alter, action);

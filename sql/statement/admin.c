@@ -228,9 +228,25 @@ enum status alter_table_run(struct session *session, const struct ast_statement 
                           : ddl_alter_table_run(session, statement);
 }
 
-/* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. OPTIMIZE has nothing to do, because the shards
- * reclaim space continuously. REPAIR only checks the table. In InnoDB, REPAIR moves rows that are
- * in the wrong partition, but Tessera never stores a row in the wrong partition. */
+/* Runs ALTER TABLE .. FORCE if the table has used row versions, which a rebuild makes available
+ * again. Other tables have nothing to gain, because the shards reclaim space continuously. */
+static enum status optimize_table(struct session *session, const struct ast_name *name) {
+    struct slice database;
+    enum status status = catalog_database(session, name->schema, &database);
+    if (status != STATUS_OK) return status;
+    const struct table *table = catalog_find(session, database, name->object);
+    if (table == NULL || table_row_version(table->definition) == 0) return STATUS_OK;
+    struct ast_alter force = {.kind = AST_ALTER_FORCE};
+    struct ast_alter_table alter = {.table = *name, .actions = {.items = &force, .count = 1}};
+    const struct ast_statement statement = {.kind = AST_ALTER_TABLE, .alter_table = &alter};
+    status = table_lock_pass_ddl(session, &statement);
+    if (status == STATUS_OK) status = ddl_alter_table_run(session, &statement);
+    session->frame->answer->info = SLICE_EMPTY;
+    return status;
+}
+
+/* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. REPAIR only checks the table. In InnoDB, it moves
+ * rows that are in the wrong partition, but Tessera never stores a row in the wrong partition. */
 enum status maintain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_maintain *maintain = statement->maintain;
     const struct maintenance what = {.op = statement->kind == AST_ANALYZE_TABLE    ? "analyze"
@@ -243,6 +259,10 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
     if (maintain->update_histogram || maintain->drop_histogram)
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
+        if (statement->kind == AST_OPTIMIZE_TABLE)
+            status = optimize_table(session, &maintain->tables.items[i]);
+    if (status != STATUS_OK) return status;
     maintain_columns(session);
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
         status = maintain_row(session, &what, &maintain->tables.items[i]);
