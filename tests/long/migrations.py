@@ -5,6 +5,7 @@ Each seed creates three tables, and then mixes ALTER TABLE at both ends of their
 while it switches foreign_key_checks and restrict_fk_on_non_standard_key. Both servers run every statement. They must give
 the same error, and afterwards the same SHOW CREATE TABLE and the same rows. A difference is printed with the statements that
 led to it. Both servers must accept root without a password. Use a MySQL of your own, because some seeds crash it.
+A few others report a fault of MySQL, in which a foreign key keeps the old name of a renamed column.
 The last line is "N passed, M failed".
 
 These deliberate differences (docs/reference/mysql-compatibility.md) are not reported:
