@@ -207,7 +207,10 @@ static enum status without_rebuild(struct ddl_alter *alter, const struct alter_c
     if (clauses->algorithm_kind == ALTER_INSTANT &&
         (rule->method != METHOD_INSTANT || alter->is_forced))
         return refuse_instant(alter, rule->reason);
-    return alter_is_same(alter, pending) ? STATUS_OK : alter_in_place(alter, pending);
+    if (!alter_is_same(alter, pending)) return alter_in_place(alter, pending);
+    /* A RENAME TO without other changes runs as RENAME TABLE, which makes new writers wait. */
+    if (alter->rename_to == NULL || !clauses->is_lock_none) return STATUS_OK;
+    return refuse(alter->table.diagnostics, "LOCK=NONE/SHARED", NULL, "LOCK=EXCLUSIVE");
 }
 
 enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_clauses *clauses,

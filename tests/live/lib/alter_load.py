@@ -26,8 +26,11 @@ INSTANT = (
     "RENAME COLUMN middle TO centre",
     "ALTER COLUMN front SET DEFAULT 8",
     "MODIFY state ENUM('new', 'paid', 'void') NOT NULL DEFAULT 'new'",
+    "ADD COLUMN halved BIGINT AS (amount DIV 2) VIRTUAL",
 )
 ONLINE = (
+    "ADD INDEX by_halved (halved)",
+    "DROP COLUMN halved",
     "ADD INDEX by_amount (amount)",
     "ADD CONSTRAINT is_positive CHECK (id >= 0)",
     "ADD CONSTRAINT of_tenant FOREIGN KEY (tenant) REFERENCES tenant (id)",
