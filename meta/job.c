@@ -356,6 +356,17 @@ static void job_thaw(struct running_job *running, struct decision *decision) {
     job_finish(decision, &job);
 }
 
+bool job_is_filled(struct controller *controller, struct running_job *running) {
+    struct schema_run *run = &running->run;
+    if (running->fill_answer != DDL_FILLED) return false;
+    if (controller->state.placement.durability == DURABILITY_SYNC) return true;
+    if (run->is_active && run->item_count > 0 && run->items[0].change == SCHEMA_SYNC)
+        return run_is_done(run);
+    run_begin(controller, run, MAP_DEFAULT);
+    run_add(run, &(struct schema_item){.change = SCHEMA_SYNC, .table_id = running->job.table_id});
+    return false;
+}
+
 bool job_decide(struct controller *controller, struct running_job *running,
                 struct decision *decision) {
     if (running->job.kind == DDL_REBUILD_TABLE)

@@ -165,7 +165,7 @@ bool job_alter_decide(struct controller *controller, struct running_job *running
         roll_back(decision, &job, failure);
         return true;
     }
-    if (running->is_ready ? running->fill_answer != DDL_FILLED : !is_drained) return false;
+    if (running->is_ready ? !job_is_filled(controller, running) : !is_drained) return false;
     const struct table_definition *now = job_definition(job.current, arena);
     const struct table_definition *target = job_definition(job.target, arena);
     if (!running->is_ready) {

@@ -195,6 +195,9 @@ uint64_t job_timeout_at(const struct running_job *running);
 /* Returns whether no statement can write any more that uses a definition of the job's tables from
  * before its current step. */
 bool job_is_drained(struct controller *controller, struct running_job *running);
+/* Returns whether the requester has finished its work on the current step, and the rows that it has
+ * written are on disk. With `replicated` durability, it asks the shards to sync them (V9). */
+bool job_is_filled(struct controller *controller, struct running_job *running);
 /* Returns whether the SQL daemon that requested the schema change is still live, and has not
  * registered anew since. */
 bool job_requester_is_live(const struct controller *controller, const struct job *job);

@@ -32,7 +32,7 @@ bool job_select_decide(struct controller *controller, struct running_job *runnin
     struct job job = running->job;
     bool has_failed = running->fill_answer == DDL_UNFILLABLE;
     job.status = (uint8_t)(has_failed ? STATUS_CANCELLED : job_given_up(controller, running));
-    if (job.status == STATUS_OK && running->fill_answer != DDL_FILLED) {
+    if (job.status == STATUS_OK && !job_is_filled(controller, running)) {
         /* The rows may have parents, whose statements must first know of the table (JOB-3). */
         running->is_ready = running->is_ready || job_is_drained(controller, running);
         return false;

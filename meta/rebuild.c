@@ -230,7 +230,7 @@ bool rebuild_decide(struct controller *controller, struct running_job *running,
         if (given_up != STATUS_OK) give_up(controller, running, decision, given_up);
         return given_up != STATUS_OK;
     }
-    if (running->fill_answer != DDL_FILLED) return false;
+    if (!job_is_filled(controller, running)) return false;
     if (job_is_exchange(&running->job))
         exchange_switch(running, decision);
     else

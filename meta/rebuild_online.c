@@ -103,7 +103,7 @@ bool rebuild_online_decide(struct controller *controller, struct running_job *ru
         if (!job_is_drained(controller, running)) return false;
         publish_state(decision, &job, INDEX_WRITE_ONLY);
     } else {
-        if (running->fill_answer != DDL_FILLED) return false;
+        if (!job_is_filled(controller, running)) return false;
         rebuild_switch(controller, running, decision);
     }
     return true;

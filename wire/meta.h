@@ -164,6 +164,9 @@ enum schema_change {
     /* Says that the table's definitions up to `version` are published, so that the shard may free
      * the values of their dropped columns (V8). It waits for no transaction. */
     SCHEMA_RECLAIM = 9,
+    /* Changes nothing. Its log record is synced like every schema record, so the reply shows that
+     * all earlier commits of the shard are on disk, even with `replicated` durability (V9). */
+    SCHEMA_SYNC = 10,
 };
 #define SCHEMA_FIELDS(F)                                                                           \
     F(u8, schema_change)                                                                           \

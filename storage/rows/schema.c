@@ -300,6 +300,7 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
         return fragments_have_room(schema->fragments, MEMORY_APPLY, table->definition_bytes)
                    ? STATUS_OK
                    : STATUS_BUSY;
+    case SCHEMA_SYNC: return STATUS_OK;
     case SCHEMA_FENCE:
     case SCHEMA_AWAIT: break; /* these requests change no schema */
     }
@@ -586,6 +587,7 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
         return STATUS_OK;
     case SCHEMA_RECLAIM:
         return table_awaits_reclaim(table, change) ? schema_reclaim(schema, table) : STATUS_OK;
+    case SCHEMA_SYNC: return STATUS_OK;
     case SCHEMA_FENCE:
     case SCHEMA_AWAIT: break; /* these requests are never logged */
     }

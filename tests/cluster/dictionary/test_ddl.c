@@ -707,6 +707,29 @@ static struct test_cluster *test_cluster_with_rows(void) {
     return test_cluster;
 }
 
+Test(ddl, a_copy_keeps_all_rows_through_a_power_loss_in_replicated_mode) {
+    const struct test_cluster_options options = {.storage_nodes = 4,
+                                                 .replicas = 2,
+                                                 .shards_per_node = 1,
+                                                 .sql_nodes = 2,
+                                                 .durability = DURABILITY_REPLICATED};
+    struct test_cluster *test_cluster = test_cluster_open(&options);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_rows, NULL);
+    enum status status = STATUS_INVALID;
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, rebuild_well, &status);
+    cr_assert_eq(status, STATUS_OK);
+    for (uint16_t i = 0; i < options.storage_nodes; i++) {
+        test_cluster_kill(test_cluster, NODE_STORAGE_FIRST + i);
+        fake_disk_crash(test_cluster_node(test_cluster, NODE_STORAGE_FIRST + i)->disk);
+    }
+    for (uint16_t i = 0; i < options.storage_nodes; i++)
+        test_cluster_start(test_cluster, NODE_STORAGE_FIRST + i);
+    test_cluster_run_for(test_cluster, 1000000);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_rows, NULL);
+    test_cluster_close(test_cluster);
+}
+
 static uint64_t table_id(struct test_cluster *test_cluster) {
     return test_cluster_table(test_cluster_node(test_cluster, NODE_SQL_FIRST + 1)->cluster, "t")
         ->definition->id;
