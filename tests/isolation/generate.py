@@ -15,6 +15,7 @@ import random
 import re
 
 from case import Case, Step
+from changes import SPARE, Changes
 
 SEEDS_PER_SCHEMA = 16
 GENERATED_ID_FIRST = 1000000  # AUTO_INCREMENT values start here, so that the player can recognise them
@@ -27,14 +28,7 @@ TRIGGERS = (
     "AFTER UPDATE ON t FOR EACH ROW INSERT INTO log (id, v) VALUES (NEW.id, NEW.v)",
     "BEFORE DELETE ON t FOR EACH ROW INSERT INTO log (id, v) SELECT id, v FROM c FORCE INDEX (t_id) WHERE t_id = OLD.id",
 )
-DDL = (
-    "ALTER TABLE t MODIFY v BIGINT NOT NULL",
-    "ALTER TABLE c MODIFY v BIGINT NOT NULL",
-    "ALTER TABLE t ADD COLUMN extra INT",
-    "ALTER TABLE c ADD INDEX extra (v)",
-    "TRUNCATE TABLE c",
-    "RENAME TABLE log TO renamed",
-)
+DDL_SHARE = 0.06  # The share of the cases that have DDL, unless a run concentrates on it.
 
 
 def weighted(rng, weights):
@@ -42,7 +36,7 @@ def weighted(rng, weights):
 
 
 class Schema:
-    def __init__(self, rng):
+    def __init__(self, rng, has_spares):
         self.is_partitioned = rng.random() < 0.15  # MySQL then allows no foreign key, and no unique key that lacks id.
         self.has_unique = not self.is_partitioned and rng.random() < 0.75
         self.has_counter = rng.random() < 0.35
@@ -52,6 +46,8 @@ class Schema:
         if self.is_partitioned:
             options += " PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (33), PARTITION p1 VALUES LESS THAN MAXVALUE)"
         child = "id INT PRIMARY KEY, t_id INT, v INT NOT NULL, KEY t_id (t_id)"
+        if has_spares:
+            parent, child = f"{parent}, {SPARE.format('t')}", f"{child}, {SPARE.format('c')}"
         if not self.is_partitioned and rng.random() < 0.5:
             on_delete, on_update = rng.choices(("CASCADE", "RESTRICT", "SET NULL"), (2, 1, 1), k=2)
             child += f", FOREIGN KEY (t_id) REFERENCES t (id) ON DELETE {on_delete} ON UPDATE {on_update}"
@@ -90,7 +86,7 @@ class Statements:
         unique = rng.sample(self.keys, len(self.keys))
         parents = [(key, u, rng.choice(self.keys), rng.randrange(10)) for key, u in zip(self.keys, unique)]
         children = [(key, rng.choice(self.keys + self.hot), rng.randrange(10)) for key in self.keys[:5]]
-        return [f"INSERT INTO t VALUES {values(parents)}", f"INSERT INTO c VALUES {values(children)}"]
+        return [f"INSERT INTO t ({COLUMNS['t']}) VALUES {values(parents)}", f"INSERT INTO c ({COLUMNS['c']}) VALUES {values(children)}"]
 
     def key(self, absent_share=None):
         key = self.rng.choice(self.hot if self.rng.random() < 0.6 else self.keys)
@@ -290,10 +286,11 @@ def interleave(rng, scripts):
     return tuple(steps)
 
 
-def generate(seed, has_large_tables):
+def generate(seed, has_large_tables, ddl_share=DDL_SHARE):
     """Returns the case for a seed. A table may have 16,000 rows if has_large_tables is set, and about 400 at most
-    otherwise."""
-    schema = Schema(random.Random(f"schema {seed // SEEDS_PER_SCHEMA}"))
+    otherwise. The case has DDL with the probability ddl_share."""
+    has_ddl = random.Random(f"ddl {seed}").random() < ddl_share
+    schema = Schema(random.Random(f"schema {seed // SEEDS_PER_SCHEMA}"), has_ddl)
     rng = random.Random(seed)
     statements = Statements(rng, schema)
     rows = statements.first_rows()
@@ -303,8 +300,9 @@ def generate(seed, has_large_tables):
     kinds = rng.sample(Statements.KINDS, rng.choice((1, 2, 2, 3, 4, 6)))
     kinds += rng.sample((Statements.point_update, Statements.plain_read), rng.randint(0, 2))
     savepoint_share = 0.7 if filler_rows else 0.08
-    scripts = {name: statements.transaction(name, kinds, savepoint_share) for name in "ABCD"[:rng.choice((2, 2, 3, 3, 4))]}
-    if len(scripts) < 4 and rng.random() < 0.04:
-        ddl = rng.choice(DDL)
-        scripts["D"] = [ddl, "RENAME TABLE renamed TO log" if ddl.startswith("RENAME") else statements.point_update()]
+    names = "ABC"[:rng.choice((1, 2, 2, 3))] if has_ddl else "ABCD"[:rng.choice((2, 2, 3, 3, 4))]
+    scripts = {name: statements.transaction(name, kinds, savepoint_share) for name in names}
+    if has_ddl:
+        for name in "D" + "C" * (len(names) < 3 and rng.random() < 0.3):
+            scripts[name] = Changes(rng, schema, statements).script(kinds)
     return Case(str(seed), weighted(rng, LEVELS), schema.statements, tuple(rows), interleave(rng, scripts))

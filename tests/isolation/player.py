@@ -8,8 +8,8 @@ application would.
 The player uses time-outs in three situations:
 - Tessera detects a deadlock between shards, and spreads an XA decision, in the background. So a statement that is
   blocked on Tessera but has finished in MySQL's trace gets GRACE_SECONDS more to finish.
-- Tessera's process list does not show every wait that DDL causes. While DDL runs, a statement counts as blocked when
-  it has not answered for some time. That time is shorter if the statement is blocked in MySQL's trace.
+- A table lock on Tessera stops new transactions for a moment, and notices with a delay that its table is free. While DDL
+  runs, a statement that MySQL's trace says nothing about therefore counts as blocked only after a short silence.
 - A case that makes no progress for STUCK_SECONDS ends, and its running statements get the outcome "stuck".
 """
 import contextlib
@@ -126,9 +126,11 @@ class Player:
     def waits(self, is_expected, silent_seconds):
         """Returns the lock waits if all running steps count as blocked, and None if the player has to wait longer."""
         has_ddl = any(self.case.steps[number].is_ddl for number in self.running.values())
-        if not self.server.reports_row_waits or (has_ddl and not self.server.reports_metadata_waits):
+        if not self.server.reports_row_waits:
             return [] if silent_seconds > (EXPECTED_SILENCE_SECONDS if is_expected else UNEXPECTED_SILENCE_SECONDS) else None
-        if is_expected is False and silent_seconds < GRACE_SECONDS:
+        if is_expected is False and silent_seconds < (UNEXPECTED_SILENCE_SECONDS if has_ddl else GRACE_SECONDS):
+            return None
+        if is_expected is None and has_ddl and self.server.has_brief_metadata_waits and silent_seconds < EXPECTED_SILENCE_SECONDS:
             return None
         return self.server.waits(self.running, has_ddl)
 

@@ -101,7 +101,7 @@ def values_of(case, wait, column):
     if column in ("id", wait.index):
         text = key[-1 if column == "id" else 0]
         return [int(text)] if text.isdigit() else []
-    rows = " ".join(sql for sql in case.rows if sql.startswith(f"INSERT INTO {wait.table} VALUES"))
+    rows = " ".join(sql for sql in case.rows if sql.startswith(f"INSERT INTO {wait.table} ") and " VALUES " in sql)
     texts = " ".join([rows, *(step.sql for step in case.steps if step.sql.count(f"INTO {wait.table} "))])
     place = COLUMNS[wait.table].index(column)
     values = [row.split(", ")[place] for row in re.findall(rf"\(((?:{key[-1]}|NULL), [\d, ]+)\)", texts)]

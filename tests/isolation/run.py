@@ -10,7 +10,7 @@ import launch
 from case import parse
 from client import SqlError
 from compare import compare, compare_all
-from generate import generate
+from generate import DDL_SHARE, generate
 from servers import MySQL, Tessera
 from shrink import shrink
 
@@ -21,6 +21,7 @@ def arguments():
     parser.add_argument("--seed", type=int, default=int(time.time()) * 1000, help="first seed (from the clock)")
     parser.add_argument("--count", type=int, help="play this many seeds on each deployment, however long that takes")
     parser.add_argument("--replay", metavar="FILE", help="play the cases in this file instead of generated ones")
+    parser.add_argument("--ddl", action="store_true", help="put DDL between the statements of every case")
     parser.add_argument("--only", metavar="TEXT", help="skip the cases whose text does not contain this")
     parser.add_argument("--tessera", action="append", metavar="DEPLOYMENT",
                         help=f"{', '.join(launch.DEPLOYMENTS)} (all three), or PORT,PORT of running SQL daemons; may be repeated")
@@ -41,7 +42,8 @@ def cases_for(options, deployment, first_seed, seconds):
     for seed in itertools.islice(itertools.count(first_seed), options.count):
         if options.count is None and time.monotonic() > deadline:
             return
-        yield generate(seed, has_large_tables=deployment != "small-batches" and not options.small_tables)
+        yield generate(seed, has_large_tables=deployment != "small-batches" and not options.small_tables,
+                       ddl_share=1 if options.ddl else DDL_SHARE)
 
 
 def run_deployment(options, mysql, tessera, cases):

@@ -33,7 +33,8 @@ class Server:
     """One server under test. The object owns a private database, the connections that play the cases, and a
     monitor connection for each port."""
     has_small_batches = False
-    reports_row_waits = reports_metadata_waits = True
+    reports_row_waits = True
+    has_brief_metadata_waits = False
 
     def __init__(self, ports):
         self.ports, self.database = ports, f"isolation_{os.getpid()}_{ports[0]}"
@@ -87,8 +88,8 @@ class Server:
 
     def final_rows(self, case):
         names = {row[0] for row in self.monitors[0].query("SHOW TABLES")} if self.schema is None else case.tables
-        return {table: rows_text(self.monitors[0].query(f"SELECT * FROM {table if table in names else 'renamed'}"), False)
-                for table in case.tables}
+        sources = {table: table if table in names else "renamed" for table in case.tables} | {name: name for name in {"copied"} & set(names)}
+        return {table: rows_text(self.monitors[0].query(f"SELECT * FROM {source}"), False) for table, source in sources.items()}
 
 
 class MySQL(Server):
@@ -159,7 +160,7 @@ def has_cycle(edges):
 
 class Tessera(Server):
     name = "Tessera"
-    reports_metadata_waits = False
+    has_brief_metadata_waits = True
 
     def __init__(self, ports):
         super().__init__(ports)
@@ -184,13 +185,14 @@ class Tessera(Server):
         return [f"DELETE FROM {table}" for table in sorted(reversed(tables), key=lambda table: table == "log")]
 
     def waits(self, running, has_ddl):
-        """Returns an empty list if all running steps wait for row locks, and None otherwise.
+        """Returns an empty list if all running steps wait for locks, and None otherwise.
 
         A SQL daemon answers ROLLBACK before the shards have released the locks. SHOW PROCESSLIST reaches the shards
         after that release only if it goes through the same daemon, so every daemon has to report the waits.
         """
         wanted = {self.connections[name].id for name in running}
+        states = ["Waiting for row lock"] + ["Waiting for table metadata lock"] * has_ddl
         for monitor in self.monitors:
-            if not wanted <= {int(row[0]) for row in monitor.query("SHOW PROCESSLIST") if row[6] == "Waiting for row lock"}:
+            if not wanted <= {int(row[0]) for row in monitor.query("SHOW PROCESSLIST") if row[6] in states}:
                 return None
         return []
