@@ -583,6 +583,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_SUSPECT: members_on_suspect(controller, &message->suspect); return;
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
     case MESSAGE_DICTIONARY_USE: on_dictionary_use(controller, message); return;
+    case MESSAGE_LOCK_WAITS: wait_list_answer(controller, message); return;
     case MESSAGE_LEARNED: on_learned(controller, message); return;
     case MESSAGE_DICTIONARY_NEXT: dictionary_on_next(controller, message); return;
     case MESSAGE_DONE:

@@ -177,6 +177,8 @@ struct changes {
 
 void dictionary_open(struct controller *controller);
 void dictionary_close(struct controller *controller);
+/* Answers LOCK_WAITS with the DDL requests that wait for other sessions (wait_list.c). */
+void wait_list_answer(struct controller *controller, const struct message *message);
 void dictionary_on_load(struct controller *controller);
 /* Called when the configuration store has committed a decision that declares a SQL daemon dead or
  * replaces its registration. */

@@ -25,6 +25,7 @@ meta_sources = files(
     'schema_run.c',
     'state.c',
     'stored.c',
+    'wait_list.c',
 )
 
 meta_below = [wire_dep, row_dep, base_dep]

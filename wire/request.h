@@ -328,15 +328,19 @@ enum outcome_state {
  * while another DECIDE is in progress. */
 #define DECIDE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u8, is_commit)
 
-/* LOCK_WAITS: SQL daemon -> primary, for the process list. The answer, LOCK_WAIT_LIST, names at
- * most count_max requests that wait for a row or range lock. Each entry is the u16 node that sent
- * the request, its u64 request id, and a u8 that is 1 when a holder of the lock is already
- * committing or rolling back. A refusal is a DONE.
+/* LOCK_WAITS: SQL daemon -> primary or controller, for the process list. The answer,
+ * LOCK_WAIT_LIST, names at most count_max waiting requests. Each entry is the u16 node that sent
+ * the request, its u64 request id, and a u8 enum listed_wait_kind. A refusal is a DONE.
  *
  * With wants_edges, the answer has `edges` instead of `list`, for the search for deadlocks through
  * metadata locks (X10). Each of at most count_max edges is the waiting transaction, a transaction
  * that holds the lock, and the u64 id of the wait. A transaction is a u32 incarnation and a u64
  * number. */
+enum listed_wait_kind {
+    LISTED_WAIT_HOLDER,  /* The request waits for a row or range lock of open transactions. */
+    LISTED_WAIT_RELEASE, /* A holder of that lock is already committing or rolling back. */
+    LISTED_WAIT_CHANGE,  /* A DDL request waits for another one, or for the users of its table. */
+};
 #define LOCK_WAITS_FIELDS(F)     F(u32, count_max) F(u8, wants_edges)
 #define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list) F(bytes, edges)
 

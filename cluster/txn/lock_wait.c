@@ -1,10 +1,11 @@
-/* lock_wait.c: finds the statements that wait for a row lock, for SHOW PROCESSLIST.
+/* lock_wait.c: finds the statements that wait in a shard or in the controller.
  *
  * A SQL daemon sees only that a request is unanswered. The shard knows whether the request waits
  * for a lock, so the session that builds the process list collects the ids of such requests from
  * all shards and passes them to every SQL daemon. Each daemon then compares them with its own
  * unanswered requests. A statement counts as waiting only when all of its requests wait, because
- * until then it can still make progress.
+ * until then it can still make progress. The controller lists its waiting DDL requests in the same
+ * way.
  */
 #include "base/grow.h"
 #include "base/map.h"
@@ -17,17 +18,21 @@
 
 enum wait_format { WAITING_REQUESTS, WAIT_EDGES };
 
-/* Sends LOCK_WAITS to all shards, and concatenates their lists. */
+/* Sends LOCK_WAITS to all shards, and for WAITING_REQUESTS also to the controller. Concatenates
+ * their lists. */
 static enum status waits_collect(struct cluster *cluster, struct waiter *waiter,
                                  enum wait_format format, struct arena *arena,
                                  struct slice *list_out) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
-    uint32_t count = configuration == NULL ? 0 : configuration->shard_count;
+    uint32_t shard_count = configuration == NULL ? 0 : configuration->shard_count;
+    uint32_t count = shard_count + (format == WAITING_REQUESTS && cluster_has_controller(cluster));
     struct rpc *rpcs = arena_array(arena, struct rpc, count);
     for (uint32_t i = 0; i < count; i++) {
         rpcs[i] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
-        struct message *message =
-            rpc_to_shard(cluster, &rpcs[i], MESSAGE_LOCK_WAITS, cluster->route.shards[i].shard);
+        struct message *message = i < shard_count
+                                      ? rpc_to_shard(cluster, &rpcs[i], MESSAGE_LOCK_WAITS,
+                                                     cluster->route.shards[i].shard)
+                                      : rpc_to_controller(cluster, &rpcs[i], MESSAGE_LOCK_WAITS);
         message->lock_waits = (struct lock_waits){WAITS_MAX / count, format == WAIT_EDGES};
     }
     enum status status = rpc_wait_all(rpcs, count, waiter, ANSWER_TIMEOUT_MS);
@@ -92,7 +97,7 @@ uint32_t cluster_locking_txns(const struct cluster *cluster, struct arena *arena
 /* Counts one fiber's unanswered requests, and those among them that wait for a lock. */
 struct fiber_requests {
     uint32_t unanswered_count, waiting_count;
-    bool awaits_release;
+    bool awaits_release, awaits_change;
 };
 
 struct lock_waiters {
@@ -112,7 +117,7 @@ static void waiters_add_list(struct lock_waiters *waiters, const struct cluster 
     while (reader_left(&reader) > 0) {
         uint16_t node = reader_u16(&reader);
         const struct rpc *rpc = rpc_find(&cluster->rpcs, reader_u64(&reader));
-        bool is_release = reader_u8(&reader) != 0;
+        uint8_t kind = reader_u8(&reader);
         if (reader.failed) return;
         if (node != cluster->options.node || rpc == NULL || rpc->owner != RPC_OF_FIBER) continue;
         struct fiber_requests *requests = requests_of(waiters, rpc->waiter);
@@ -121,7 +126,8 @@ static void waiters_add_list(struct lock_waiters *waiters, const struct cluster 
             map_put(&waiters->by_waiter, (uintptr_t)rpc->waiter, requests);
         }
         requests->waiting_count++;
-        requests->awaits_release |= is_release;
+        requests->awaits_release |= kind == LISTED_WAIT_RELEASE;
+        requests->awaits_change |= kind == LISTED_WAIT_CHANGE;
     }
 }
 
@@ -143,6 +149,8 @@ void lock_waiters_close(struct lock_waiters *waiters) { map_close(&waiters->by_w
 
 enum lock_wait lock_waiters_find(const struct lock_waiters *waiters, const struct waiter *waiter) {
     const struct fiber_requests *requests = requests_of(waiters, waiter);
+    /* A fiber whose schema change waits may have further requests, to search for deadlocks. */
+    if (requests != NULL && requests->awaits_change) return LOCK_WAIT_CHANGE;
     if (requests == NULL || requests->waiting_count < requests->unanswered_count)
         return LOCK_WAIT_NONE;
     /* A fiber that is not suspended on a cluster request is still processing earlier replies, so it

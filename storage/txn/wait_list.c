@@ -26,10 +26,11 @@ static bool awaits_release(const struct shard *shard, const struct shard_txn *wa
     return count == 0; /* the lock is granted, and the request is about to run */
 }
 
-static void entry_append(struct buffer *list, const struct request *request, uint8_t is_release) {
+static void entry_append(struct buffer *list, const struct request *request,
+                         enum listed_wait_kind kind) {
     pack_u16(list, request->message->header.from_node);
     pack_u64(list, request->message->header.request_id);
-    buffer_append_byte(list, is_release);
+    buffer_append_byte(list, (uint8_t)kind);
 }
 
 static void name_append(struct buffer *list, const struct shard_txn *txn) {
@@ -62,13 +63,14 @@ static void requests_append(const struct shard *shard, uint32_t count_max, struc
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (left == 0) break;
         if (txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK) continue;
-        uint8_t is_release = awaits_release(shard, txn);
-        entry_append(list, txn->suspended, is_release);
+        enum listed_wait_kind kind =
+            awaits_release(shard, txn) ? LISTED_WAIT_RELEASE : LISTED_WAIT_HOLDER;
+        entry_append(list, txn->suspended, kind);
         left--;
         /* Later requests of the transaction queue behind the one that waits (PARTICIPANT-2). */
         LIST_EACH(queued, &txn->queued) {
             if (left == 0) break;
-            entry_append(list, CONTAINER_OF(queued, struct request, link), is_release);
+            entry_append(list, CONTAINER_OF(queued, struct request, link), kind);
             left--;
         }
     }

@@ -111,13 +111,24 @@ def test_dml_loses_against_get_lock_and_is_rolled_back(sessions, blocked):
 def test_get_lock_loses_against_a_step_of_a_schema_change(sessions):
     """The ALTER no longer holds its table lock. The controller makes it wait for a writer of the new parent table."""
     user, changer, watcher, *_ = sessions
-    user.do("ALTER TABLE t ADD KEY (v)", "INSERT INTO u VALUES (10, 0), (20, 0)", "BEGIN", "UPDATE u SET v = 11")
+    user.do("INSERT INTO u VALUES (10, 0), (20, 0)", "BEGIN", "UPDATE u SET v = 11")
     changer.do("DO GET_LOCK('name', 0)")
     named = start_waiting(watcher, user, "User lock", "DO GET_LOCK('name', -1)")
     changed = changer.start("ALTER TABLE t ADD FOREIGN KEY (v) REFERENCES u (id)")
     assert named.result() == NAMED_LOCK_DEADLOCK
     user.do("COMMIT")
     assert changed.result() is None
+
+
+def test_a_wait_in_the_controller_is_shown_and_ends(sessions):
+    user, changer, watcher, *_ = sessions
+    change = "ALTER TABLE t ADD FOREIGN KEY (v) REFERENCES u (id)"
+    user.do("INSERT INTO u VALUES (10, 0), (20, 0)", "BEGIN", "UPDATE u SET v = 11")
+    assert changer.error("SET lock_wait_timeout = 1", change) == TIMEOUT
+    changed = start_waiting(watcher, changer, WAITING, "SET lock_wait_timeout = DEFAULT", change)
+    assert wait_until(lambda: user.state_of(changer) == WAITING), "the other SQL daemon does not show the wait"
+    watcher.do(f"KILL QUERY {changer.id}")
+    assert changed.result() == INTERRUPTED
 
 
 def test_a_chain_of_waits_is_no_deadlock(sessions):
