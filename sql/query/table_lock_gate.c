@@ -305,8 +305,8 @@ static enum status check_incarnation(struct session *session) {
 static void wait_begin(struct session *session, const struct obstacle *obstacle,
                        struct table_access *wanted) {
     *wanted = table_access_copy(&obstacle->wanted, session->frame->arena);
-    metadata_wait_begin(session, METADATA_WAIT_USE,
-                        &(struct metadata_objects){METADATA_USE, wanted, 1});
+    const struct metadata_objects objects = {METADATA_USE, wanted, 1};
+    metadata_wait_begin(session, METADATA_WAIT_USE, &objects);
 }
 
 /* Waits for a table lock on behalf of a statement in a trigger or stored function. The calling

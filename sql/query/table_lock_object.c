@@ -229,8 +229,8 @@ static bool holds_something(const struct session *session) {
 }
 
 /* Sleeps during a wait for a table lock. The statement releases its dictionary version meanwhile,
- * so that a long wait does not keep that version in memory. A statement in
- * a trigger or stored function has to keep the version. */
+ * so that a long wait does not keep that version in memory. A statement in a trigger or stored
+ * function has to keep the version. */
 enum status table_wait_sleep(struct session *session, struct table_wait *wait, const char *state) {
     struct cluster *cluster = session_cluster(session);
     struct waiter *waiter = session->waiter;

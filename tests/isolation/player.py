@@ -32,6 +32,11 @@ def outcome_of(step, answer):
     return f"ok {answer}" if isinstance(answer, int) else rows_text(answer, " ORDER BY " in step.statement)
 
 
+def differs_in_row_count(step, outcome, other):
+    """Returns whether only one of two servers has counted the rows of an ALTER TABLE, which depends on its method."""
+    return step.sql.startswith("ALTER") and "ok 0" in (outcome, other) and all(str(text).startswith("ok ") for text in (outcome, other))
+
+
 class Player:
     def __init__(self, server, case, expected, patience):
         self.server, self.case, self.expected = server, case, expected
@@ -83,10 +88,16 @@ class Player:
             if (answer := connection.receive()) is None:
                 continue
             number = self.running.pop(connections[connection])
-            outcome = self.trace.events[-1].outcomes[number] = outcome_of(self.case.steps[number], answer)
+            outcome = self.trace.events[-1].outcomes[number] = self.aligned(number, outcome_of(self.case.steps[number], answer))
             if outcome == DEADLOCK:
                 self.abandon(connections[connection])
         return bool(ready)
+
+    def aligned(self, number, outcome):
+        """Returns MySQL's outcome of the step if it differs only by the rule ddl-row-count. That difference changes nothing
+        for later steps, so the comparison can continue."""
+        expected = self.expected.outcomes.get(number) if self.expected is not None else None
+        return expected if differs_in_row_count(self.case.steps[number], outcome, expected) else outcome
 
     def abandon(self, name):
         """Rolls back the transaction of a deadlock victim, and drops its remaining steps."""

@@ -15,6 +15,8 @@ from servers import has_cycle
 
 
 NOWAIT = "error 3572"
+# The errors of DDL that depend on no row: a name is missing or taken, or a constraint or expression needs what it would change.
+DEFINITION_ERRORS = {f"error {number}" for number in (1050, 1054, 1060, 1061, 1091, 1176, 1359, 1505, 1701, 1735, 1826, 3821, 3822)}
 
 
 @dataclasses.dataclass
@@ -335,21 +337,66 @@ def fewer_deadlocks(divergence):
     return divergence.kind == "deadlock only on MySQL"
 
 
+def target_of(step):
+    """Returns the table that a DDL statement changes, or None."""
+    match = re.match(r"(?:ALTER|TRUNCATE|RENAME|DROP) TABLE (\w+)|CREATE TRIGGER .*? ON (\w+)", step.sql)
+    return match and (match[1] or match[2])
+
+
+def has_used(divergence, connection, table):
+    """Returns whether the connection's open transaction has run a statement that names the table. A rollback to a
+    savepoint may end a use, and a prepared XA branch keeps only the tables in which it has locked rows."""
+    case, outcomes, is_used, is_written = divergence.case, divergence.tessera.outcomes, False, False
+    for number in (event.step for event in divergence.mysql.events[:divergence.at + 1]):
+        step, outcome = case.steps[number], outcomes.get(number, "")
+        if step.connection != connection:
+            continue
+        if step.is_ending or outcome == DEADLOCK or case.is_autocommit(connection):
+            return False
+        is_undone = "ROLLBACK TO" in "".join(later.sql for later in case.steps[number + 1:] if later.connection == connection)
+        if step.sql.startswith("XA PREPARE"):
+            is_used = is_written
+        elif re.search(rf"(FROM|UPDATE|INTO|JOIN) {table} ", step.statement) and not is_undone and not outcome.startswith("error"):
+            is_used |= number not in divergence.tessera.blocked_after(divergence.at + 1)
+            is_written |= bool(re.match(rf"(UPDATE|INSERT INTO|REPLACE INTO) {table} (SET|\()", step.sql) and re.fullmatch(r"ok [1-9]\d*", outcome))
+    return is_used
+
+
+def metadata_waits(divergence):
+    return [wait for wait in divergence.waits if wait.mode == "METADATA"]
+
+
+def overtaking_waits(divergence):
+    """Returns MySQL's waits that a DDL statement has skipped on Tessera, although the holder uses the table that it changes."""
+    return [wait for wait in metadata_waits(divergence) if wait.step in divergence.early and
+            target_of(divergence.case.steps[wait.step]) == wait.table and has_used(divergence, wait.holder, wait.table)]
+
+
+def ddl_without_effect(divergence):
+    """DDL that fails on the definitions alone, or that changes nothing, does not wait on Tessera. It changes nothing if the same
+    statement has succeeded before."""
+    def has_no_effect(number):
+        step = divergence.case.steps[number]
+        is_repeated = any(other != number and divergence.case.steps[other].sql == step.sql and outcome.startswith("ok")
+                          for event in divergence.tessera.events[:divergence.at + 1] for other, outcome in event.outcomes.items())
+        return divergence.actual[number] in DEFINITION_ERRORS or is_repeated and bool(re.search(r" MODIFY | ALTER |PARTITION BY", step.sql))
+
+    waits = overtaking_waits(divergence)
+    return bool(waits) and all(has_no_effect(wait.step) for wait in waits)
+
+
+def ddl_related_tables(divergence):
+    """MySQL's DDL also waits for the users of the tables at the other end of a foreign key. A statement on MySQL also uses every
+    table that its triggers or foreign keys could reach. Tessera's DDL waits only for the users of the table that it changes."""
+    return not overtaking_waits(divergence) and bool(divergence.early) and divergence.steps == divergence.early and all(
+        divergence.case.steps[number].is_ddl and any(wait.step == number for wait in metadata_waits(divergence)) and
+        re.search("FOREIGN KEY|TRIGGER", divergence.case.text()) for number in divergence.early)
+
+
 def ddl_queue(divergence):
     """On Tessera, a statement need not queue after a DDL statement that is waiting. The rule does not excuse a DDL
-    statement that fails to wait for an open transaction that has written its table."""
-    case, outcomes = divergence.case, divergence.tessera.outcomes
-    if divergence.steps == divergence.late and all(case.steps[step].is_ddl for step in divergence.late):
-        return bool(divergence.mysql.blocked_after(divergence.at))  # Tessera's DDL also waits for statements on other tables.
-    waits = [wait for wait in divergence.waits if wait.mode == "METADATA"]
-    for wait in waits:
-        if wait.step in divergence.early and case.steps[wait.step].is_ddl and wait.holder_mode == "SHARED_WRITE":
-            steps = [(i, step) for i, step in enumerate(case.steps) if step in divergence.sent_by(wait.holder)]
-            writes = [i for i, step in steps if re.match(rf"(UPDATE|INSERT INTO|REPLACE INTO) {wait.table} (SET|\()", step.sql)]
-            has_ended = any(step.is_ending or outcomes.get(i) == DEADLOCK for i, step in steps)
-            if not has_ended and any(re.fullmatch(r"ok [1-9]\d*", outcomes.get(i, "")) for i in writes):
-                return False
-    return bool(waits)
+    statement that fails to wait for an open transaction that has used its table."""
+    return bool(metadata_waits(divergence)) and not overtaking_waits(divergence)
 
 
 def prepared_branch(divergence):
@@ -429,6 +476,8 @@ RULES = {
     "upsert-free-key": upsert_free_key,
     "unwritten-child": unwritten_child,
     "rejected-key-rows": rejected_key_rows,
+    "ddl-without-effect": ddl_without_effect,
+    "ddl-related-tables": ddl_related_tables,
     "ddl-queue": ddl_queue,
     "prepared-branch": prepared_branch,
     "read-only-branch": read_only_branch,

@@ -10,7 +10,7 @@ import dataclasses
 import itertools
 
 from case import CONSTRAINT_ERRORS, DEADLOCK, Step
-from player import play
+from player import differs_in_row_count, play
 
 ORDERS_MAX = 12
 LEFT_NO_TRACE = ("error 3572", "error 1412", "error 1146", *CONSTRAINT_ERRORS)  # ER_LOCK_NOWAIT, ER_TABLE_DEF_CHANGED, ER_NO_SUCH_TABLE
@@ -52,7 +52,8 @@ def mismatch_in_order(reference, case, trace, numbers):
     serial = play(reference, dataclasses.replace(case, steps=tuple(steps)))
     for place, number in enumerate(numbers):
         expected, step = serial.outcomes[place], case.steps[number]
-        if steps[place] == step and is_ordered_by_locks(case, number) and expected != outcomes[number]:
+        is_equal = expected == outcomes[number] or differs_in_row_count(step, outcomes[number], expected)
+        if steps[place] == step and is_ordered_by_locks(case, number) and not is_equal:
             return f"{step.connection}: {step.sql} gave {outcomes[number]}, but gives {expected} in commit order"
     if serial.final_rows != trace.final_rows:
         return f"commit order ends with the rows {serial.final_rows}"
