@@ -23,6 +23,7 @@ from servers import rows_text
 POLL_SECONDS_FIRST, POLL_SECONDS_MAX = 0.002, 0.03
 GRACE_SECONDS = 0.4
 EXPECTED_SILENCE_SECONDS, UNEXPECTED_SILENCE_SECONDS = 0.15, 1.5
+MIXED_CYCLE_SECONDS = 3  # MySQL ends a cycle of row locks and metadata locks only by a timeout, which the player does not await.
 STUCK_SECONDS = 60  # A statement that fires a trigger for each of 16,000 rows is slow on a busy machine.
 
 
@@ -51,12 +52,16 @@ class Player:
             number = next(filter(self.can_send, self.unsent), None)
             if number is not None:
                 self.send(number)
-            elif not self.collect(STUCK_SECONDS):
+            elif not self.collect(MIXED_CYCLE_SECONDS if self.has_mixed_cycle() else STUCK_SECONDS):
                 return self.give_up()
             if not self.settle():
                 return self.give_up()
         self.trace.final_rows = self.server.final_rows(self.case)
         return self.trace
+
+    def has_mixed_cycle(self):
+        """Returns whether MySQL has reported a wait for a metadata lock among the running steps, when no step can be sent."""
+        return any(wait.mode == "METADATA" and wait.step in self.running.values() for event in self.trace.events for wait in event.waits)
 
     def can_send(self, number):
         step = self.case.steps[number]
