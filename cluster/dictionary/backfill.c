@@ -4,21 +4,32 @@
  * Change in F1", PVLDB 2013). The index is write-only by now, so every SQL daemon maintains it for
  * new writes, and only the entries of older rows are missing (V3).
  *
- * Each transaction of the backfill reads FILL_ROWS rows in primary key order. It takes shared
+ * Each transaction of the backfill reads a batch of rows in primary key order. It takes shared
  * locks, so that no row changes before its entry exists. It then locks the rows' keys in the index
  * table, which is the internal table that enforces uniqueness, and inserts the missing entries.
  *
  *   (BACKFILL-1) An existing entry for the same row is harmless, because a concurrent writer or an
  *       earlier attempt has inserted it. An entry for another row fails the backfill with
  *       DUPLICATE.
- *   (BACKFILL-2) After a deadlock, a lock wait timeout or a failover, the backfill continues after
- *       the last row of its last committed transaction.
+ *   (BACKFILL-2) After a lock conflict or a failover, the backfill continues after the last row of
+ *       its last committed transaction.
+ *   (BACKFILL-3) A batch never waits for a running transaction while it holds a lock, so it neither
+ *       deadlocks with a client nor makes one wait for another. A batch that meets a lock is rolled
+ *       back and halved. Only a batch of one row waits, and only for that row.
+ *   (BACKFILL-4) A batch that takes longer than BATCH_TARGET_US has queued with the requests of
+ *       clients, which are thus slow too. The backfill then halves its batches and pauses.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
 #include "row/format/stub.h"
 
-#define FILL_ROWS 200
+#define BATCH_ROWS_MAX 1024u
+/* A batch of at most this many rows is not made smaller because it was slow (BACKFILL-4). */
+#define BATCH_ROWS_PACED_MIN 128u
+#define BATCH_TARGET_US      10000u
+#define PAUSE_US_MAX         50000u
+/* The pause after a single row has found its index entry locked. */
+#define CONFLICT_PAUSE_US 2000u
 
 struct backfill {
     struct cluster *cluster;
@@ -30,9 +41,11 @@ struct backfill {
     struct call_arena *batch_call, *position_call;
     struct arena *batch_arena, *position_arena;
     struct slice position; /* The primary key of the last finished row, or empty at the start. */
-    struct row_write writes[FILL_ROWS];
-    struct slice entry_keys[FILL_ROWS];
+    struct row_write writes[BATCH_ROWS_MAX];
+    struct slice entry_keys[BATCH_ROWS_MAX];
     uint32_t count;
+    uint32_t row_limit;   /* The size of the next batch. */
+    uint64_t elapsed_us;  /* The time that the last batch took until its commit. */
     struct slice refused; /* The entry whose key another row has too. */
     uint32_t read_count;  /* The number of rows that the current batch has read. */
 };
@@ -41,6 +54,7 @@ static void backfill_open(struct backfill *backfill, struct cluster *cluster, st
                           const struct table *table, uint32_t index) {
     *backfill =
         (struct backfill){.cluster = cluster, .waiter = waiter, .table = table, .index = index};
+    backfill->row_limit = BATCH_ROWS_PACED_MIN;
     backfill->index_table = &schema_table_of(table)->index_tables[index];
     entry_table_open(&backfill->entry, table, index);
     backfill->batch_call = call_arena_take(cluster);
@@ -81,8 +95,9 @@ static enum status backfill_read(struct backfill *backfill, struct txn *txn,
                              .positions = buffer_slice(&range),
                              .position_count = 1,
                              .lock_mode = LOCK_SHARED,
+                             .wait_policy = backfill->row_limit == 1 ? WAIT_TIMEOUT : WAIT_NOWAIT,
                              .order = SCAN_INDEX_ORDER,
-                             .row_limit = FILL_ROWS,
+                             .row_limit = backfill->row_limit,
                              .takes_stubs = 1};
     struct scan *scan;
     struct scan_batch batch;
@@ -116,7 +131,8 @@ static enum status backfill_compare(struct backfill *backfill, struct txn *txn) 
                              .position_kind = POSITION_POINTS,
                              .positions = buffer_slice(&points),
                              .position_count = backfill->count,
-                             .lock_mode = LOCK_EXCLUSIVE};
+                             .lock_mode = LOCK_EXCLUSIVE,
+                             .wait_policy = WAIT_NOWAIT};
     bool *is_there = arena_array(backfill->batch_arena, bool, backfill->count);
     memset(is_there, 0, backfill->count * sizeof *is_there);
     struct scan *scan;
@@ -154,7 +170,9 @@ static enum status backfill_try(struct backfill *backfill, struct txn *txn,
     struct write_spec spec = {.table = &backfill->entry.schema_table.table,
                               .writes = backfill->writes,
                               .count = backfill->count};
+    txn_begin_attempt(txn); /* The writes of an attempt do not wait (BACKFILL-3). */
     status = txn_write(txn, &spec, backfill->batch_arena);
+    txn_end_attempt(txn);
     if (status == STATUS_DUPLICATE) backfill->refused = txn_error(txn)->row;
     return status;
 }
@@ -166,7 +184,9 @@ static enum status backfill_batch(struct backfill *backfill) {
     struct slice last = SLICE_EMPTY;
     uint64_t floor;
     arena_reset(backfill->batch_arena);
+    const uint64_t since_us = backfill->cluster->now_us;
     enum status status = backfill_try(backfill, txn, &last);
+    backfill->elapsed_us = backfill->cluster->now_us - since_us;
     if (status != STATUS_OK) {
         txn_rollback(txn, &floor);
         return status;
@@ -182,7 +202,29 @@ static enum status backfill_batch(struct backfill *backfill) {
  * to repeat, because existing entries are skipped (BACKFILL-1, BACKFILL-2). */
 static bool status_is_repeated(enum status status) {
     return status == STATUS_OK || status == STATUS_DEADLOCK || status == STATUS_ABORTED ||
-           status == STATUS_UNKNOWN_OUTCOME || status == STATUS_LOCK_TIMEOUT;
+           status == STATUS_UNKNOWN_OUTCOME || status == STATUS_LOCK_TIMEOUT ||
+           status == STATUS_LOCK_NOWAIT;
+}
+
+/* Chooses the size of the next batch from the `outcome` of the last one, and pauses if that is due
+ * (BACKFILL-3, BACKFILL-4). Returns CANCELLED if the statement is killed meanwhile. */
+static enum status backfill_pace(struct backfill *backfill, enum status outcome) {
+    const uint32_t limit = backfill->row_limit;
+    uint64_t pause_us = 0;
+    if (outcome == STATUS_LOCK_NOWAIT) {
+        backfill->row_limit = MAX(limit / 2, 1u);
+        pause_us = limit == 1 ? CONFLICT_PAUSE_US : 0;
+    } else if (limit < BATCH_ROWS_PACED_MIN) {
+        backfill->row_limit = 2 * limit;
+    } else if (backfill->elapsed_us <= BATCH_TARGET_US) {
+        backfill->row_limit = MIN(limit + BATCH_ROWS_PACED_MIN / 2, BATCH_ROWS_MAX);
+    } else {
+        backfill->row_limit = MAX(limit / 2, BATCH_ROWS_PACED_MIN);
+        pause_us = MIN(backfill->elapsed_us - BATCH_TARGET_US, (uint64_t)PAUSE_US_MAX);
+    }
+    if (pause_us == 0) return STATUS_OK;
+    return cluster_wait_change(backfill->cluster, backfill->waiter,
+                               backfill->cluster->now_us + pause_us);
 }
 
 /* Prints the key of the refused entry, for the client's error message. */
@@ -214,7 +256,8 @@ enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
         status = backfill_batch(backfill);
         if (status == STATUS_OK && report->row_count != NULL)
             *report->row_count += backfill->read_count;
-    } while (status_is_repeated(status));
+        if (status_is_repeated(status)) status = backfill_pace(backfill, status);
+    } while (status == STATUS_OK);
     if (status == STATUS_DUPLICATE && report->duplicate != NULL && backfill->refused.size > 0)
         backfill_describe(backfill, report->duplicate);
     backfill_close(backfill);

@@ -389,6 +389,7 @@ static void table_backfill_begin(struct shard_schema *schema, struct shard_table
 
 static void table_backfill_end(struct shard_schema *schema, struct shard_table *table) {
     table->backfill_index_id = 0;
+    table->backfill_rows = 0;
     table->is_backfill_stuck = false;
     arena_close(&table->backfill_arena);
     table_note_work(schema, table);

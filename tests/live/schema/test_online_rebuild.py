@@ -292,3 +292,28 @@ def test_a_killed_alter_leaves_the_table_and_its_open_writers_alone(connect):
     assert alter.error[0] == 1317
     assert "bigint" not in client("SHOW CREATE TABLE t")[0][1]
     assert_like_model(client, "COMMENT ''")
+
+
+def test_a_unique_index_waits_for_a_locked_row_without_locking_its_neighbours(connect):
+    holder, other = connect(), connect()
+    progress = "SELECT WORK_COMPLETED FROM performance_schema.events_stages_current WHERE WORK_ESTIMATED IS NOT NULL"
+
+    count = 8 * ROWS
+
+    def stops_at_last_row():
+        """Locks the last row during the backfill. That comes too late if the backfill is faster than this client."""
+        make_table(holder, ", PRIMARY KEY (id)")
+        holder(*(f"INSERT INTO t (id, code) SELECT id + {first}, code + {first} FROM model" for first in range(ROWS, count, ROWS)))
+        alter = Alter(connect(0), "ADD UNIQUE KEY (code)")
+        while alter.is_alive() and not other(progress):
+            pass
+        holder("BEGIN", f"SELECT id FROM t WHERE id = {count} FOR UPDATE")
+        is_stopped = wait_until(lambda: other(progress) == ((2 * count - 1,),), 30)
+        if is_stopped:
+            other(f"SELECT id FROM t WHERE id BETWEEN {count - 1000} AND {count - 1} FOR UPDATE NOWAIT")
+        holder("COMMIT")
+        alter.join(300)
+        assert alter.error is None
+        return is_stopped
+
+    assert any(stops_at_last_row() for _ in range(5))
