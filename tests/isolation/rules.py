@@ -15,6 +15,7 @@ from servers import has_cycle
 
 
 NOWAIT = "error 3572"
+ROW_ERRORS = {f"error {number}" for number in (1062, 1138, 1264, 1452, 3819)}  # A row does not fit the new definition.
 # The errors of DDL that depend on no row: a name is missing or taken, or a constraint or expression needs what it would change.
 DEFINITION_ERRORS = {f"error {number}" for number in (1050, 1054, 1060, 1061, 1091, 1176, 1359, 1505, 1701, 1735, 1826, 3821, 3822)}
 
@@ -385,6 +386,18 @@ def ddl_without_effect(divergence):
     return bool(waits) and all(has_no_effect(wait.step) for wait in waits)
 
 
+def ddl_waits_first(divergence):
+    """MySQL's ALGORITHM=COPY waits for readers only after it has copied the rows, so a row that does not fit fails it at once.
+    Tessera's ALTER TABLE waits for all users of the table before it reads a row."""
+    def waits_first(number):
+        step = divergence.case.steps[number]
+        is_linked = "FOREIGN KEY" in divergence.case.text() and target_of(step) in ("t", "c")  # A write to one reads the other.
+        return step.sql.startswith("ALTER") and divergence.expected[number] in ROW_ERRORS and any(
+            has_used(divergence, name, table) for name in "ABCD" for table in ("tc" if is_linked else [target_of(step)]))
+
+    return divergence.steps == divergence.late and all(map(waits_first, divergence.late))
+
+
 def ddl_related_tables(divergence):
     """MySQL's DDL also waits for the users of the tables at the other end of a foreign key. A statement on MySQL also uses every
     table that its triggers or foreign keys could reach. Tessera's DDL waits only for the users of the table that it changes."""
@@ -477,6 +490,7 @@ RULES = {
     "unwritten-child": unwritten_child,
     "rejected-key-rows": rejected_key_rows,
     "ddl-without-effect": ddl_without_effect,
+    "ddl-waits-first": ddl_waits_first,
     "ddl-related-tables": ddl_related_tables,
     "ddl-queue": ddl_queue,
     "prepared-branch": prepared_branch,
