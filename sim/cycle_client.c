@@ -24,13 +24,21 @@ static void change(struct cycle_client *client) {
     (void)sql_run(&answer, "DO RELEASE_ALL_LOCKS()");
 }
 
+/* Runs a statement that locks the row of `latch`. Any such statement can be part of a cycle,
+ * because FLUSH TABLES WITH READ LOCK of another workload waits for it, and stops a change. */
+static bool write_latch(struct cycle_client *client, struct sql_client_answer *answer,
+                        const char *statement) {
+    client->history->updates.begun_count++;
+    bool is_done = sql_run(answer, "%s", statement);
+    client->history->updates.ended_count++;
+    return is_done;
+}
+
 static void update(struct cycle_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     if (sql_run(&answer, "BEGIN") && sql_run(&answer, "SELECT COUNT(*) FROM shape")) {
         hold(client);
-        client->history->updates.begun_count++;
-        (void)sql_run(&answer, "UPDATE latch SET n = n + 1 WHERE id = 1");
-        client->history->updates.ended_count++;
+        (void)write_latch(client, &answer, "UPDATE latch SET n = n + 1 WHERE id = 1");
     }
     sql_roll_back(&answer);
 }
@@ -42,7 +50,8 @@ static bool has_run(const struct cycle_statements *before, const struct cycle_st
 
 static void name(struct cycle_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    if (sql_run(&answer, "BEGIN") && sql_run(&answer, "UPDATE latch SET n = n + 1 WHERE id = 1")) {
+    if (sql_run(&answer, "BEGIN") &&
+        write_latch(client, &answer, "UPDATE latch SET n = n + 1 WHERE id = 1")) {
         hold(client);
         const struct cycle_history before = *client->history;
         (void)sql_run(&answer, "DO GET_LOCK('cycle', -1)");
@@ -64,7 +73,7 @@ static void make_tables(struct cycle_client *client) {
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shape (id INT PRIMARY KEY, v INT)") &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS latch (id INT PRIMARY KEY, n INT)");
     if (!is_made) return;
-    (void)sql_run(&answer, "INSERT INTO latch VALUES (1, 0)");
+    (void)write_latch(client, &answer, "INSERT INTO latch VALUES (1, 0)");
     client->sql_client.has_tables = (answer.error == 0 || answer.error == ER_DUP_ENTRY) &&
                                     sql_run(&answer, "SET innodb_lock_wait_timeout = 100000");
 }

@@ -9,8 +9,8 @@
  *
  *   (CYCLE-CLIENT-1) Every action ends. The simulator's check of progress reports a deadlock that
  *       was not detected (RUN-1).
- *   (CYCLE-CLIENT-2) GET_LOCK is a deadlock's victim only if a change and an update were both
- *       running during its wait. Without them, no cycle can exist.
+ *   (CYCLE-CLIENT-2) GET_LOCK is a deadlock's victim only if a change and a write to `latch` were
+ *       both running during its wait. Without them, no cycle can exist.
  */
 #ifndef SIM_CYCLE_CLIENT_H
 #define SIM_CYCLE_CLIENT_H

@@ -285,8 +285,8 @@ static void break_cycles(struct graph *graph) {
     }
 }
 
-void metadata_deadlock_search(void *context, struct waiter *waiter) {
-    struct sql_server *server = context;
+void metadata_deadlock_search(void *sql_server, struct waiter *waiter) {
+    struct sql_server *server = sql_server;
     const uint64_t since_us = waiter->now_us;
     if (since_us < server->deadlock_search_us) return;
     server->deadlock_search_us = UINT64_MAX;

@@ -50,7 +50,7 @@ void metadata_locks_answer(const struct sql_server *server, struct reader *quest
 /* Searches the cluster for deadlocks through metadata locks, and gives a verdict to one session of
  * each. It does nothing if a session of this daemon has searched recently. It suspends the fiber.
  */
-void metadata_deadlock_search(void *server, struct waiter *waiter);
+void metadata_deadlock_search(void *sql_server, struct waiter *waiter);
 /* Handles SQL_PEER_VERDICT. */
 void metadata_deadlock_answer(struct sql_server *server, struct reader *question);
 

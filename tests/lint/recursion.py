@@ -40,9 +40,11 @@ OTHERS = {
     "the wrapper passes the call to the driver's files":
         "sql/session/spill_quota.c:charged_open sql/session/spill_quota.c:charged_append "
         "sql/session/spill_quota.c:charged_read sql/session/spill_quota.c:charged_close",
+    "it runs a SELECT, which is no UPDATE of a setup table": "sql/query/setup_update.c:setup_update_run",
     "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
     "it has the type of a statement's function, but only routine_steps calls it, which checks the stack":
         "sql/statement/statement.c:run_in_routine",
+    "the pointer has the type of other functions, but only leads to the search for deadlocks": "cluster/dictionary/ddl.c:ddl_wait",
     "side work calls a library and runs no SQL": "base/wait.c:waiter_run_on_helper",
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
         "row/json/json_order.c:compare_values row/json/json_order.c:json_text_truth row/json/json_order.c:json_text_hash",

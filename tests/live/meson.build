@@ -40,6 +40,7 @@ live_tests = {
     'schema/foreign_keys': ['extended'],
     'schema/instant_columns': [],
     'schema/metadata_locks': [],
+    'schema/metadata_waits': [],
     'schema/online_rebuild': [],
     'security/fuzz': ['extended'],
     'security/hardening': [],
