@@ -25,9 +25,9 @@
 
 #define BATCH_ROWS_MAX 1024u
 /* A batch of at most this many rows is not made smaller because it was slow (BACKFILL-4). */
-#define BATCH_ROWS_PACED_MIN 128u
-#define BATCH_TARGET_US      10000u
-#define PAUSE_US_MAX         50000u
+#define BATCH_ROWS_SLOW_MIN 128u
+#define BATCH_TARGET_US     10000u
+#define PAUSE_US_MAX        50000u
 /* The pause after a single row has found its index entry locked. */
 #define CONFLICT_PAUSE_US 2000u
 
@@ -54,7 +54,7 @@ static void backfill_open(struct backfill *backfill, struct cluster *cluster, st
                           const struct table *table, uint32_t index) {
     *backfill =
         (struct backfill){.cluster = cluster, .waiter = waiter, .table = table, .index = index};
-    backfill->row_limit = BATCH_ROWS_PACED_MIN;
+    backfill->row_limit = BATCH_ROWS_SLOW_MIN;
     backfill->index_table = &schema_table_of(table)->index_tables[index];
     entry_table_open(&backfill->entry, table, index);
     backfill->batch_call = call_arena_take(cluster);
@@ -214,12 +214,12 @@ static enum status backfill_pace(struct backfill *backfill, enum status outcome)
     if (outcome == STATUS_LOCK_NOWAIT) {
         backfill->row_limit = MAX(limit / 2, 1u);
         pause_us = limit == 1 ? CONFLICT_PAUSE_US : 0;
-    } else if (limit < BATCH_ROWS_PACED_MIN) {
+    } else if (limit < BATCH_ROWS_SLOW_MIN) {
         backfill->row_limit = 2 * limit;
     } else if (backfill->elapsed_us <= BATCH_TARGET_US) {
-        backfill->row_limit = MIN(limit + BATCH_ROWS_PACED_MIN / 2, BATCH_ROWS_MAX);
+        backfill->row_limit = MIN(limit + BATCH_ROWS_SLOW_MIN / 2, BATCH_ROWS_MAX);
     } else {
-        backfill->row_limit = MAX(limit / 2, BATCH_ROWS_PACED_MIN);
+        backfill->row_limit = MAX(limit / 2, BATCH_ROWS_SLOW_MIN);
         pause_us = MIN(backfill->elapsed_us - BATCH_TARGET_US, (uint64_t)PAUSE_US_MAX);
     }
     if (pause_us == 0) return STATUS_OK;
