@@ -20,6 +20,8 @@
  *   (ALTER-STEP-1) A definition before the commit shows exactly the table from before the ALTER.
  *   (ALTER-STEP-2) A hidden new column is generated from a constant, its value in the existing
  *       rows. Writers therefore maintain it like the expression of a functional index.
+ *   (ALTER-STEP-3) An index that is not public is invisible exactly if the commit has dropped it.
+ *       Upserts can thus tell it from a new index, which may yet be rolled back (ON-DUPLICATE-8).
  */
 #include <inttypes.h>
 
@@ -163,6 +165,7 @@ static bool add_indexes(struct table_definition *next, const struct table_defini
         struct index_definition *index = &indexes[next->index_count++];
         *index = alter_index_moved(&target->indexes[i], target, next, arena);
         index->state = index->kind == INDEX_UNIQUE ? INDEX_DELETE_ONLY : INDEX_WRITE_ONLY;
+        index->is_invisible = 0; /* ALTER-STEP-3 */
     }
     return true;
 }
@@ -343,6 +346,7 @@ struct table_definition alter_commit(const struct table_definition *now,
     for (uint32_t i = 1; i < now->index_count; i++) {
         if (!is_missing(target, &now->indexes[i])) continue;
         indexes[next.index_count] = alter_index_moved(&now->indexes[i], now, target, arena);
+        indexes[next.index_count].is_invisible = 1; /* ALTER-STEP-3 */
         next.index_count += index_recede(&indexes[next.index_count]);
     }
     stored_follow(&next, target, now, arena);

@@ -23,6 +23,8 @@
  *       the next row gets the same value, as in MySQL.
  *   (ON-DUPLICATE-7) A new row that must wait for a range lock holds no lock on its keys meanwhile
  *       (X12), because the owner of the range may insert the same keys.
+ *   (ON-DUPLICATE-8) No row is updated or replaced because of a unique index that ALTER TABLE is
+ *       still adding, since the ALTER may yet fail. Such a conflict is a plain duplicate.
  */
 #include "base/yielding_copy.h"
 #include "row/format/stub.h"
@@ -337,6 +339,21 @@ static enum status row_prepare_retry(struct upsert_row *row, enum status refusal
     return insertion_discard_counter(insertion) ? row_number(row) : STATUS_OK;
 }
 
+/* Returns whether an ALTER TABLE that has not committed yet is adding the index (ALTER-STEP-3). */
+static bool is_being_added(const struct index_definition *index) {
+    return index->state != INDEX_PUBLIC && !index->is_invisible;
+}
+
+/* Skips the row with a warning under IGNORE, and otherwise fails with ER_DUP_ENTRY (1062). */
+static enum status row_refuse(struct upsert_row *row, const struct conflict *conflict) {
+    struct insertion *insertion = row->insertion;
+    const struct txn_error error = duplicate_of(row, conflict);
+    if (!insertion->plan->is_ignore)
+        return dml_duplicate_error(insertion->execution, &error, SLICE_EMPTY);
+    dml_duplicate_warn(insertion->execution, &error);
+    return STATUS_OK;
+}
+
 /* Looks for one conflict, and inserts, updates, replaces or skips the row accordingly. Returns END
  * if REPLACE has deleted a conflicting row and the caller must look for the next conflict. */
 static enum status row_step(struct upsert_row *row) {
@@ -345,6 +362,8 @@ static enum status row_step(struct upsert_row *row) {
     enum status status = row_find(row, &conflict);
     if (status == STATUS_NOT_FOUND) return row_insert(row);
     if (status != STATUS_OK) return status;
+    if (is_being_added(&insertion->table->definition->indexes[conflict.index]))
+        return row_refuse(row, &conflict); /* ON-DUPLICATE-8 */
     switch (insertion->search.use) {
     case CONFLICTS_REPLACED: return row_replace(row, &conflict);
     case CONFLICTS_UPDATED:
@@ -352,9 +371,7 @@ static enum status row_step(struct upsert_row *row) {
         return row_update(row, conflict.row);
     case CONFLICTS_SKIPPED: break;
     }
-    const struct txn_error error = duplicate_of(row, &conflict);
-    dml_duplicate_warn(insertion->execution, &error);
-    return STATUS_OK;
+    return row_refuse(row, &conflict);
 }
 
 static enum status row_decide(struct upsert_row *row) {

@@ -92,3 +92,25 @@ def test_an_alter_shows_nothing_until_the_transactions_that_began_meanwhile_have
     else:
         assert altering.result() is None
         assert list(holder.rows("SELECT * FROM x FORCE INDEX (z) WHERE z IS NULL AND id = 1")) == [(None, 1, 5, 1)]
+
+
+@pytest.mark.parametrize("visibility", ["VISIBLE", "INVISIBLE"])
+def test_an_upsert_changes_no_row_because_of_a_unique_index_that_is_rolled_back(sessions, visibility):
+    """A running DELETE on the parent keeps the ALTER in its last prepare step, in which its index is complete."""
+    alterer, writer, deleter, holder = sessions
+    holder.do("CREATE TABLE p (id INT PRIMARY KEY)", "INSERT INTO p VALUES (1), (2)", "DO GET_LOCK('gate', 60)")
+    victim = alterer.rows("SELECT CONNECTION_ID()")[0][0]
+    deleting = deleter.start(f"DELETE FROM p WHERE id = 1 AND NOT ({GATE})", "DO RELEASE_ALL_LOCKS()")
+    assert wait_until(lambda: holder.rows("SELECT IS_USED_LOCK('arrived')")[0][0])
+    altering = alterer.start(f"ALTER TABLE t ADD UNIQUE u (a) {visibility}, ADD FOREIGN KEY (b) REFERENCES p (id)")
+    assert wait_until(lambda: is_refused(writer, "INSERT INTO t VALUES (9, 9, 9)"))
+    errors = [writer.error(sql) for sql in (
+        "REPLACE INTO t VALUES (3, 1, NULL)",
+        "REPLACE INTO t VALUES (4, 4, NULL), (2, 1, NULL)",
+        "INSERT INTO t VALUES (3, 1, NULL) ON DUPLICATE KEY UPDATE b = NULL",
+        "INSERT IGNORE INTO t VALUES (3, 1, NULL) ON DUPLICATE KEY UPDATE b = NULL",
+        "REPLACE INTO t VALUES (2, 2, NULL)")]
+    holder.do(f"KILL QUERY {victim}", "DO RELEASE_ALL_LOCKS()")
+    assert (altering.result(), deleting.result()) == (1317, None)
+    assert errors == [1062, 1062, 1062, None, None]
+    assert list(holder.rows("SELECT * FROM t ORDER BY id")) == [(1, 1, 1), (2, 2, None)]
