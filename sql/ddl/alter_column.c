@@ -156,6 +156,8 @@ static enum status change_default(struct ddl_alter *alter, const struct ast_alte
     int32_t place = ddl_table_find(table, action->name);
     if (place < 0) return no_column(alter, action->name);
     struct column_definition *column = &table->columns[place];
+    if (action->kind == AST_ALTER_SET_DEFAULT && (column->options & COLUMN_GENERATED) != 0)
+        return diagnostics_error(table->diagnostics, ER_WRONG_USAGE, "DEFAULT", "generated column");
     if (action->kind == AST_ALTER_SET_DEFAULT)
         return ddl_column_default(table, action->default_value, column);
     column->default_kind = DEFAULT_NONE;

@@ -161,6 +161,16 @@ static enum status fill_typed(struct insertion *insertion, uint32_t place,
     return fill_given(insertion, place, &given);
 }
 
+/* Like fill_typed, for a value that ALTER TABLE copies from the old table. */
+static enum status fill_altered(struct insertion *insertion, uint32_t place,
+                                const struct value *value, const struct column_type *type) {
+    const struct column_definition *column =
+        &insertion->table->definition->columns[insertion->plan->columns[place]];
+    const struct value given =
+        dml_value_for_alter(value, type, &column->type, insertion->execution->eval->arena);
+    return fill_given(insertion, place, &given);
+}
+
 static enum status fire(struct insertion *insertion, enum ast_trigger_time time) {
     const struct trigger_row row = {.table = insertion->table,
                                     .time = time,
@@ -409,7 +419,10 @@ static enum status insert_selected_row(struct insertion *insertion,
     begin_row(insertion);
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
         const struct bound_item *item = &query->items[i];
-        enum status status = fill_typed(insertion, i, &execution->slots[item->slot], &item->type);
+        const struct value *value = &execution->slots[item->slot];
+        enum status status = execution->context->copy == NULL
+                                 ? fill_typed(insertion, i, value, &item->type)
+                                 : fill_altered(insertion, i, value, &item->type);
         if (status != STATUS_OK) return status;
     }
     return finish_row(insertion);

@@ -343,6 +343,28 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     return STATUS_OK;
 }
 
+static struct value number_as_text(const struct value *number, struct arena *arena) {
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    return value_of_string(arena_copy(arena, value_text(number, memory)), COLLATION_DEFAULT);
+}
+
+struct value dml_value_for_alter(const struct value *value, const struct column_type *from,
+                                 const struct column_type *to, struct arena *arena) {
+    static const struct column_type integer = {.kind = COLUMN_BIGINT, .flags = COLUMN_UNSIGNED};
+    struct value number;
+    if (value_is_null(value)) return *value;
+    /* MySQL copies the bytes of a BIT value into a TEXT or BLOB column. */
+    if (value->kind == VALUE_BIT)
+        return to->kind == COLUMN_BIT || column_kind_is_blob(to->kind) ? *value
+                                                                       : value_of_uint(value->u);
+    if (to->kind == COLUMN_BIT && (value->kind == VALUE_STRING || from->member_count > 0) &&
+        value_convert(value, &integer, NULL, arena, &number) == STATUS_OK)
+        return number;
+    if (to->member_count > 0 && column_kind_is_numeric(from->kind))
+        return number_as_text(value, arena);
+    return value_for_column(value, from, to, arena);
+}
+
 enum status dml_compute(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct expr *expr, struct value *out) {
     struct value value;
