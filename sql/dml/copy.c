@@ -10,6 +10,10 @@
 #include "sql/dml/foreign_key.h"
 
 #define PIECE_ATTEMPTS_MAX 20
+/* The pause after an abort doubles between these bounds. Without it, all attempts could fail during
+ * one failover. */
+#define PAUSE_US_MIN 1000u
+#define PAUSE_US_MAX 500000u
 
 static enum status piece_write(struct dml_batch *batch, struct exec_copy *copy) {
     struct write_spec spec = {.table = batch->table,
@@ -42,9 +46,14 @@ static enum status piece_try(struct dml_batch *batch, struct exec_copy *copy) {
 enum status dml_copy_flush(struct dml_batch *batch, struct exec_copy *copy) {
     enum status status = STATUS_OK;
     if (batch->count == 0) return STATUS_OK;
-    for (uint32_t i = 0; i < PIECE_ATTEMPTS_MAX; i++) {
+    const struct exec_context *context = batch->execution->context;
+    for (uint32_t i = 0;; i++) {
         status = piece_try(batch, copy);
         if (status != STATUS_ABORTED && status != STATUS_DEADLOCK) break;
+        if (i + 1 == PIECE_ATTEMPTS_MAX) break;
+        uint64_t until_us = context->waiter->now_us + MIN(PAUSE_US_MIN << i, PAUSE_US_MAX);
+        status = cluster_wait_change(context->cluster, context->waiter, until_us);
+        if (status != STATUS_OK) break;
     }
     if (status != STATUS_OK) return exec_report_failure(batch->execution, status);
     copy->row_count += batch->count;
