@@ -193,6 +193,8 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
     case MESSAGE_LOCK_WAIT_LIST:
         rpc->answer.lock_wait_list.list =
             arena == NULL ? none : arena_copy(arena, message->lock_wait_list.list);
+        rpc->answer.lock_wait_list.edges =
+            arena == NULL ? none : arena_copy(arena, message->lock_wait_list.edges);
         return;
     case MESSAGE_DICTIONARY_USED:
         rpc->answer.dictionary_used.list =
