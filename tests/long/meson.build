@@ -11,6 +11,7 @@ foreach script : [
     'intruders.sh',
     'isolation.sh',
     'large.py',
+    'many_tables.py',
     'mariadb.py',
     'mediawiki.py',
     'memory.py',
