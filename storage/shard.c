@@ -324,6 +324,7 @@ void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects 
 uint64_t shard_deadline(const struct shard *shard) {
     uint64_t earliest = deadline_min(backup_deadline(shard), replica_deadline(shard));
     earliest = deadline_min(earliest, backup_read_deadline(shard));
+    earliest = deadline_min(earliest, shard_work_deadline(shard));
     if (!shard_leads(shard)) return earliest;
     earliest =
         deadline_min(earliest, deadline_min(participant_deadline(shard), system_deadline(shard)));
@@ -332,6 +333,7 @@ uint64_t shard_deadline(const struct shard *shard) {
 }
 
 void shard_on_deadline(struct shard *shard, struct effects *out) {
+    shard_work_on_deadline(shard);
     backup_on_deadline(shard, out);
     backup_read_work(shard, out);
     if (!shard_leads(shard)) return;

@@ -79,6 +79,9 @@ struct fragment_horizon shard_horizon(const struct shard *shard);
 /* Does a bounded amount of background work: freeing dropped tables, filling new indexes and
  * collecting old row versions. It runs once in each iteration of the event loop. */
 void shard_work(struct shard *shard, struct effects *out);
+/* The timer that ends a pause of the background work. Outside a pause, it is at UINT64_MAX. */
+uint64_t shard_work_deadline(const struct shard *shard);
+void shard_work_on_deadline(struct shard *shard);
 /* Frees some rows of dropped tables and some old row versions. A replica that is not serving as
  * primary ignores live snapshots here. It frees any old version and raises its history start, below
  * which it refuses reads (V1). Returns false if nothing more can be freed. */

@@ -16,6 +16,10 @@
  *   (SHARD-SERVICE-1) However long a transaction runs, it keeps new writers out for only CLOSED_US.
  *       That time doubles only after it has repeatedly been too short, so that the change succeeds
  *       eventually.
+ *   (SHARD-SERVICE-2) While the store serves clients, filling an index and freeing a table or a
+ *       column pause after each slice of rows. Short slices alone would not protect the clients:
+ *       a daemon that never sleeps waits for the scheduler whenever it shares its core, and a
+ *       commit passes through several daemons.
  *
  * Old row versions stay while a live snapshot needs them and memory allows. When memory is short,
  * the replica raises its history start above the oldest snapshot (V1) and frees the versions that
@@ -37,6 +41,10 @@
 /* When memory is short, old snapshots are given up only if the row versions that they retain fill
  * at least 1/64 of the memory. */
 #define SNAPSHOT_SHARE 64
+/* The pause for each row of a slice, which is several times what the row takes, and how long after
+ * a client's request the pauses continue (SHARD-SERVICE-2). */
+#define WORK_PAUSE_ROW_US 3u
+#define CLIENT_RECENT_US  50000u
 
 struct schema_wait {
     struct list_link link; /* in schema_waiting */
@@ -63,6 +71,7 @@ struct service {
     struct list schema_waiting;
     struct writer_wait writer_waits[WRITER_WAITS_MAX];
     uint32_t writer_wait_count;
+    uint64_t work_resume_us; /* the end of the pause in the schema's work, or 0 outside a pause */
 };
 
 void shard_service_open(struct shard *shard) {
@@ -278,12 +287,36 @@ bool shard_make_room(struct shard *shard) {
     return has_more || memory->touch_count > touched || shard_end_snapshot(shard);
 }
 
+/* Does one slice of the schema's background work, unless that pauses (SHARD-SERVICE-2). It does not
+ * pause while memory is short, because clients may be waiting for the memory that it frees. */
+static void shard_work_on_schema(struct shard *shard) {
+    struct store_common *store = shard->store;
+    if (store->now_us < shard->service->work_resume_us) return;
+    shard->service->work_resume_us = 0;
+    if (!schema_work(&shard->schema, store->step_rows / 2 + 1)) return;
+    bool serves_clients = store->now_us < store->client_request_us + CLIENT_RECENT_US;
+    if (serves_clients && !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT))
+        shard->service->work_resume_us =
+            store->now_us + (uint64_t)WORK_PAUSE_ROW_US * (store->options.step_rows / 2 + 1);
+    else
+        store_want_turn_end(store);
+}
+
+uint64_t shard_work_deadline(const struct shard *shard) {
+    return shard->service->work_resume_us == 0 ? UINT64_MAX : shard->service->work_resume_us;
+}
+
+void shard_work_on_deadline(struct shard *shard) {
+    if (shard->store->now_us < shard_work_deadline(shard)) return;
+    shard->service->work_resume_us = 0;
+    store_want_turn_end(shard->store);
+}
+
 void shard_work(struct shard *shard, struct effects *out) {
     /* A former primary's pending versions have no transaction that keeps their tables loaded, so
      * eviction waits until they are gone. */
     if (participant_has_left(shard)) schema_evict(&shard->schema);
-    if (schema_work(&shard->schema, shard->store->step_rows / 2 + 1))
-        store_want_turn_end(shard->store);
+    shard_work_on_schema(shard);
     if (!list_is_empty(&shard->service->schema_waiting)) schema_waits_check(shard, out);
     shard_collect(shard);
     if (shard_leads(shard)) participant_on_freed(shard);

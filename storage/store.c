@@ -311,6 +311,12 @@ static void store_refuse(const struct message *message, struct effects *out) {
     refusal_set(effects_answer(out, message, (enum message_kind)kind), STATUS_WRONG_PRIMARY);
 }
 
+static bool message_is_for_client(const struct message *message) {
+    const uint8_t kind = message->header.kind;
+    return kind == MESSAGE_READ || kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE ||
+           kind == MESSAGE_APPEND;
+}
+
 static void store_on_message(struct store *store, const struct message *message,
                              struct effects *out) {
     bool is_ours = message->header.to_incarnation == 0 || store->common.incarnation == 0 ||
@@ -328,6 +334,7 @@ static void store_on_message(struct store *store, const struct message *message,
         store_refuse(message, out);
         return;
     }
+    if (message_is_for_client(message)) store->common.client_request_us = store->common.now_us;
     shard_on_message(shard, message, out);
     if (shard_leads(shard)) participant_run(shard, out);
 }

@@ -26,6 +26,8 @@ struct store_common {
     uint64_t now_us;      /* the time of the current step */
     uint32_t step_rows;   /* each shard's share of the rows that one step may process */
     uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
+    /* When a client's read or write last arrived, directly or as a primary's log records. */
+    uint64_t client_request_us;
     bool is_recovered;
     /* Requests a call of shard_turn_end once all messages of this iteration of the event loop are
      * delivered. */

@@ -264,3 +264,22 @@ static void soak_seeds(enum durability durability) {
 Test(shard, nothing_acknowledged_is_lost_under_random_faults) { soak_seeds(DURABILITY_SYNC); }
 
 Test(shard, replicated_mode_survives_killed_processes) { soak_seeds(DURABILITY_REPLICATED); }
+
+/* A store that serves clients frees a dropped table in slices, and finishes without further
+ * requests (SHARD-SERVICE-2). */
+Test(shard, freeing_a_table_pauses_while_clients_are_served) {
+    struct shard_world *world = world_open(1, 1);
+    world_create_table(world);
+    for (uint32_t id = 1; id <= 12 * STEP_ROWS_MAX; id++) {
+        const struct world_write write = {
+            .shard = 1, .kind = WRITE_PUT, .id = id, .mode = COMMIT_AFTER};
+        cr_assert_eq(world_write(world, &write), STATUS_OK);
+    }
+    const struct memory *memory = &world_shard(world, 0, 1)->store->memory;
+    const uint64_t table_bytes = memory->used_bytes;
+    cr_assert_eq(world_change_schema(world, SCHEMA_DROP, WORLD_TABLE, 2), STATUS_OK);
+    cr_assert_gt(memory->used_bytes, table_bytes / 4);
+    world_run_for(world, 1000000);
+    cr_assert_lt(memory->used_bytes, table_bytes / 10);
+    world_close(world);
+}
