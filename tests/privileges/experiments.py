@@ -138,6 +138,19 @@ def grant_execute(mysql, step):
     refresh(mysql.sessions.get(step.account))
 
 
+def check_views_again(mysql):
+    """An ALTER of a table makes MySQL check the views on it. Every user has SELECT on *.* for that moment only."""
+    lacking = [user for user in USERS if attempt(mysql.root, f"SELECT 1 FROM mysql.user WHERE User = '{user}' AND Select_priv = 'N'")]
+    for user in lacking:
+        mysql.root.query(f"GRANT SELECT ON *.* TO {user}")
+    databases = ", ".join(f"'{database}'" for database in (*DATABASES, SPARE_DATABASE))
+    for (table,) in mysql.root.query("SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES "
+                                     f"WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA IN ({databases})"):
+        attempt(mysql.root, f"ALTER TABLE {table} COMMENT ''")
+    for user in lacking:
+        mysql.root.query(f"REVOKE SELECT ON *.* FROM {user}")
+
+
 def after_changes(mysql, difference, *changes):
     """Plays the steps before the difference, makes the changes, and returns the outcome of the step that differs."""
     mysql.play(difference.case.first_steps(difference.at))
@@ -227,12 +240,15 @@ def explain_runs_functions(mysql, difference):
 
 
 def views_marked_invalid(mysql, difference):
-    """No definer is dropped and the stored functions lose their statements, so MySQL marks a view as invalid for no such reason."""
+    """No definer is dropped, the stored functions lose their statements, and the views are checked again while their definers may
+    read everything. MySQL then has no such reason to mark a view as invalid."""
     if not re.search(r"^SHOW COLUMNS|information_schema\.COLUMNS", difference.step.sql) or not difference.follows("^CREATE .*VIEW"):
         return None
     drops_other = re.compile(rf"(DROP|RENAME) USER (?!{difference.step.account})")
     steps = (step for step in difference.case.steps[:difference.at] if not drops_other.match(step.sql))
-    return after_steps(mysql, difference, with_empty_functions(steps))
+    mysql.play(Case(difference.case.name, tuple(with_empty_functions(steps))))
+    check_views_again(mysql)
+    return mysql.play_step(difference.step)
 
 
 def failed_statements(mysql, difference):
