@@ -8,6 +8,7 @@
  *
  * A request that is refused adds nothing to the decision.
  */
+#include "base/grow.h"
 #include "meta/job_private.h"
 #include "wire/pack.h"
 
@@ -62,6 +63,8 @@ struct renamed {
 struct renames {
     struct renamed tables[RENAMES_MAX];
     uint32_t count;
+    const struct meta_table **children; /* Set by renames_find_children. */
+    uint32_t child_count;
 };
 
 /* Returns the table that has the wanted name after the renames so far, or NULL. If it got the name
@@ -124,49 +127,45 @@ static bool renames_follow(const struct renames *renames, struct table_definitio
     return renamed_count > 0;
 }
 
-static bool is_renamed(const struct renames *renames, const struct meta_table *table) {
+/* Collects the tables that keep their names but reference a renamed table. */
+static void renames_find_children(struct renames *renames, const struct decision *decision) {
+    struct map seen;
+    uint32_t capacity = 0;
+    map_open(&seen, decision->state->source);
     for (uint32_t i = 0; i < renames->count; i++)
-        if (renames->tables[i].table == table) return true;
-    return false;
-}
-
-/* Returns the new definition of a table that keeps its name but references a renamed table. Returns
- * NULL for any other table. */
-static struct table_definition *renamed_child(const struct renames *renames,
-                                              const struct meta_table *table, struct arena *arena) {
-    struct table_head head;
-    bool has_some = table_read_head(table->definition_bytes, &head) == STATUS_OK &&
-                    head.foreign_key_count > 0 && !is_renamed(renames, table);
-    if (!has_some) return NULL;
-    struct table_definition *child = meta_table_definition(table, arena);
-    return renames_follow(renames, child, arena) ? child : NULL;
+        map_put(&seen, renames->tables[i].table->id, renames);
+    for (uint32_t i = 0; i < renames->count; i++) {
+        struct child_cursor cursor =
+            child_index_seek(&decision->state->dictionary, renames->tables[i].table->key);
+        for (const struct meta_table *child; (child = child_index_next(&cursor)) != NULL;) {
+            if (map_put(&seen, child->id, renames) != NULL) continue;
+            renames->children = array_grow(decision->arena, renames->children, renames->child_count,
+                                           &capacity, sizeof(const struct meta_table *));
+            renames->children[renames->child_count++] = child;
+        }
+    }
+    map_close(&seen);
 }
 
 static void rename_in_children(const struct ddl_run *run, const struct renames *renames) {
-    uint64_t cursor = 0;
-    for (const struct meta_table *table;
-         (table = map_next(&run->dictionary->tables, &cursor, NULL)) != NULL;) {
-        const struct table_definition *child = renamed_child(renames, table, run->decision->arena);
-        if (child == NULL) continue;
+    struct arena *arena = run->decision->arena;
+    for (uint32_t i = 0; i < renames->child_count; i++) {
+        const struct meta_table *table = renames->children[i];
+        struct table_definition *child = meta_table_definition(table, arena);
+        (void)renames_follow(renames, child, arena);
         decision_put_table(run->decision, table->id, table->next_index_id,
-                           job_definition_bytes(child, run->decision->arena));
+                           job_definition_bytes(child, arena));
     }
 }
 
 /* Returns how many bytes the RENAME rewrites, counting its tables, their child tables, triggers and
  * views. */
 static uint64_t rename_bytes(const struct ddl_run *run, const struct renames *renames) {
-    uint64_t cursor = 0, bytes = run->renames.size;
-    struct arena scratch;
+    uint64_t bytes = run->renames.size;
     for (uint32_t i = 0; i < renames->count; i++)
         bytes += renames->tables[i].table->definition_bytes.size;
-    arena_open(&scratch, run->decision->state->source, 0);
-    for (const struct meta_table *table;
-         (table = map_next(&run->dictionary->tables, &cursor, NULL)) != NULL;) {
-        if (renamed_child(renames, table, &scratch) != NULL) bytes += table->definition_bytes.size;
-        arena_reset(&scratch);
-    }
-    arena_close(&scratch);
+    for (uint32_t i = 0; i < renames->child_count; i++)
+        bytes += renames->children[i]->definition_bytes.size;
     return bytes;
 }
 
@@ -243,6 +242,7 @@ static enum status rename_check(const struct ddl_run *run, struct renames *renam
     for (; status == STATUS_OK && unpack_rename(&reader, &rename); ++*run->refused_out)
         status = rename_one(run, renames, &rename);
     if (reader.failed) status = STATUS_INVALID;
+    if (status == STATUS_OK) renames_find_children(renames, run->decision);
     if (status == STATUS_OK && rename_bytes(run, renames) > RENAME_BYTES_MAX)
         status = STATUS_TOO_LARGE;
     struct slice *bytes = arena_array(arena, struct slice, renames->count + 1);
@@ -292,6 +292,15 @@ static struct slice bytes_after_rename(const struct renames *renames, struct sli
     return job_definition_bytes(definition, arena);
 }
 
+/* The decision may have changed the table already, or a child for a renamed column. */
+static void rename_in_table(struct decision *decision, const struct job *job,
+                            const struct renames *renames, const struct meta_table *table) {
+    struct slice bytes =
+        bytes_after_rename(renames, decision_table(decision, table), decision->arena);
+    uint32_t next_index_id = table->id == job->table_id ? job->next_index_id : table->next_index_id;
+    if (bytes.size > 0) decision_put_table(decision, table->id, next_index_id, bytes);
+}
+
 void rename_with_job(struct decision *decision, struct job *job) {
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
     struct arena *arena = decision->arena;
@@ -302,15 +311,14 @@ void rename_with_job(struct decision *decision, struct job *job) {
     CHECK(old != NULL); /* No other DDL can drop or rename the table during this job. */
     struct renames *renames = arena_new(arena, struct renames);
     renames->tables[renames->count++] = (struct renamed){old, rename.new_database, rename.new_name};
-    uint64_t cursor = 0;
-    for (const struct meta_table *table;
-         (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;) {
-        /* The decision may have changed the table already, or a child for a renamed column. */
-        struct slice bytes = bytes_after_rename(renames, decision_table(decision, table), arena);
-        uint32_t next_index_id =
-            table->id == job->table_id ? job->next_index_id : table->next_index_id;
-        if (bytes.size > 0) decision_put_table(decision, table->id, next_index_id, bytes);
-    }
+    renames_find_children(renames, decision);
+    /* A rebuild has dropped `old` by now, and has given its name to the job's new table. */
+    const struct meta_table *own = map_find(&dictionary->tables, job->table_id);
+    CHECK(own != NULL);
+    rename_in_table(decision, job, renames, own);
+    for (uint32_t i = 0; i < renames->child_count; i++)
+        if (renames->children[i] != own)
+            rename_in_table(decision, job, renames, renames->children[i]);
     owner_rename(decision, OWNER_OF_TABLE, old->key,
                  object_key(arena, rename.new_database, rename.new_name));
     rename_objects(

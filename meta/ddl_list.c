@@ -55,9 +55,10 @@ static enum status check_object(const struct decision *decision, const struct dd
     return is_outdated ? STATUS_OLD_SCHEMA : STATUS_OK;
 }
 
-/* Checks one change. It adds a table that is to be dropped to `dropped`, by its key. */
+/* Checks one change. A table cannot be dropped if one of its children has changed since the version
+ * `checked_version`, at which the requester has checked the foreign keys. */
 static enum status check_part(const struct decision *decision, const struct ddl *part,
-                              struct slice_map *dropped) {
+                              uint32_t checked_version) {
     const struct meta_table *table =
         dictionary_table(&decision->state->dictionary, part->database, part->name);
     switch (part->ddl_kind) {
@@ -68,48 +69,21 @@ static enum status check_part(const struct decision *decision, const struct ddl 
         return table != NULL && table->version <= part->based_on ? STATUS_OK : STATUS_OLD_SCHEMA;
     case DDL_DROP_TABLE:
         if (table == NULL) return part->based_on != 0 ? STATUS_OLD_SCHEMA : STATUS_NOT_FOUND;
-        (void)slice_map_put(dropped, table->key, dropped);
-        return STATUS_OK;
+        if (checked_version == 0) return STATUS_OK;
+        return child_index_has_newer(&decision->state->dictionary, table->key, checked_version)
+                   ? STATUS_OLD_SCHEMA
+                   : STATUS_OK;
     }
     return STATUS_INVALID;
-}
-
-/* Returns whether a child of a dropped table has changed since the requester checked the foreign
- * keys. One pass over the dictionary serves all dropped tables, because there may be thousands. */
-static bool has_newer_child(const struct decision *decision, uint32_t based_on,
-                            const struct slice_map *dropped) {
-    uint64_t cursor = 0;
-    if (based_on == 0 || dropped->count == 0) return false;
-    if (based_on >= decision->state->dictionary.child_version_max) return false;
-    for (const struct meta_table *table;
-         (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
-        struct table_definition child;
-        if (table->version <= based_on ||
-            table_read_constraints(table->definition_bytes, decision->arena, &child) != STATUS_OK)
-            continue;
-        for (uint32_t i = 0; i < child.foreign_key_count; i++) {
-            const struct foreign_key_definition *foreign_key = &child.foreign_keys[i];
-            struct slice key =
-                object_key(decision->arena, foreign_key->database, foreign_key->table);
-            if (slice_map_find(dropped, key) != NULL) return true;
-        }
-    }
-    return false;
 }
 
 static enum status check_all(const struct decision *decision, const struct ddl *request) {
     struct ddl_parts parts = ddl_parts_of(request);
     struct ddl part;
-    struct slice_map dropped;
     enum status status = STATUS_OK;
-    slice_map_open(&dropped, decision->state->source, request->nonce);
     while (status == STATUS_OK && ddl_parts_next(&parts, &part))
-        status = check_part(decision, &part, &dropped);
-    if (parts.reader.failed || parts.count == 0) status = STATUS_INVALID;
-    if (status == STATUS_OK && has_newer_child(decision, request->based_on, &dropped))
-        status = STATUS_OLD_SCHEMA;
-    slice_map_close(&dropped);
-    return status;
+        status = check_part(decision, &part, request->based_on);
+    return parts.reader.failed || parts.count == 0 ? STATUS_INVALID : status;
 }
 
 /* ---- deciding ---- */

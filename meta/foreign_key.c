@@ -71,21 +71,22 @@ static struct table_definition *child_after(const struct meta_table *table,
                                             const struct table_definition *before,
                                             const struct table_definition *after,
                                             struct arena *arena) {
-    struct table_head head;
-    bool may_refer = table->id != before->id && table->id != after->id &&
-                     table_read_head(table->definition_bytes, &head) == STATUS_OK &&
-                     head.foreign_key_count > 0;
-    if (!may_refer) return NULL;
+    if (table->id == before->id || table->id == after->id) return NULL;
     struct table_definition *child = meta_table_definition(table, arena);
     return foreign_keys_follow(child, before, after, arena) ? child : NULL;
 }
 
+static struct child_cursor children_of(const struct decision *decision,
+                                       const struct table_definition *parent) {
+    return child_index_seek(&decision->state->dictionary,
+                            object_key(decision->arena, parent->database, parent->name));
+}
+
 void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
                          const struct table_definition *after) {
-    uint64_t cursor = 0;
     if (!has_other_names(before, after)) return;
-    for (const struct meta_table *table;
-         (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
+    struct child_cursor cursor = children_of(decision, before);
+    for (const struct meta_table *table; (table = child_index_next(&cursor)) != NULL;) {
         const struct table_definition *child = child_after(table, before, after, decision->arena);
         if (child == NULL) continue;
         decision_put_table(decision, table->id, table->next_index_id,
@@ -96,12 +97,12 @@ void foreign_keys_rename(struct decision *decision, const struct table_definitio
 uint64_t foreign_keys_rename_bytes(const struct decision *decision,
                                    const struct table_definition *before,
                                    const struct table_definition *after) {
-    uint64_t cursor = 0, bytes = 0;
+    uint64_t bytes = 0;
     struct arena scratch;
     if (!has_other_names(before, after)) return 0;
     arena_open(&scratch, decision->state->source, 0);
-    for (const struct meta_table *table;
-         (table = map_next(&decision->state->dictionary.tables, &cursor, NULL)) != NULL;) {
+    struct child_cursor cursor = children_of(decision, before);
+    for (const struct meta_table *table; (table = child_index_next(&cursor)) != NULL;) {
         if (child_after(table, before, after, &scratch) != NULL)
             bytes += table->definition_bytes.size;
         arena_reset(&scratch);
@@ -111,17 +112,7 @@ uint64_t foreign_keys_rename_bytes(const struct decision *decision,
 }
 
 bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl) {
-    const struct meta_dictionary *dictionary = &decision->state->dictionary;
-    uint64_t cursor = 0;
-    if (ddl->based_on == 0 || ddl->based_on >= dictionary->child_version_max) return false;
-    for (const struct meta_table *table;
-         (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;) {
-        struct table_definition child;
-        if (table->version <= ddl->based_on ||
-            table_read_constraints(table->definition_bytes, decision->arena, &child) != STATUS_OK)
-            continue;
-        for (uint32_t i = 0; i < child.foreign_key_count; i++)
-            if (foreign_key_names(&child.foreign_keys[i], ddl->database, ddl->name)) return true;
-    }
-    return false;
+    struct slice key = object_key(decision->arena, ddl->database, ddl->name);
+    return ddl->based_on != 0 &&
+           child_index_has_newer(&decision->state->dictionary, key, ddl->based_on);
 }

@@ -1,6 +1,7 @@
 meta_sources = files(
     'alter.c',
     'alter_step.c',
+    'child_index.c',
     'claim.c',
     'constraint.c',
     'controller.c',

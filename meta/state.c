@@ -25,6 +25,7 @@ static void dictionary_half_open(struct meta_state *state) {
     slice_map_open(&dictionary->databases, source, 0);
     slice_map_open(&dictionary->objects, source, 0);
     slice_map_open(&dictionary->by_name, source, 0);
+    slice_map_open(&dictionary->parents, source, 0);
     map_open(&dictionary->tables, source);
     map_open(&dictionary->drops, source);
     map_open(&dictionary->statements, source);
@@ -50,6 +51,11 @@ static void object_give(struct meta_state *state, struct meta_object *object) {
     state->source->give(state->source, object, size);
 }
 
+static void table_give(struct meta_state *state, struct meta_table *table) {
+    child_index_remove(state, table);
+    state->source->give(state->source, table, table->size);
+}
+
 static void job_forget(struct meta_state *state, uint64_t slot) {
     struct slice *job = &state->dictionary.jobs[slot];
     if (job->size == 0) return;
@@ -63,8 +69,9 @@ static void dictionary_half_close(struct meta_state *state) {
     uint64_t cursor = 0;
     owner_ledger_close(state);
     for (struct meta_table *table; (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;)
-        state->source->give(state->source, table, table->size);
+        table_give(state, table);
     map_close(&dictionary->tables);
+    slice_map_close(&dictionary->parents);
     slice_map_close(&dictionary->by_name);
     cursor = 0;
     for (struct meta_drop *drop; (drop = map_next(&dictionary->drops, &cursor, NULL)) != NULL;)
@@ -311,7 +318,7 @@ static void table_forget(struct meta_state *state, uint64_t id) {
     if (slice_map_find(&dictionary->by_name, old->key) == old)
         slice_map_remove(&dictionary->by_name, old->key);
     owner_recount(state, OWNER_OF_TABLE, old->key);
-    state->source->give(state->source, old, old->size);
+    table_give(state, old);
 }
 
 static enum status apply_table(struct meta_state *state, uint64_t id, struct reader *reader) {
@@ -327,13 +334,11 @@ static enum status apply_table(struct meta_state *state, uint64_t id, struct rea
     table->id = (uint32_t)id;
     table->version = version;
     table->next_index_id = next_index_id;
-    if (head.foreign_key_count > 0)
-        state->dictionary.child_version_max = MAX(state->dictionary.child_version_max, version);
     table_forget(state, id);
     map_put(&state->dictionary.tables, id, table);
     slice_map_put(&state->dictionary.by_name, table->key, table);
     owner_recount(state, OWNER_OF_TABLE, table->key);
-    return read_end(reader);
+    return head.foreign_key_count > 0 ? child_index_add(state, table) : STATUS_OK;
 }
 
 static enum status apply_drop(struct meta_state *state, uint64_t id, struct reader *reader) {

@@ -100,6 +100,8 @@ struct meta_table {
     struct slice database, name;
     struct slice definition_bytes;
     size_t size; /* The size of the allocation, which also holds the bytes of the slices. */
+    struct child_link *links; /* The table's entries in the index of children (child_index.c). */
+    uint32_t link_count;
 };
 /* A dictionary entry whose bytes only SQL daemons interpret, such as a view or an account. */
 struct meta_object {
@@ -125,12 +127,10 @@ struct meta_done {
 
 struct meta_dictionary {
     uint32_t version, next_table_id;
-    /* No table with a foreign key has changed after this version. Most requests thus need not
-     * search the tables for a child that is newer than their plan. */
-    uint32_t child_version_max;
     struct slice_map databases; /* Maps a name to its struct meta_database. */
     struct map tables;          /* Maps a table id to its struct meta_table. */
     struct slice_map by_name;   /* Maps meta_table.key to its struct meta_table. */
+    struct slice_map parents;   /* Maps a key like meta_table.key to its children. */
     struct slice_map objects;   /* Maps meta_object.key to its struct meta_object. */
     /* Maps the nonce of a running job to a struct meta_object with the value of its statement. */
     struct map statements;
@@ -245,5 +245,24 @@ const struct configuration_shard *placement_shard(const struct placement *placem
 struct table_definition *meta_table_definition(const struct meta_table *table, struct arena *arena);
 const struct meta_table *dictionary_table(const struct meta_dictionary *dictionary,
                                           struct slice database, struct slice name);
+
+/* ---- the tables whose foreign keys reference a table (child_index.c) ---- */
+
+/* Enters a table under the names of its parents. Returns CORRUPT if it cannot be decoded. */
+MUST_USE enum status child_index_add(struct meta_state *state, struct meta_table *table);
+void child_index_remove(struct meta_state *state, struct meta_table *table);
+
+/* An iterator that returns each child of one parent once. state_apply invalidates it. */
+struct child_cursor {
+    const struct list *children;
+    struct list_link *next;
+};
+/* `key` names the parent, in the form of meta_table.key. */
+struct child_cursor child_index_seek(const struct meta_dictionary *dictionary, struct slice key);
+/* Returns NULL after the last child. */
+const struct meta_table *child_index_next(struct child_cursor *cursor);
+/* Returns whether a child of the parent has changed after the dictionary version `version`. */
+bool child_index_has_newer(const struct meta_dictionary *dictionary, struct slice key,
+                           uint32_t version);
 
 #endif
