@@ -20,7 +20,11 @@
  *   (CLAIM-2) A SQL daemon checks a new definition against its parents and against the constraint
  *       names of other tables. If one of these names has changed since the dictionary version of
  *       that check, the request is refused with OLD_SCHEMA and the daemon checks again.
- *   (CLAIM-3) A claim is a hash of the name. A collision only causes a needless wait or check.
+ *   (CLAIM-3) A claim is a hash of the name. A collision only causes a needless wait or check. The
+ *       hash has a random seed, so that no account can choose a name that blocks another's table.
+ *   (CLAIM-4) The versions of names share the slots of a small table, which one statement with many
+ *       constraints can fill. So a name counts as changed only if its database has changed too.
+ *       Otherwise one account could make the DDL of all others check again without end.
  */
 #include <stdlib.h>
 
@@ -29,25 +33,42 @@
 #include "meta/job_private.h"
 #include "row/table/object_name.h"
 
+#define DROPPED_DATABASES_MAX 4096 /* The most that keep an entry in database_versions. */
+
 enum claim_space { OF_DICTIONARY, OF_DATABASE, OF_TABLE, OF_CHECK, OF_FOREIGN_KEY };
 
 /* A set of claims under construction. */
 struct claimant {
     const struct meta_dictionary *dictionary;
+    uint64_t seed;
     struct arena *arena;
     struct claims claims;
     uint32_t capacity;
 };
 
-static uint64_t key_of(enum claim_space space, struct slice database, struct slice name) {
-    return hash_bytes_seeded(name, hash_bytes_seeded(database, space));
+static struct claimant claimant_of(const struct controller *controller, struct arena *arena) {
+    return (struct claimant){.dictionary = &controller->state.dictionary,
+                             .seed = controller->options.registration_nonce,
+                             .arena = arena};
 }
 
-static void claim(struct claimant *claimant, uint64_t key, uint8_t flags) {
+/* A name that can be claimed. The fields that its space does not have are empty. */
+struct claimed {
+    enum claim_space space;
+    struct slice database, name;
+};
+
+static void claim_push(struct claimant *claimant, struct claim one) {
     struct claims *claims = &claimant->claims;
     claims->items = array_grow(claimant->arena, claims->items, claims->count, &claimant->capacity,
                                sizeof *claims->items);
-    claims->items[claims->count++] = (struct claim){key, flags};
+    claims->items[claims->count++] = one;
+}
+
+static void claim(struct claimant *claimant, struct claimed claimed, uint8_t flags) {
+    uint64_t database = hash_bytes_seeded(claimed.database, claimant->seed);
+    uint64_t key = hash_bytes_seeded(claimed.name, hash_pair(database, claimed.space));
+    claim_push(claimant, (struct claim){key, database, flags});
 }
 
 static int claim_order(const void *a, const void *b) {
@@ -80,7 +101,7 @@ static void claim_constraint(struct claimant *claimant, enum claim_space space,
         bool is_upper = name.data[i] >= 'A' && name.data[i] <= 'Z';
         lower[i] = is_upper ? (uint8_t)(name.data[i] + 32) : name.data[i];
     }
-    claim(claimant, key_of(space, database, slice_of(lower, name.size)),
+    claim(claimant, (struct claimed){space, database, slice_of(lower, name.size)},
           CLAIM_EXCLUSIVE | CLAIM_CHECKED);
 }
 
@@ -95,17 +116,17 @@ static void claim_constraints(struct claimant *claimant, struct slice database,
     for (uint32_t i = 0; i < table.foreign_key_count; i++) {
         const struct foreign_key_definition *key = &table.foreign_keys[i];
         claim_constraint(claimant, OF_FOREIGN_KEY, database, key->name);
-        claim(claimant, key_of(OF_TABLE, key->database, key->table), CLAIM_CHECKED);
-        claim(claimant, key_of(OF_DATABASE, key->database, SLICE_EMPTY), CLAIM_CHECKED);
+        claim(claimant, (struct claimed){OF_TABLE, key->database, key->table}, CLAIM_CHECKED);
+        claim(claimant, (struct claimed){OF_DATABASE, key->database, SLICE_EMPTY}, CLAIM_CHECKED);
     }
 }
 
 /* Claims a name, and whatever the table that has this name now depends on. */
 static void claim_table(struct claimant *claimant, struct slice database, struct slice name) {
     const struct meta_table *table = dictionary_table(claimant->dictionary, database, name);
-    claim(claimant, key_of(OF_TABLE, database, name), CLAIM_EXCLUSIVE);
-    claim(claimant, key_of(OF_DATABASE, database, SLICE_EMPTY), 0);
-    claim(claimant, key_of(OF_DICTIONARY, SLICE_EMPTY, SLICE_EMPTY), 0);
+    claim(claimant, (struct claimed){OF_TABLE, database, name}, CLAIM_EXCLUSIVE);
+    claim(claimant, (struct claimed){OF_DATABASE, database, SLICE_EMPTY}, 0);
+    claim(claimant, (struct claimed){OF_DICTIONARY, SLICE_EMPTY, SLICE_EMPTY}, 0);
     if (table != NULL) claim_constraints(claimant, database, table->definition_bytes);
 }
 
@@ -129,9 +150,9 @@ static void claim_renames(struct claimant *claimant, struct slice renames) {
     }
 }
 
-struct claims claims_of_job(const struct meta_dictionary *dictionary, const struct job *job,
+struct claims claims_of_job(const struct controller *controller, const struct job *job,
                             struct arena *arena) {
-    struct claimant claimant = {.dictionary = dictionary, .arena = arena};
+    struct claimant claimant = claimant_of(controller, arena);
     claim_definition(&claimant, job->current);
     claim_definition(&claimant, job->target);
     claim_definition(&claimant, job->partitioned);
@@ -155,9 +176,9 @@ static void claim_locked(struct claimant *claimant, struct slice names) {
         struct slice name = reader_slice(&reader);
         enum claim_space space = database.size > 0 ? OF_DATABASE : OF_DICTIONARY;
         if (name.size > 0)
-            claim(claimant, key_of(OF_TABLE, database, name), 0);
+            claim(claimant, (struct claimed){OF_TABLE, database, name}, 0);
         else
-            claim(claimant, key_of(space, database, name), CLAIM_EXCLUSIVE | CLAIM_WIDE);
+            claim(claimant, (struct claimed){space, database, name}, CLAIM_EXCLUSIVE | CLAIM_WIDE);
     }
 }
 
@@ -179,15 +200,17 @@ static void claim_request(struct claimant *claimant, const struct ddl *ddl) {
     case DDL_DROP_TABLE: claim_table(claimant, ddl->database, ddl->name); return;
     case DDL_RENAME_TABLE: claim_renames(claimant, ddl->definition); return;
     case DDL_DROP_DATABASE:
-        claim(claimant, key_of(OF_DATABASE, ddl->database, SLICE_EMPTY),
+        claim(claimant, (struct claimed){OF_DATABASE, ddl->database, SLICE_EMPTY},
               CLAIM_EXCLUSIVE | CLAIM_WIDE);
         return;
     case DDL_ADD_OBJECT:
     case DDL_PUT_OBJECT:
         if (object_is_view(ddl->name, &view))
-            claim(claimant, key_of(OF_TABLE, ddl->database, view), CLAIM_EXCLUSIVE);
+            claim(claimant, (struct claimed){OF_TABLE, ddl->database, view}, CLAIM_EXCLUSIVE);
         return;
-    case DDL_REQUIRE_TABLE: claim(claimant, key_of(OF_TABLE, ddl->database, ddl->name), 0); return;
+    case DDL_REQUIRE_TABLE:
+        claim(claimant, (struct claimed){OF_TABLE, ddl->database, ddl->name}, 0);
+        return;
     case DDL_LIST:
     case DDL_CREATE_DATABASE:
     case DDL_DROP_OBJECT:
@@ -196,9 +219,9 @@ static void claim_request(struct claimant *claimant, const struct ddl *ddl) {
     }
 }
 
-struct claims claims_of_request(const struct meta_dictionary *dictionary, const struct ddl *ddl,
+struct claims claims_of_request(const struct controller *controller, const struct ddl *ddl,
                                 struct arena *arena) {
-    struct claimant claimant = {.dictionary = dictionary, .arena = arena};
+    struct claimant claimant = claimant_of(controller, arena);
     struct ddl_parts parts = ddl_parts_of(ddl);
     struct ddl part;
     while (ddl_parts_next(&parts, &part)) claim_request(&claimant, &part);
@@ -209,45 +232,72 @@ struct claims claims_of_request(const struct meta_dictionary *dictionary, const 
 
 /* ---- conflicts ---- */
 
-bool claims_conflict(const struct claims *wanted, const struct claims *held) {
-    for (uint32_t i = 0; i < wanted->count && held->count > 0; i++) {
-        const struct claim *own = &wanted->items[i];
+/* The shorter list drives the search, so a large job or request costs the others little. */
+const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held) {
+    const struct claims *shorter = wanted->count <= held->count ? wanted : held;
+    const struct claims *longer = shorter == wanted ? held : wanted;
+    for (uint32_t i = 0; i < shorter->count; i++) {
+        const struct claim *one = &shorter->items[i];
         const struct claim *other =
-            bsearch(own, held->items, held->count, sizeof *held->items, claim_order);
-        if (other != NULL && ((own->flags | other->flags) & CLAIM_EXCLUSIVE) != 0) return true;
+            bsearch(one, longer->items, longer->count, sizeof *longer->items, claim_order);
+        if (other != NULL && ((one->flags | other->flags) & CLAIM_EXCLUSIVE) != 0)
+            return shorter == wanted ? one : other;
     }
-    return false;
+    return NULL;
 }
 
 void claims_add_wide(struct claims *to, const struct claims *from, struct arena *arena) {
     struct claimant claimant = {.arena = arena, .claims = *to, .capacity = to->count};
     for (uint32_t i = 0; i < from->count; i++) {
         struct claims one = {&from->items[i], 1};
-        if ((one.items->flags & CLAIM_WIDE) != 0 && !claims_conflict(&one, to))
-            claim(&claimant, one.items->key, one.items->flags);
+        if ((one.items->flags & CLAIM_WIDE) != 0 && claims_conflict(&one, to) == NULL)
+            claim_push(&claimant, *one.items);
     }
     if (claimant.claims.count > to->count) *to = claimant_finish(&claimant);
 }
 
-/* ---- names that have changed (CLAIM-2) ---- */
+/* ---- names that have changed (CLAIM-2, CLAIM-4) ---- */
 
-void claims_note_change(struct changes *changes, const struct claims *claims, uint32_t version) {
-    for (uint32_t i = 0; i < claims->count; i++)
-        if ((claims->items[i].flags & CLAIM_EXCLUSIVE) != 0)
-            changes->name_versions[claims->items[i].key % NAME_VERSION_COUNT] = version;
+static void database_note_change(struct changes *changes, uint64_t database, uint32_t version) {
+    uint32_t *known = map_find(&changes->database_versions, database);
+    if (known == NULL) {
+        known = arena_new(&changes->versions_arena, uint32_t);
+        map_put(&changes->database_versions, database, known);
+    }
+    *known = version;
+}
+
+void claims_note_change(struct controller *controller, const struct claims *claims,
+                        uint32_t version) {
+    struct changes *changes = &controller->changes;
+    /* This discards the entries of dropped databases. */
+    if (changes->database_versions.count >
+        controller->state.dictionary.databases.count + DROPPED_DATABASES_MAX)
+        claims_forget_changes(changes, version);
+    for (uint32_t i = 0; i < claims->count; i++) {
+        const struct claim *one = &claims->items[i];
+        if ((one->flags & CLAIM_EXCLUSIVE) == 0) continue;
+        changes->name_versions[one->key % NAME_VERSION_COUNT] = version;
+        database_note_change(changes, one->database, version);
+    }
 }
 
 void claims_forget_changes(struct changes *changes, uint32_t version) {
     for (uint32_t i = 0; i < NAME_VERSION_COUNT; i++) changes->name_versions[i] = version;
+    map_close(&changes->database_versions);
+    arena_reset(&changes->versions_arena);
+    changes->forgotten_version = version;
 }
 
 bool claims_have_changed(const struct changes *changes, const struct claims *claims,
                          uint32_t since_version) {
     for (uint32_t i = 0; i < claims->count; i++) {
         const struct claim *one = &claims->items[i];
-        if ((one->flags & CLAIM_CHECKED) != 0 &&
-            changes->name_versions[one->key % NAME_VERSION_COUNT] > since_version)
-            return true;
+        if ((one->flags & CLAIM_CHECKED) == 0 ||
+            changes->name_versions[one->key % NAME_VERSION_COUNT] <= since_version)
+            continue;
+        const uint32_t *known = map_find(&changes->database_versions, one->database);
+        if ((known != NULL ? *known : changes->forgotten_version) > since_version) return true;
     }
     return false;
 }

@@ -166,6 +166,8 @@ struct pending_request *pending_request_take(struct controller *controller,
     pending_request->status = STATUS_OK;
     pending_request->since_us = controller->now_us;
     pending_request->blocked_since_us = 0;
+    pending_request->blocked_claim = (struct claim){0};
+    pending_request->wide_claims = (struct claims){0};
     return pending_request;
 }
 

@@ -110,6 +110,22 @@ uint64_t placement_deadline(const struct controller *controller);
 
 /* ---- requests that wait for a decision ---- */
 
+enum claim_flag {
+    CLAIM_EXCLUSIVE = 1, /* Without this flag, the claim is shared. */
+    CLAIM_CHECKED = 2,   /* The requester has checked its definition against the name (CLAIM-2). */
+    CLAIM_WIDE = 4,      /* The claim excludes all jobs of a database, or of the dictionary. */
+};
+struct claim {
+    uint64_t key;      /* The hash of a name. */
+    uint64_t database; /* The key of the name's database. */
+    uint8_t flags;
+};
+/* The names on which a request or job depends, sorted by key (claim.c). */
+struct claims {
+    struct claim *items;
+    uint32_t count;
+};
+
 struct pending_request {
     struct list_link link;
     struct arena pending_request_arena;
@@ -121,6 +137,10 @@ struct pending_request {
     uint64_t since_us;    /* When the request arrived. */
     /* Since when a schema change job has been in the way of this DDL request, or 0. */
     uint64_t blocked_since_us;
+    /* The claim of a blocked request that last met a conflict, and its claims with CLAIM_WIDE. They
+     * spare the queue the computation of all claims at every decision (DICTIONARY-9). */
+    struct claim blocked_claim;
+    struct claims wide_claims;
 };
 
 /* ---- the data dictionary (dictionary.c) ---- */
@@ -166,6 +186,11 @@ struct changes {
     uint32_t turn; /* The slot that is served first in the next decision, or else the queue. */
     /* For each hash of a name, the last dictionary version that may have changed it (CLAIM-2). */
     uint32_t name_versions[NAME_VERSION_COUNT];
+    /* Maps the key of a database to the last version that has changed one of its names (CLAIM-4).
+     * For the other databases, that version is at most forgotten_version. */
+    struct map database_versions;
+    struct arena versions_arena;
+    uint32_t forgotten_version;
     struct schema_run drop_run, fence_run;
     /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
     bool is_fence_due;

@@ -22,6 +22,8 @@
  *       table lock that protected it may be gone (V5).
  *   (DICTIONARY-8) A requester that holds a table lock waits only briefly for a running job. The
  *       job may be waiting for a transaction that waits for that lock, which would be a deadlock.
+ *   (DICTIONARY-9) A blocked request costs each decision a constant amount of work, whatever its
+ *       size. Its claims are computed again only when the one that blocked it has become free.
  */
 
 #include "base/hash.h"
@@ -47,6 +49,8 @@ void dictionary_open(struct controller *controller) {
         arena_open(&running->phase_arena, controller->options.source, 0);
         run_open(&running->run, controller->options.source);
     }
+    map_open(&changes->database_versions, controller->options.source);
+    arena_open(&changes->versions_arena, controller->options.source, 0);
     run_open(&changes->drop_run, controller->options.source);
     run_open(&changes->fence_run, controller->options.source);
     changes->request_sequence = controller->options.seed & UINT32_MAX;
@@ -56,6 +60,8 @@ void dictionary_close(struct controller *controller) {
     struct changes *changes = &controller->changes;
     list_append(&controller->free_pending_requests, &changes->queue);
     list_append(&controller->free_pending_requests, &changes->answers);
+    map_close(&changes->database_versions);
+    arena_close(&changes->versions_arena);
     run_close(&changes->drop_run);
     run_close(&changes->fence_run);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
@@ -241,37 +247,50 @@ static bool job_has_room(const struct controller *controller, const struct ddl *
     return own_count < META_JOBS_MAX - dictionary->job_count;
 }
 
-static bool jobs_conflict(const struct changes *changes, const struct claims *claims) {
-    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        if (claims_conflict(claims, &changes->jobs[slot].claims)) return true;
-    return false;
+/* Returns a claim that conflicts with a job or with `awaited`, or NULL. */
+static const struct claim *claim_in_conflict(const struct changes *changes,
+                                             const struct claims *claims,
+                                             const struct claims *awaited) {
+    const struct claim *conflict = claims_conflict(claims, awaited);
+    for (uint32_t slot = 0; slot < META_JOBS_MAX && conflict == NULL; slot++)
+        conflict = claims_conflict(claims, &changes->jobs[slot].claims);
+    return conflict;
+}
+
+/* Returns whether the request must stay in the queue (DICTIONARY-2, DICTIONARY-9). */
+static bool request_is_blocked(struct controller *controller, struct pending_request *pending,
+                               struct claims awaited) {
+    const struct ddl *ddl = &pending->message->ddl;
+    if (!kind_is_job(ddl->ddl_kind))
+        awaited.count = 0;
+    else if (!job_has_room(controller, ddl))
+        return true;
+    const struct claims last = {&pending->blocked_claim, pending->blocked_claim.key != 0};
+    if (claim_in_conflict(&controller->changes, &last, &awaited) != NULL) return true;
+    struct arena scratch;
+    arena_open(&scratch, controller->options.source, 0);
+    const struct claims claims = claims_of_request(controller, ddl, &scratch);
+    const struct claim *conflict = claim_in_conflict(&controller->changes, &claims, &awaited);
+    bool is_blocked = conflict != NULL;
+    if (is_blocked) {
+        pending->blocked_claim = *conflict;
+        claims_add_wide(&pending->wide_claims, &claims, &pending->pending_request_arena);
+    }
+    arena_close(&scratch);
+    return is_blocked;
 }
 
 /* Returns the first queued request that may be decided now (DICTIONARY-2), or NULL. */
 static struct pending_request *queue_first(struct controller *controller, struct arena *arena) {
-    const struct meta_dictionary *dictionary = &controller->state.dictionary;
-    struct pending_request *first = NULL;
     struct claims awaited = {0}; /* The databases, or the dictionary, in which no job may start. */
-    struct arena scratch;
-    arena_open(&scratch, controller->options.source, 0);
     LIST_EACH(link, &controller->changes.queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
-        const struct ddl *ddl = &pending_request->message->ddl;
-        arena_reset(&scratch);
-        const struct claims claims = claims_of_request(dictionary, ddl, &scratch);
-        bool is_blocked = jobs_conflict(&controller->changes, &claims) ||
-                          (kind_is_job(ddl->ddl_kind) &&
-                           (claims_conflict(&claims, &awaited) || !job_has_room(controller, ddl)));
-        if (!is_blocked) {
-            first = pending_request;
-            break;
-        }
+        if (!request_is_blocked(controller, pending_request, awaited)) return pending_request;
         if (pending_request->blocked_since_us == 0)
             pending_request->blocked_since_us = MAX(controller->now_us, (uint64_t)1);
-        claims_add_wide(&awaited, &claims, arena);
+        claims_add_wide(&awaited, &pending_request->wide_claims, arena);
     }
-    arena_close(&scratch);
-    return first;
+    return NULL;
 }
 
 /* Returns whether the dictionary is running out of versions or table ids. Both have 32 bits and are
@@ -291,15 +310,14 @@ static enum status request_decide(struct controller *controller, struct decision
         return STATUS_ABORTED; /* The requester was declared dead (DICTIONARY-7). */
     if (numbers_are_used_up(decision, ddl)) return STATUS_FULL;
     if (ddl->only_waits) return STATUS_OLD_SCHEMA;
-    const struct claims claims =
-        claims_of_request(&controller->state.dictionary, ddl, decision->arena);
+    const struct claims claims = claims_of_request(controller, ddl, decision->arena);
     bool is_checked = kind_is_job(ddl->ddl_kind) && ddl->definition.size > 0 &&
                       ddl->based_on != 0 && ddl->based_on < controller->state.dictionary.version;
     if (is_checked && claims_have_changed(&controller->changes, &claims, ddl->based_on))
         return STATUS_OLD_SCHEMA;
     enum status status = ddl_decide(decision, request, refused_out);
     if (status == STATUS_OK && ddl->locked_names.size == 0)
-        claims_note_change(&controller->changes, &claims, decision->dictionary_version);
+        claims_note_change(controller, &claims, decision->dictionary_version);
     return status;
 }
 
@@ -506,7 +524,7 @@ uint64_t dictionary_deadline(const struct controller *controller) {
 static bool slot_decide(struct controller *controller, uint32_t slot, struct decision *decision) {
     struct running_job *running = &controller->changes.jobs[slot];
     if (running->job.kind == 0 || !job_decide(controller, running, decision)) return false;
-    claims_note_change(&controller->changes, &running->claims, decision->dictionary_version);
+    claims_note_change(controller, &running->claims, decision->dictionary_version);
     return true;
 }
 

@@ -68,9 +68,8 @@ void job_store(struct decision *decision, const struct job *job) {
     decision_put_job(decision, job->slot, job_encode(job, decision->arena));
 }
 
-static void job_decode(const struct meta_dictionary *dictionary, uint16_t slot, struct arena *arena,
-                       struct job *job_out) {
-    const struct slice bytes = dictionary->jobs[slot];
+/* The slices of the job point into `bytes`. */
+static void job_decode(struct slice bytes, uint16_t slot, struct job *job_out) {
     *job_out = (struct job){.slot = slot};
     if (bytes.size == 0) return;
     struct reader reader = reader_of(bytes);
@@ -85,17 +84,17 @@ static void job_decode(const struct meta_dictionary *dictionary, uint16_t slot, 
     job_out->old_table_id = reader_u32(&reader);
     job_out->version = reader_u32(&reader);
     job_out->next_index_id = reader_u32(&reader);
-    job_out->current = arena_copy(arena, reader_slice(&reader));
-    job_out->target = arena_copy(arena, reader_slice(&reader));
+    job_out->current = reader_slice(&reader);
+    job_out->target = reader_slice(&reader);
     job_out->partition = reader_u16(&reader);
-    job_out->partitioned = arena_copy(arena, reader_slice(&reader));
+    job_out->partitioned = reader_slice(&reader);
     job_out->first_index_id = reader_u32(&reader);
     /* A job that an older release stored lacks these fields. */
     if (reader_left(&reader) > 0) job_out->holds_lock = reader_u8(&reader);
     if (reader_left(&reader) > 0) {
         job_out->confirms = reader_u8(&reader);
         job_out->is_committed = reader_u8(&reader);
-        job_out->rename = arena_copy(arena, reader_slice(&reader));
+        job_out->rename = reader_slice(&reader);
     }
     CHECK(!reader.failed); /* The controller encoded the job itself. */
 }
@@ -172,7 +171,7 @@ static void job_list_drained(struct running_job *running, const struct meta_dict
 static void job_derive(struct controller *controller, struct running_job *running) {
     const struct job *job = &running->job;
     struct arena *arena = &running->phase_arena;
-    running->claims = claims_of_job(&controller->state.dictionary, job, arena);
+    running->claims = claims_of_job(controller, job, arena);
     running->needs_requester = false;
     if (job->kind == 0) return;
     struct slice bytes = job->target.size > 0 ? job->target : job->current;
@@ -182,26 +181,25 @@ static void job_derive(struct controller *controller, struct running_job *runnin
         !job_alter_is_settled(job) &&
         (job->confirms ||
          (job->kind == DDL_ALTER_TABLE && table_has_constraint(target, CONSTRAINT_UNVALIDATED)));
+    running->is_online_rebuild =
+        job->kind == DDL_REBUILD_TABLE && job_definition(job->current, arena)->successor != NULL;
     running->reserved_key = object_key(arena, target->database, target->name);
     running->reserved_bytes = owner_table_cost(&controller->state, running->reserved_key, bytes);
 }
 
 void job_on_decided(struct controller *controller, struct running_job *running) {
-    struct arena scratch;
-    arena_open(&scratch, controller->options.source, 0);
+    const struct slice bytes = controller->state.dictionary.jobs[running->job.slot];
     struct job stored;
-    job_decode(&controller->state.dictionary, running->job.slot, &scratch, &stored);
+    job_decode(bytes, running->job.slot, &stored);
     bool is_same = stored.kind != 0 && stored.nonce == running->job.nonce &&
                    stored.version == running->job.version && stored.phase == running->job.phase &&
                    stored.step == running->job.step && stored.status == running->job.status &&
                    running->job.kind != 0;
     bool is_other_job = stored.nonce != running->job.nonce;
-    arena_close(&scratch);
     if (is_same) return;
     if (running->job.kind != 0) owner_reserve(&controller->state, running->reserved_key, 0);
     arena_reset(&running->phase_arena);
-    job_decode(&controller->state.dictionary, running->job.slot, &running->phase_arena,
-               &running->job);
+    job_decode(arena_copy(&running->phase_arena, bytes), running->job.slot, &running->job);
     running->run.is_active = false;
     running->is_ready = running->is_fill_requested = false;
     job_derive(controller, running);

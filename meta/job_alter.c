@@ -166,6 +166,8 @@ bool job_alter_decide(struct controller *controller, struct running_job *running
         return true;
     }
     if (running->is_ready ? !job_is_filled(controller, running) : !is_drained) return false;
+    /* Every decision comes here while the shards work, so it must not decode the definitions. */
+    if (running->run.is_active && !run_is_done(&running->run)) return false;
     const struct table_definition *now = job_definition(job.current, arena);
     const struct table_definition *target = job_definition(job.target, arena);
     if (!running->is_ready) {

@@ -58,21 +58,6 @@ struct job {
     struct slice rename;  /* The struct pack_rename of RENAME TO until the commit, or empty. */
 };
 
-enum claim_flag {
-    CLAIM_EXCLUSIVE = 1, /* Without this flag, the claim is shared. */
-    CLAIM_CHECKED = 2,   /* The requester has checked its definition against the name (CLAIM-2). */
-    CLAIM_WIDE = 4,      /* The claim excludes all jobs of a database, or of the dictionary. */
-};
-struct claim {
-    uint64_t key; /* The hash of a name. */
-    uint8_t flags;
-};
-/* The names on which a request or job depends, sorted by key (claim.c). */
-struct claims {
-    struct claim *items;
-    uint32_t count;
-};
-
 /* A job and the controller's volatile knowledge of its progress. */
 struct running_job {
     struct arena phase_arena; /* Holds the bytes of `job`, and is reset when a new phase begins. */
@@ -84,6 +69,7 @@ struct running_job {
     bool is_ready;
     /* The job cannot commit without the SQL daemon that requested it. */
     bool needs_requester;
+    bool is_online_rebuild; /* The job rebuilds a table while others write to it. */
     /* The SQL daemon that requested the change has been told to backfill unique indexes, copy rows
      * or validate constraints. */
     bool is_fill_requested;
@@ -111,15 +97,17 @@ struct running_job {
 
 /* ---- which requests may run beside the jobs (claim.c) ---- */
 
-struct claims claims_of_request(const struct meta_dictionary *dictionary, const struct ddl *ddl,
+struct claims claims_of_request(const struct controller *controller, const struct ddl *ddl,
                                 struct arena *arena);
-struct claims claims_of_job(const struct meta_dictionary *dictionary, const struct job *job,
+struct claims claims_of_job(const struct controller *controller, const struct job *job,
                             struct arena *arena);
-bool claims_conflict(const struct claims *wanted, const struct claims *held);
+/* Returns a claim of `wanted` that conflicts with one of `held`, or NULL. */
+const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held);
 /* Adds the claims of `from` that have CLAIM_WIDE to `to`. */
 void claims_add_wide(struct claims *to, const struct claims *from, struct arena *arena);
 /* Records that the dictionary version `version` changes the exclusively claimed names. */
-void claims_note_change(struct changes *changes, const struct claims *claims, uint32_t version);
+void claims_note_change(struct controller *controller, const struct claims *claims,
+                        uint32_t version);
 /* Assumes that `version` has changed every name, because earlier changes are not known. */
 void claims_forget_changes(struct changes *changes, uint32_t version);
 /* Returns whether a name that has CLAIM_CHECKED may have changed after `since_version`. */
@@ -128,8 +116,6 @@ bool claims_have_changed(const struct changes *changes, const struct claims *cla
 
 /* ---- the steps of an online rebuild (rebuild_online.c) ---- */
 
-/* Returns whether the job rebuilds a table while others write to it. */
-bool rebuild_is_online(const struct job *job, struct arena *arena);
 /* Adds the first step to the decision. job->target must be set. */
 void rebuild_online_begin(struct decision *decision, struct job *job,
                           const struct table_definition *old, struct slice conversion);

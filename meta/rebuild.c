@@ -209,8 +209,7 @@ static bool decide_shards(struct controller *controller, struct running_job *run
 
 bool rebuild_decide(struct controller *controller, struct running_job *running,
                     struct decision *decision) {
-    if (rebuild_is_online(&running->job, decision->arena))
-        return rebuild_online_decide(controller, running, decision);
+    if (running->is_online_rebuild) return rebuild_online_decide(controller, running, decision);
     if (running->job.phase == JOB_SHARDS) return decide_shards(controller, running, decision);
     if (running->job.step == EXCHANGE_SETTLE) return exchange_settle(controller, running, decision);
     if (running->fill_answer == DDL_UNFILLABLE) {

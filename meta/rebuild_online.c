@@ -17,10 +17,6 @@
  */
 #include "meta/job_private.h"
 
-bool rebuild_is_online(const struct job *job, struct arena *arena) {
-    return job_definition(job->current, arena)->successor != NULL;
-}
-
 void rebuild_online_begin(struct decision *decision, struct job *job,
                           const struct table_definition *old, struct slice conversion) {
     const struct table_successor successor = {job->table_id, INDEX_DELETE_ONLY, conversion};
