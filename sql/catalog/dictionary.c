@@ -84,10 +84,7 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     enum status status = cluster_ddl(session_cluster(session), session->waiter, change);
     session->schema = schema_hold(session_cluster(session));
     change->excess_out = NULL;
-    if (excess != DDL_EXCEEDS_NOTHING)
-        return quota_refuse(session, QUOTA_DICTIONARY_BYTES,
-                            excess == DDL_EXCEEDS_SHARE ? QUOTA_EXCEEDS_SHARE
-                                                        : QUOTA_EXCEEDS_TOTAL);
+    if (excess != DDL_EXCEEDS_NOTHING) return quota_refuse_dictionary(session, excess);
     return note_outcome(session, status);
 }
 

@@ -41,6 +41,9 @@ struct graph {
     struct waiter *waiter;
     struct arena *arena;
     struct session_locks_list sessions;
+    struct map users; /* Maps key_of_object to a chain of struct user, while edges are added. */
+    /* For each session, the last one that got an edge to it because of a use. */
+    const struct session_locks **waiters;
     struct edge *edges;
     uint32_t edge_count, edge_capacity;
 };
@@ -69,25 +72,62 @@ static void edge_add(struct graph *graph, const struct session_locks *waiter,
 /* Returns whether the waiter's lock `wanted` cannot proceed before the use `used` has ended. */
 static bool use_blocks(const struct metadata_lock *wanted, const struct session_locks *user,
                        const struct metadata_lock *used) {
-    if (used->kind != METADATA_USE || used->is_pending) return false;
     if (!table_accesses_conflict(&wanted->object, &used->object)) return false;
     if (wanted->kind == METADATA_CHANGE)
         return used->object.mode == TABLE_LOCK_WRITE || used->is_outdated;
     return wanted->object.mode != TABLE_LOCK_ALL_READ || user->is_writing;
 }
 
-static bool waits_for_user(struct graph *graph, const struct session_locks *waiter,
-                           const struct session_locks *user) {
+/* A session's use of an object, in the chain of the uses that have one key. */
+struct user {
+    const struct user *next;
+    const struct session_locks *session;
+    const struct metadata_lock *lock;
+};
+
+/* Returns the key of the uses with which a lock on this object can conflict. */
+static uint64_t key_of_object(struct slice database, struct slice table) {
+    return hash_numbers(3, hash_bytes(database), hash_bytes(table));
+}
+
+static void user_add(struct graph *graph, uint64_t key, struct user user) {
+    struct user *added = arena_new(graph->arena, struct user);
+    *added = user;
+    added->next = map_put(&graph->users, key, added);
+}
+
+/* Enters each use under its object and its database. A writer is also entered under the empty
+ * names of the global read lock. */
+static void users_add(struct graph *graph, const struct session_locks *session) {
+    for (uint32_t i = 0; i < session->lock_count; i++) {
+        const struct table_access *object = &session->locks[i].object;
+        const struct user user = {NULL, session, &session->locks[i]};
+        waiter_count(graph->waiter, 3 * EDGE_WORK);
+        if (user.lock->kind != METADATA_USE || user.lock->is_pending) continue;
+        user_add(graph, key_of_object(object->database, object->table), user);
+        user_add(graph, key_of_object(object->database, SLICE_EMPTY), user);
+        if (session->is_writing) user_add(graph, key_of_object(SLICE_EMPTY, SLICE_EMPTY), user);
+    }
+}
+
+/* Adds an edge to each session whose use blocks one of the locks that the waiter needs. */
+static void add_user_edges(struct graph *graph, const struct session_locks *waiter) {
     bool is_change = waiter->wait_kind == METADATA_WAIT_CHANGE;
-    for (uint32_t i = 0; i < waiter->lock_count; i++) {
+    for (uint32_t i = 0; i < waiter->lock_count && graph->edge_count < EDGES_MAX; i++) {
         const struct metadata_lock *wanted = &waiter->locks[i];
         waiter_count(graph->waiter, EDGE_WORK);
         if (is_change ? wanted->kind != METADATA_CHANGE : !wanted->is_pending) continue;
-        waiter_count(graph->waiter, (size_t)user->lock_count * EDGE_WORK);
-        for (uint32_t k = 0; k < user->lock_count; k++)
-            if (use_blocks(wanted, user, &user->locks[k])) return true;
+        uint64_t key = key_of_object(wanted->object.database, wanted->object.table);
+        for (const struct user *user = map_find(&graph->users, key); user != NULL;
+             user = user->next) {
+            const struct session_locks **last =
+                &graph->waiters[user->session - graph->sessions.items];
+            waiter_count(graph->waiter, EDGE_WORK);
+            if (*last == waiter || !use_blocks(wanted, user->session, user->lock)) continue;
+            *last = waiter;
+            edge_add(graph, waiter, user->session, waiter->wait_id);
+        }
     }
-    return false;
 }
 
 static uint64_t key_of_session(uint64_t id) { return hash_numbers(0, id, 0); }
@@ -116,18 +156,19 @@ static void add_metadata_edges(struct graph *graph, const struct map *owners,
         if (waiter->locks[i].kind == METADATA_NAMED && waiter->locks[i].is_pending)
             holder = map_find(owners, key_of_name(waiter->locks[i].object.table));
     if (holder != NULL) edge_add(graph, waiter, holder, waiter->wait_id);
-    if (waiter->wait_kind != METADATA_WAIT_TAKE && waiter->wait_kind != METADATA_WAIT_CHANGE)
-        return;
-    for (uint32_t i = 0; i < graph->sessions.count; i++)
-        if (waits_for_user(graph, waiter, &graph->sessions.items[i]))
-            edge_add(graph, waiter, &graph->sessions.items[i], waiter->wait_id);
+    if (waiter->wait_kind == METADATA_WAIT_TAKE || waiter->wait_kind == METADATA_WAIT_CHANGE)
+        add_user_edges(graph, waiter);
 }
 
 static void add_edges(struct graph *graph, const struct row_lock_edges *rows) {
     struct map owners;
     map_open(&owners, graph->server->source);
-    for (uint32_t i = 0; i < graph->sessions.count; i++)
+    map_open(&graph->users, graph->server->source);
+    graph->waiters = arena_array(graph->arena, const struct session_locks *, graph->sessions.count);
+    for (uint32_t i = 0; i < graph->sessions.count; i++) {
         owners_add(&owners, &graph->sessions.items[i]);
+        users_add(graph, &graph->sessions.items[i]);
+    }
     for (uint32_t i = 0; i < graph->sessions.count; i++)
         add_metadata_edges(graph, &owners, &graph->sessions.items[i]);
     for (uint32_t i = 0; i < rows->count; i++) {
@@ -136,6 +177,7 @@ static void add_edges(struct graph *graph, const struct row_lock_edges *rows) {
         const struct session_locks *holder = map_find(&owners, key_of_txn(row->holder));
         if (waiter != NULL && holder != NULL) edge_add(graph, waiter, holder, row->wait_id);
     }
+    map_close(&graph->users);
     map_close(&owners);
 }
 

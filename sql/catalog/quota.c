@@ -133,3 +133,8 @@ struct ddl_quota quota_of_dictionary(const struct session *session) {
         return (struct ddl_quota){owner, limits->total, limits->total};
     return (struct ddl_quota){owner, limits->share, limits->ordinary_max};
 }
+
+enum status quota_refuse_dictionary(struct session *session, enum ddl_excess excess) {
+    return quota_refuse(session, QUOTA_DICTIONARY_BYTES,
+                        excess == DDL_EXCEEDS_SHARE ? QUOTA_EXCEEDS_SHARE : QUOTA_EXCEEDS_TOTAL);
+}

@@ -22,6 +22,8 @@ void quota_branch_end(struct session *session);
 /* Returns the account that the session's dictionary changes are charged to, and the limits in bytes
  * that the controller enforces for them. */
 struct ddl_quota quota_of_dictionary(const struct session *session);
+/* Fails with ER_USER_LIMIT_REACHED (1226) for a request that the controller has refused. */
+MUST_USE enum status quota_refuse_dictionary(struct session *session, enum ddl_excess excess);
 
 /* Answers SQL_PEER_QUOTA_USE with the use of each account at this daemon. */
 void quota_use_answer(const struct sql_server *server, struct buffer *out);

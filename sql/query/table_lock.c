@@ -17,6 +17,10 @@
 #include "sql/query/query.h"
 #include "sql/query/transaction.h"
 
+/* The most tables that LOCK TABLES may name or reach through views. They are sorted without
+ * yielding to other fibers. */
+#define LOCKED_TABLES_MAX 131072
+
 struct wanted_locks {
     struct table_access *items;
     uint32_t count, capacity;
@@ -33,19 +37,22 @@ static void list_add(struct session *session, struct wanted_locks *list,
 
 bool table_lock_is_held(const struct session *session) { return session->table_locks->has_locks; }
 
-static enum status lock_all(struct session *session, const struct table_access *tables,
-                            uint32_t count) {
-    const struct table_lock_request request = {
-        .tables = tables, .table_count = count, .kind = METADATA_EXPLICIT, .stage = LOCK_SEALED};
+static enum status lock_all(struct session *session, struct table_access *tables, uint32_t count) {
+    const struct table_lock_request request = {.tables = tables,
+                                               .table_count = table_accesses_sort(tables, count),
+                                               .kind = METADATA_EXPLICIT,
+                                               .stage = LOCK_SEALED};
     enum status status = table_lock_take(session, &request);
     session->table_locks->has_locks = status == STATUS_OK;
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
 }
 
 /* Replaces the list of locked tables of a session that has already been granted its locks. */
-static enum status put(struct session *session, const struct table_access *tables, uint32_t count) {
-    const struct table_lock_request request = {
-        .tables = tables, .table_count = count, .kind = METADATA_EXPLICIT, .stage = LOCK_SEALED};
+static enum status put(struct session *session, struct table_access *tables, uint32_t count) {
+    const struct table_lock_request request = {.tables = tables,
+                                               .table_count = table_accesses_sort(tables, count),
+                                               .kind = METADATA_EXPLICIT,
+                                               .stage = LOCK_SEALED};
     return table_lock_put(session, &request);
 }
 
@@ -83,12 +90,9 @@ static struct table_access access_of_name(const struct session *session,
 }
 
 static void own_list(struct session *session, struct wanted_locks *list) {
-    struct arena *arena = session->frame->arena;
-    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next) {
-        if (!table_lock_is_own(session, lock)) continue;
-        const struct table_access access = {.database = arena_copy(arena, lock->access.database),
-                                            .table = arena_copy(arena, lock->access.table),
-                                            .mode = lock->access.mode};
+    const struct metadata_objects own = table_lock_own_list(session);
+    for (uint32_t i = 0; i < own.count; i++) {
+        const struct table_access access = table_access_copy(&own.items[i], session->frame->arena);
         list_add(session, list, &access);
     }
 }
@@ -269,7 +273,7 @@ static enum status lock_objects(struct session *session, const struct ast_statem
 
 enum status table_lock_pass_ddl(struct session *session, const struct ast_statement *statement) {
     enum status status = table_lock_check_kept(session);
-    if (status == STATUS_OK && table_locks_of(session) != NULL)
+    if (status == STATUS_OK && table_locks_exist(session))
         status = pass_statement(session, statement);
     if (status != STATUS_OK || session->table_locks->has_locks) return status;
     return lock_objects(session, statement);
@@ -368,6 +372,9 @@ enum status lock_tables_run(struct session *session, const struct ast_statement 
     for (uint32_t i = 0; i < list->count && status == STATUS_OK; i++) {
         if (is_temporary(session, &list->items[i].table)) continue;
         status = access_of(session, &list->items[i], &accesses);
+        if (status == STATUS_OK && accesses.count > LOCKED_TABLES_MAX)
+            status = diagnostics_unsupported_count(session->frame->diagnostics, LOCKED_TABLES_MAX,
+                                                   "tables in one LOCK TABLES");
     }
     return status == STATUS_OK && accesses.count > 0
                ? lock_all(session, accesses.items, accesses.count)
@@ -375,7 +382,7 @@ enum status lock_tables_run(struct session *session, const struct ast_statement 
 }
 
 enum status table_lock_all_read(struct session *session) {
-    const struct table_access all = {.mode = TABLE_LOCK_ALL_READ};
+    struct table_access all = {.mode = TABLE_LOCK_ALL_READ};
     enum status status = release_checked(session);
     if (status == STATUS_OK) status = lock_all(session, &all, 1);
     session->table_locks->has_read_lock = status == STATUS_OK;

@@ -11,7 +11,8 @@
 #include "sql/bind/bound.h"
 #include "sql/session/session.h"
 
-struct table_lock_list *table_lock_list_open(struct arena *arena, struct chunk_source *source);
+struct table_lock_list *table_lock_list_open(struct arena *arena, struct chunk_source *source,
+                                             uint64_t seed);
 void table_lock_list_close(struct table_lock_list *list);
 void table_lock_open(struct session *session);
 void table_lock_close(struct session *session);

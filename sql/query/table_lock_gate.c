@@ -88,7 +88,8 @@ static uint8_t use_mode(const struct table_uses *uses, uint32_t count, uint64_t 
 
 /* A lock that a statement must wait for, and the access that it blocks. */
 struct obstacle {
-    const struct table_lock *lock; /* NULL if nothing blocks the statement. */
+    bool exists; /* False if nothing blocks the statement. */
+    struct table_lock lock;
     struct table_access wanted;
 };
 
@@ -102,7 +103,7 @@ struct needs {
 struct gate {
     struct session *session;
     const struct schema *newest;
-    const struct table_lock *locks;
+    bool has_locks; /* Some session of the cluster has a table lock. */
     /* The number of entries in session->table_uses, the tables that the transaction has used,
      * before this statement. */
     uint32_t kept_count;
@@ -117,23 +118,21 @@ static void gate_check(struct gate *gate, const struct table_access *access, uin
     struct session *session = gate->session;
     bool holds_nothing = gate->kept_count == 0 && !session->table_locks->has_locks &&
                          list_is_empty(&session->lock_owner.requests);
-    for (const struct table_lock *lock = gate->locks; lock != NULL; lock = lock->next) {
-        bool has_lapsed =
-            lock->has_lapsed && !(lock->is_copying && access->mode == TABLE_LOCK_WRITE);
-        if (has_lapsed || !(lock->is_sealed || holds_nothing)) continue;
-        if (!table_accesses_conflict(&lock->access, access) || table_lock_is_own(session, lock))
-            continue;
+    struct table_lock_search search = table_lock_search(session, access);
+    for (struct table_lock lock; table_lock_next(session, &search, &lock);) {
+        bool has_lapsed = lock.has_lapsed && !(lock.is_copying && access->mode == TABLE_LOCK_WRITE);
+        if (has_lapsed || !(lock.is_sealed || holds_nothing)) continue;
         /* The lock's owner is waiting for this transaction to end, because it has already used the
          * table. Blocking the transaction would be a deadlock (TABLE-LOCK-GATE-2). */
         bool is_awaited =
-            lock->access.mode == TABLE_LOCK_ALL_READ
+            lock.access.mode == TABLE_LOCK_ALL_READ
                 ? session->table_uses.is_writing
                 : used == TABLE_LOCK_WRITE ||
-                      (used != 0 && lock->access.mode == TABLE_LOCK_WRITE && !lock->has_lapsed);
+                      (used != 0 && lock.access.mode == TABLE_LOCK_WRITE && !lock.has_lapsed);
         /* If this session was granted a lock that covers the access, the conflicting lock cannot
          * have been granted, so it is ignored. */
         if (is_awaited || table_lock_own_mode(session, access) >= access->mode) continue;
-        gate->obstacle = (struct obstacle){lock, *access};
+        gate->obstacle = (struct obstacle){true, lock, *access};
         return;
     }
 }
@@ -171,7 +170,7 @@ static void gate_use(struct gate *gate, const struct table *table, enum table_lo
     struct table_uses *uses = &session->table_uses;
     const struct table_definition *definition = table->definition;
     gate->writes |= mode == TABLE_LOCK_WRITE;
-    if (gate->locks != NULL) {
+    if (gate->has_locks) {
         const struct table_access access = {definition->database, definition->name, mode};
         gate_check(gate, &access, use_mode(uses, gate->kept_count, definition->id));
     }
@@ -186,7 +185,7 @@ static void gate_use(struct gate *gate, const struct table *table, enum table_lo
 static void gate_use_name(struct gate *gate, const struct table_access *access) {
     struct table_uses *uses = &gate->session->table_uses;
     uint64_t id = table_use_id_of_name(uses, access);
-    if (gate->locks != NULL) gate_check(gate, access, use_mode(uses, gate->kept_count, id));
+    if (gate->has_locks) gate_check(gate, access, use_mode(uses, gate->kept_count, id));
     if (use_mode(uses, uses->count, id) < access->mode) gate_record(gate, id, access->mode);
 }
 
@@ -265,13 +264,13 @@ static enum status gate_pass(struct session *session, const struct needs *needs,
     struct table_uses *uses = &session->table_uses;
     struct gate gate = {.session = session,
                         .newest = schema_current(session_cluster(session)),
-                        .locks = table_locks_of(session),
+                        .has_locks = table_locks_exist(session),
                         .kept_count = uses->count};
     if (needs->bound != NULL)
         gate_use_all(&gate, needs->bound);
     else
         gate_use_name(&gate, needs->procedure);
-    if (gate.obstacle.lock == NULL && !gate.is_outdated) {
+    if (!gate.obstacle.exists && !gate.is_outdated) {
         uses->is_writing |= gate.writes;
         return STATUS_OK;
     }
@@ -316,11 +315,11 @@ static enum status pass_inner(struct session *session, const struct needs *needs
                               struct obstacle *obstacle) {
     struct table_wait wait = table_wait_open(session);
     struct table_access wanted;
-    enum status status = obstacle->lock == NULL ? STATUS_OLD_SCHEMA : STATUS_BUSY;
+    enum status status = !obstacle->exists ? STATUS_OLD_SCHEMA : STATUS_BUSY;
     wait.until_us = MIN(wait.until_us, session->waiter->now_us + INNER_WAIT_US);
     wait_begin(session, obstacle, &wanted);
     while (status == STATUS_BUSY) {
-        status = table_wait_for(session, &wait, obstacle->lock);
+        status = table_wait_for(session, &wait, &obstacle->lock);
         if (status == STATUS_OK) status = check_incarnation(session);
         if (status == STATUS_OK) status = gate_pass(session, needs, obstacle);
     }
@@ -330,36 +329,24 @@ static enum status pass_inner(struct session *session, const struct needs *needs
     return table_lock_refused(session, status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
 }
 
-/* Finds the lock `like` again in the newest dictionary. Returns NULL if its owner has released it,
- * or if it now blocks other statements than before. */
-static const struct table_lock *lock_find(struct session *session, const struct table_lock *like) {
-    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
-        if (lock->owner.incarnation == like->owner.incarnation &&
-            lock->owner.session_id == like->owner.session_id &&
-            lock->is_sealed == like->is_sealed && lock->has_lapsed == like->has_lapsed &&
-            lock->is_copying == like->is_copying &&
-            table_accesses_conflict(&lock->access, &like->access))
-            return lock;
-    return NULL;
-}
-
 /* Waits until the obstacle's lock has been released or has changed. All waits of one statement
  * share one lock_wait_timeout. The deadline is kept in session->frame->answer, because the
  * statement is planned again between the waits. */
 static enum status wait_for_obstacle(struct session *session, const struct obstacle *obstacle) {
     struct answer *answer = session->frame->answer;
     struct table_wait wait = table_wait_open(session);
-    const struct table_lock *lock = obstacle->lock;
-    struct table_lock like = *lock;
+    struct table_lock lock = obstacle->lock;
+    struct table_access wanted;
     if (answer->lock_wait_until_us == 0) {
         answer->lock_wait_until_us = wait.until_us;
         session->counts.transactions.tables_waited++;
     }
     wait.until_us = answer->lock_wait_until_us;
-    wait_begin(session, obstacle, &like.access);
-    enum status status = STATUS_OK;
-    for (; lock != NULL && status == STATUS_OK; lock = lock_find(session, &like))
-        status = table_wait_for(session, &wait, lock);
+    lock.access = table_access_copy(&lock.access, session->frame->arena);
+    wait_begin(session, obstacle, &wanted);
+    enum status status;
+    do status = table_wait_for(session, &wait, &lock);
+    while (status == STATUS_OK && table_lock_remains(session, &lock, &wanted));
     (void)metadata_wait_end(session);
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
 }
@@ -368,7 +355,7 @@ static enum status wait_for_obstacle(struct session *session, const struct obsta
 static enum status pass_later(struct session *session, const struct needs *needs,
                               struct obstacle *obstacle) {
     if (session->transaction->is_running) return pass_inner(session, needs, obstacle);
-    enum status status = obstacle->lock == NULL ? STATUS_OK : wait_for_obstacle(session, obstacle);
+    enum status status = !obstacle->exists ? STATUS_OK : wait_for_obstacle(session, obstacle);
     session_renew_schema(session);
     return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
 }
@@ -391,7 +378,7 @@ enum status table_lock_pass_procedure(struct session *session, struct slice data
                                       struct slice name) {
     const struct transaction *transaction = session->transaction;
     bool is_in_transaction = transaction->txn != NULL || transaction->is_explicit;
-    if (!is_in_transaction && table_locks_of(session) == NULL) return STATUS_OK;
+    if (!is_in_transaction && !table_locks_exist(session)) return STATUS_OK;
     struct arena *arena = session->frame->arena;
     const struct table_access procedure = {arena_copy(arena, database),
                                            routine_lock_name(arena, AST_PROCEDURE, name),
@@ -418,9 +405,9 @@ bool table_lock_take_blocked(struct session *session) {
 enum status table_lock_pass(struct session *session, const struct table_access *access) {
     enum status status = table_lock_check_own(session, access);
     while (status == STATUS_OK) {
-        struct gate gate = {.session = session, .locks = table_locks_of(session)};
+        struct gate gate = {.session = session};
         gate_check(&gate, access, 0);
-        if (gate.obstacle.lock == NULL) break;
+        if (!gate.obstacle.exists) break;
         status = wait_for_obstacle(session, &gate.obstacle);
     }
     return status;
@@ -433,9 +420,9 @@ enum status table_lock_pass_missing(struct session *session, enum status status)
     if (frame->diagnostics->error.number != ER_NO_SUCH_TABLE || access.table.size == 0 ||
         session->transaction->is_running)
         return status;
-    struct gate gate = {.session = session, .locks = table_locks_of(session)};
+    struct gate gate = {.session = session};
     gate_check(&gate, &access, 0);
-    if (gate.obstacle.lock == NULL) return status;
+    if (!gate.obstacle.exists) return status;
     diagnostics_clear(frame->diagnostics);
     status = table_lock_pass(session, &access);
     session_renew_schema(session);
@@ -444,29 +431,31 @@ enum status table_lock_pass_missing(struct session *session, enum status status)
 
 /* ---- commits ---- */
 
-static const struct table_lock *global_lock(struct session *session) {
-    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
-        if (lock->access.mode == TABLE_LOCK_ALL_READ && lock->is_sealed &&
-            !table_lock_is_own(session, lock))
-            return lock;
-    return NULL;
+/* Finds another session's global read lock. Only that lock conflicts with a nameless access. */
+static bool global_lock_find(struct session *session, struct table_lock *lock_out) {
+    if (!table_locks_exist(session)) return false;
+    struct table_lock_search search =
+        table_lock_search(session, &(struct table_access){.mode = TABLE_LOCK_WRITE});
+    while (table_lock_next(session, &search, lock_out))
+        if (lock_out->is_sealed) return true;
+    return false;
 }
 
 enum status table_lock_pass_decision(struct session *session) {
-    const struct table_lock *lock = global_lock(session);
-    if (lock == NULL) return STATUS_OK;
+    struct table_lock lock;
+    if (!global_lock_find(session, &lock)) return STATUS_OK;
     struct table_wait wait = table_wait_open(session);
     enum status status = STATUS_OK;
     const struct table_access global = {.mode = TABLE_LOCK_WRITE};
     metadata_wait_begin(session, METADATA_WAIT_COMMIT,
                         &(struct metadata_objects){METADATA_USE, &global, 1});
-    for (; lock != NULL && status == STATUS_OK; lock = global_lock(session)) {
+    do {
         bool is_over =
-            cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
-        if (!is_over) metadata_wait_set_blocker(session, lock->owner.session_id);
-        status = is_over ? table_wait_for(session, &wait, lock)
+            cluster_incarnation_is_over(session_cluster(session), lock.owner.incarnation);
+        if (!is_over) metadata_wait_set_blocker(session, lock.owner.session_id);
+        status = is_over ? table_wait_for(session, &wait, &lock)
                          : table_wait_sleep(session, &wait, WAITING_FOR_COMMIT);
-    }
+    } while (status == STATUS_OK && global_lock_find(session, &lock));
     (void)metadata_wait_end(session);
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
 }

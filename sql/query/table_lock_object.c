@@ -15,27 +15,15 @@
 
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/quota.h"
 #include "sql/catalog/routine.h"
 #include "sql/query/transaction.h"
 
-#define OBJECT_PREFIX "tablelock/"
-#define SLEEP_US_MIN  1000
-#define SLEEP_US_MAX  32000
-
-/* The locks in one version of the dictionary, decoded once for all sessions. */
-struct table_lock_list {
-    struct arena arena;
-    uint32_t version; /* The dictionary version from which the list at `first` was decoded, or 0. */
-    const struct table_lock *first;
-};
-
-struct table_lock_list *table_lock_list_open(struct arena *arena, struct chunk_source *source) {
-    struct table_lock_list *list = arena_new(arena, struct table_lock_list);
-    arena_open(&list->arena, source, 0);
-    return list;
-}
-
-void table_lock_list_close(struct table_lock_list *list) { arena_close(&list->arena); }
+/* A LOCK TABLES with a larger object than this counts against the account's share of the
+ * dictionary. Smaller ones are bounded by the number of connections, and need no owner record. */
+#define UNCHARGED_BYTES_MAX KIB
+#define SLEEP_US_MIN        1000
+#define SLEEP_US_MAX        32000
 
 void table_lock_open(struct session *session) {
     session->table_locks = arena_new(&session->arena, struct table_lock_holder);
@@ -44,75 +32,12 @@ void table_lock_open(struct session *session) {
 
 void table_lock_close(struct session *session) { arena_close(&session->table_locks->scratch); }
 
-/* ---- reading ---- */
-
-static bool is_frozen(const struct schema *schema, const struct table_access *access) {
-    const struct table *table = schema_table(schema, access->database, access->table);
-    return table != NULL && (table->definition->options & TABLE_FROZEN) != 0;
-}
-
-static void decode(struct table_lock_list *list, const struct schema *schema, struct slice bytes) {
-    struct reader reader = reader_of(arena_copy(&list->arena, bytes));
-    struct table_lock common = {0};
-    common.owner.incarnation = reader_u32(&reader);
-    common.owner.session_id = reader_u64(&reader);
-    uint8_t stage = reader_u8(&reader);
-    common.is_sealed = stage != LOCK_QUEUED;
-    if (stage == LOCK_SEALED_UNTIL_CHANGE) {
-        const struct table *table = schema_table_by_id(schema, reader_u64(&reader));
-        uint32_t version = reader_u32(&reader);
-        common.has_lapsed = table == NULL || table->definition->schema_version != version;
-    }
-    while (!reader.failed && reader_left(&reader) > 0) {
-        struct table_lock *lock = arena_new(&list->arena, struct table_lock);
-        *lock = common;
-        lock->next = list->first;
-        lock->access.mode = (enum table_lock_mode)reader_u8(&reader);
-        lock->access.database = reader_slice(&reader);
-        lock->access.table = reader_slice(&reader);
-        if (reader.failed) return;
-        lock->is_copying = lock->has_lapsed && is_frozen(schema, &lock->access);
-        list->first = lock;
-    }
-}
-
-const struct table_lock *table_locks_of(struct session *session) {
-    struct table_lock_list *list = session->server->table_locks;
-    const struct schema *schema = schema_current(session_cluster(session));
-    if (schema == NULL || list->version == schema_version(schema)) return list->first;
-    const struct slice prefix = SLICE_LITERAL(OBJECT_PREFIX);
-    struct schema_cursor cursor = schema_seek_object(schema, SYSTEM_DATABASE, prefix);
-    struct slice name, bytes;
-    if (list->arena.used_bytes > 0) arena_reset(&list->arena);
-    list->version = schema_version(schema);
-    list->first = NULL;
-    while (schema_next_object(schema, SYSTEM_DATABASE, &cursor, &name, &bytes) &&
-           slice_equal(slice_part(name, 0, MIN(prefix.size, name.size)), prefix))
-        decode(list, schema, bytes);
-    return list->first;
-}
-
-bool table_lock_is_own(const struct session *session, const struct table_lock *lock) {
-    return lock->owner.session_id == session->id &&
-           lock->owner.incarnation == session->table_locks->incarnation;
-}
-
-uint8_t table_lock_own_mode(struct session *session, const struct table_access *access) {
-    uint8_t mode = 0;
-    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next) {
-        if (!table_lock_is_own(session, lock) || lock->access.mode == TABLE_LOCK_ALL_READ) continue;
-        if (!lock->has_lapsed && table_access_overlaps(&lock->access, access))
-            mode = MAX(mode, (uint8_t)lock->access.mode);
-    }
-    return mode;
-}
-
 /* ---- writing ---- */
 
 static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
                                    struct table_lock_owner owner) {
     struct arena *scratch = &session->table_locks->scratch;
-    const char *name = arena_printf(scratch, OBJECT_PREFIX "%u-%llu", owner.incarnation,
+    const char *name = arena_printf(scratch, TABLE_LOCK_PREFIX "%u-%llu", owner.incarnation,
                                     (unsigned long long)owner.session_id);
     return (struct ddl_change){
         .kind = kind, .database = SYSTEM_DATABASE, .name = slice_of_text(name)};
@@ -168,6 +93,10 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
     /* Wait for the controller's reply instead of giving up, because an abandoned request might
      * still store the lock. */
     change.waits_for_controller = 1;
+    enum ddl_excess excess = DDL_EXCEEDS_NOTHING;
+    change.excess_out = &excess;
+    if (request->kind == METADATA_EXPLICIT && change.object.size > UNCHARGED_BYTES_MAX)
+        change.quota = quota_of_dictionary(session);
     change.held = session->schema;
     session->schema = NULL;
     holder->incarnation = owner.incarnation;
@@ -179,7 +108,7 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
     /* It is unknown whether the lock was stored, so it counts as not granted. */
     if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE;
     if (status != STATUS_OK && !had_object) holder->incarnation = 0;
-    return status;
+    return excess == DDL_EXCEEDS_NOTHING ? status : quota_refuse_dictionary(session, excess);
 }
 
 /* Removes the session's table locks from the dictionary. No other session removes the locks of a

@@ -1,6 +1,7 @@
 /* table_lock_private.h: the types and functions that the table lock files share.
  *
  *   table_lock_object.c   locks as objects of the dictionary, and waiting for them
+ *   table_lock_list.c     the index of the locks in the dictionary
  *   table_lock_gate.c     statements and commits pass the locks of other sessions
  *   table_lock_take.c     taking a lock, which waits for open transactions
  *   table_lock.c          LOCK TABLES, UNLOCK TABLES, and DDL under them
@@ -11,6 +12,7 @@
 #include "sql/query/table_lock.h"
 #include "sql/session/metadata_wait.h"
 
+#define TABLE_LOCK_PREFIX  "tablelock/" /* The names of the lock objects begin with this. */
 #define WAITING_FOR_COMMIT "Waiting for commit lock"
 
 /* How strictly a table lock excludes transactions. The values are stored in the dictionary. */
@@ -34,7 +36,7 @@ struct table_lock_owner {
 
 /* A session's request for table locks. */
 struct table_lock_request {
-    const struct table_access *tables;
+    const struct table_access *tables; /* A result of table_accesses_sort. */
     uint32_t table_count;
     enum metadata_lock_kind kind; /* METADATA_EXPLICIT or METADATA_DDL */
     enum lock_stage stage;
@@ -52,7 +54,6 @@ struct table_lock_request {
 
 /* The lock on one table, decoded from a session's dictionary object. */
 struct table_lock {
-    const struct table_lock *next;
     struct table_lock_owner owner;
     struct table_access access;
     uint8_t is_sealed;
@@ -79,10 +80,29 @@ struct table_lock_holder {
     bool was_blocked;
 };
 
-/* Returns the locks of all sessions in the newest dictionary. The list is valid until the fiber
- * waits. */
-const struct table_lock *table_locks_of(struct session *session);
-bool table_lock_is_own(const struct session *session, const struct table_lock *lock);
+/* Returns whether the newest dictionary has a lock of any session. */
+bool table_locks_exist(struct session *session);
+
+/* A search among the locks in the newest dictionary. It is valid until the fiber waits, and so are
+ * the names of the locks that it returns. */
+struct table_lock_search {
+    struct table_access access;
+    const struct schema *schema;
+    const struct lock_link *in_database; /* The lock objects that may overlap the access. */
+    const struct lock_link *certain;     /* The locks that conflict with it whatever they name. */
+};
+struct table_lock_search table_lock_search(struct session *session,
+                                           const struct table_access *access);
+/* Finds the next lock that conflicts with the access, and returns false after the last one. It
+ * skips the session's own locks, and finds only one of another session's locks on tables. */
+bool table_lock_next(const struct session *session, struct table_lock_search *search,
+                     struct table_lock *lock_out);
+/* Returns whether the lock `like` is still in the newest dictionary, and blocks the same statements
+ * as before. `wanted` is an access that conflicted with it. */
+bool table_lock_remains(struct session *session, const struct table_lock *like,
+                        const struct table_access *wanted);
+/* Returns the session's own locks, which are valid until the fiber waits. */
+struct metadata_objects table_lock_own_list(struct session *session);
 /* Returns the strongest mode in which the session has locked the table, or 0 if it has not. */
 uint8_t table_lock_own_mode(struct session *session, const struct table_access *access);
 

@@ -32,6 +32,7 @@
 #define SEAL_SHORT_COUNT   4u
 #define SEAL_DOUBLINGS_MAX 10u
 #define ANSWER_MS          1000
+#define SEARCH_WORK        4096 /* The cost of one search for locks, for waiter_count. */
 
 struct acquisition {
     struct session *session;
@@ -50,29 +51,35 @@ static const char *state_of(const struct acquisition *acquisition) {
 
 /* ---- obstacles ---- */
 
-static bool request_conflicts(const struct table_lock_request *request,
-                              const struct table_lock *lock) {
-    for (uint32_t i = 0; i < request->table_count; i++)
-        if (table_accesses_conflict(&request->tables[i], &lock->access)) return true;
-    return false;
-}
-
 static bool owner_is_lower(struct table_lock_owner a, struct table_lock_owner b) {
     return a.incarnation != b.incarnation ? a.incarnation < b.incarnation
                                           : a.session_id < b.session_id;
 }
 
-/* Returns the lock of another session that conflicts with the request, or NULL. Of several, it
- * returns the one whose owner sorts first. Once the session has stored its own request in the
- * dictionary, it ignores other requests that are only waiting (LOCK_QUEUED). */
-static const struct table_lock *conflicting_lock(const struct acquisition *acquisition) {
+/* A lock of another session, and the requested access with which it conflicts. */
+struct conflict {
+    const struct table_access *wanted; /* NULL if there is no conflict. */
+    struct table_lock lock;            /* It has the names of `wanted`, which outlast a wait. */
+};
+
+/* Finds the lock of another session that conflicts with the request. Of several, it finds the one
+ * whose owner sorts first. Once the session has stored its own request in the dictionary, it
+ * ignores other requests that are only waiting (LOCK_QUEUED). A long search yields, and then
+ * continues in a newer dictionary. That version still has every earlier lock that is in force. */
+static struct conflict conflict_find(const struct acquisition *acquisition) {
     struct session *session = acquisition->session;
-    const struct table_lock *conflict = NULL;
-    for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next) {
-        if (!lock->is_sealed && session->table_locks->incarnation != 0) continue;
-        if (table_lock_is_own(session, lock) || !request_conflicts(acquisition->request, lock))
-            continue;
-        if (conflict == NULL || owner_is_lower(lock->owner, conflict->owner)) conflict = lock;
+    struct conflict conflict = {0};
+    for (uint32_t i = 0; i < acquisition->request->table_count; i++) {
+        const struct table_access *wanted = &acquisition->request->tables[i];
+        if (i > 0) waiter_count(session->waiter, SEARCH_WORK);
+        struct table_lock_search search = table_lock_search(session, wanted);
+        for (struct table_lock lock; table_lock_next(session, &search, &lock);) {
+            if (!lock.is_sealed && session->table_locks->incarnation != 0) continue;
+            if (conflict.wanted != NULL && !owner_is_lower(lock.owner, conflict.lock.owner))
+                continue;
+            lock.access = (struct table_access){wanted->database, wanted->table, lock.access.mode};
+            conflict = (struct conflict){wanted, lock};
+        }
     }
     return conflict;
 }
@@ -154,11 +161,15 @@ static enum status poll_shards(struct acquisition *acquisition, enum branch_sear
 /* ---- the steps ---- */
 
 static enum status wait_for_conflicting_locks(struct acquisition *acquisition) {
+    struct session *session = acquisition->session;
     enum status status = STATUS_OK;
-    for (const struct table_lock *conflict;
-         status == STATUS_OK && (conflict = conflicting_lock(acquisition)) != NULL;)
-        status = table_wait_for(acquisition->session, &acquisition->wait, conflict);
-    metadata_wait_set_blocker(acquisition->session, 0);
+    while (status == STATUS_OK) {
+        const struct conflict conflict = conflict_find(acquisition);
+        if (conflict.wanted == NULL) break;
+        while (status == STATUS_OK && table_lock_remains(session, &conflict.lock, conflict.wanted))
+            status = table_wait_for(session, &acquisition->wait, &conflict.lock);
+    }
+    metadata_wait_set_blocker(session, 0);
     return status;
 }
 
@@ -180,9 +191,10 @@ static enum status seal(struct acquisition *acquisition) {
     while (status == STATUS_OK) {
         /* If two sessions request conflicting locks at once, the one that sorts later backs off
          * (TABLE-LOCK-TAKE-1). */
-        const struct table_lock *conflict = conflicting_lock(acquisition);
-        if (conflict != NULL && owner_is_lower(conflict->owner, own)) return STATUS_LOCK_NOWAIT;
-        status = conflict != NULL ? STATUS_LOCK_NOWAIT : poll_daemons(acquisition, UINT32_MAX);
+        const struct conflict conflict = conflict_find(acquisition);
+        bool has_conflict = conflict.wanted != NULL;
+        if (has_conflict && owner_is_lower(conflict.lock.owner, own)) return STATUS_LOCK_NOWAIT;
+        status = has_conflict ? STATUS_LOCK_NOWAIT : poll_daemons(acquisition, UINT32_MAX);
         /* The shards are polled after the SQL daemons, because XA PREPARE hands a transaction over
          * from its session to the shards. In the other order both polls could miss it
          * (TABLE-LOCK-TAKE-2). */
@@ -260,8 +272,12 @@ static bool holds_all(struct session *session, const struct ddl_lock *lock) {
  * must then check its change against the newer dictionary. The lock stays for that retry, unless
  * other DDL has changed the table first. */
 enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock) {
-    struct table_lock_request request = {.tables = lock->tables,
-                                         .table_count = lock->table_count,
+    struct table_access *tables =
+        arena_array(session->frame->arena, struct table_access, lock->table_count);
+    memcpy(tables, lock->tables, lock->table_count * sizeof *tables);
+    struct table_lock_request request = {.tables = tables,
+                                         .table_count =
+                                             table_accesses_sort(tables, lock->table_count),
                                          .kind = METADATA_DDL,
                                          .stage = LOCK_SEALED,
                                          .is_online = lock->kind == DDL_LOCK_ONLINE};

@@ -10,6 +10,7 @@ sources = files(
     'spill_quota.c',
     'stage.c',
     'switch.c',
+    'table_access.c',
     'table_use.c',
     'tally.c',
     'user_variable.c',

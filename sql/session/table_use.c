@@ -4,17 +4,6 @@
 #include "base/grow.h"
 #include "sql/session/session.h"
 
-bool table_accesses_conflict(const struct table_access *a, const struct table_access *b) {
-    if (a->mode != TABLE_LOCK_WRITE && b->mode != TABLE_LOCK_WRITE) return false;
-    return a->mode == TABLE_LOCK_ALL_READ || b->mode == TABLE_LOCK_ALL_READ ||
-           table_access_overlaps(a, b);
-}
-
-struct table_access table_access_copy(const struct table_access *access, struct arena *arena) {
-    return (struct table_access){arena_copy(arena, access->database),
-                                 arena_copy(arena, access->table), access->mode};
-}
-
 /* ---- names ---- */
 
 static void append_u32(struct buffer *out, uint32_t value) {
@@ -89,12 +78,11 @@ static bool use_conflicts(const struct schema *schema, const struct table_uses *
                           const struct table_use *use, const struct table_use_question *question) {
     struct table_access used;
     if (!table_use_access(schema, uses, use, &used)) return false;
-    for (uint32_t i = 0; i < question->lock_count; i++) {
-        const struct table_access *lock = &question->locks[i];
-        if (lock->mode == TABLE_LOCK_ALL_READ && !uses->is_writing) continue;
-        if (table_accesses_conflict(lock, &used)) return true;
-    }
-    return false;
+    if (question->lock_count == 1 && question->locks[0].mode == TABLE_LOCK_ALL_READ)
+        return uses->is_writing && used.mode == TABLE_LOCK_WRITE;
+    const struct table_access *lock =
+        table_accesses_find(question->locks, question->lock_count, &used);
+    return lock != NULL && table_accesses_conflict(lock, &used);
 }
 
 bool table_use_exists(const struct sql_server *server, const struct table_use_question *question) {

@@ -7,33 +7,10 @@
 #ifndef SQL_SESSION_TABLE_USE_H
 #define SQL_SESSION_TABLE_USE_H
 
-#include "base/arena.h"
-#include "base/bytes.h"
+#include "sql/session/table_access.h"
 
 struct schema;
 struct sql_server;
-
-/* The modes of a table lock. The values are stored in the dictionary. */
-enum table_lock_mode { TABLE_LOCK_READ = 1, TABLE_LOCK_WRITE = 2, TABLE_LOCK_ALL_READ = 3 };
-
-/* A table, view or stored routine that a statement wants to read, write or lock. An empty `table`
- * stands for all objects of the database. Both names are empty with TABLE_LOCK_ALL_READ, the global
- * read lock. A routine's name is a zero byte and its routine_key, which no table's name can be. */
-struct table_access {
-    struct slice database, table;
-    enum table_lock_mode mode;
-};
-
-/* Returns whether the two accesses name a common table. Neither may be a TABLE_LOCK_ALL_READ. */
-static inline bool table_access_overlaps(const struct table_access *a,
-                                         const struct table_access *b) {
-    return slice_equal(a->database, b->database) &&
-           (a->table.size == 0 || b->table.size == 0 || slice_equal(a->table, b->table));
-}
-
-/* Returns whether two sessions cannot have both accesses at once. */
-bool table_accesses_conflict(const struct table_access *a, const struct table_access *b);
-struct table_access table_access_copy(const struct table_access *access, struct arena *arena);
 
 /* The use of a view or stored routine has this bit in its table_id. The other bits are the offset
  * of its name in table_uses.names. */
@@ -70,7 +47,7 @@ bool table_uses_have_table(const struct table_uses *uses);
 /* A search for open transactions that block the table locks `locks`. It considers only the tables
  * that they began to use before the dictionary version `before_version`. */
 struct table_use_question {
-    const struct table_access *locks;
+    const struct table_access *locks; /* A result of table_accesses_sort. */
     uint32_t lock_count;
     uint32_t before_version;
     /* The tables that the requesting session uses itself, which are ignored, or NULL. */

@@ -77,7 +77,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     map_open(&server->sessions_by_id, options->source);
     variable_store_open(&server->globals, &server->arena);
     server->persisted = persisted_list_open(&server->arena);
-    server->table_locks = table_lock_list_open(&server->arena, options->source);
+    server->table_locks = table_lock_list_open(&server->arena, options->source, options->seed);
     server->plans = plan_cache_open(&server->arena, options->source, random_u64(&server->random));
     server->accounts = account_list_open(&server->arena, options->source);
     server->limits = limit_list_open(&server->arena, options->source, random_u64(&server->random));
