@@ -171,6 +171,7 @@ struct schema_run {
     struct run_shard *shards;
     uint32_t shard_count;
     bool is_active;
+    bool has_met_busy;  /* A shard has answered that it cannot accept an item yet. */
     enum status failed; /* A shard's refusal that a retry would not change, or STATUS_OK. */
 };
 
@@ -195,6 +196,8 @@ struct changes {
     /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
     bool is_fence_due;
     uint32_t drop_table_id; /* The table whose rows the shards are dropping, or 0. */
+    /* The place of the current pass in the map of drops, and when the next pass may begin. */
+    uint64_t drop_cursor, drop_again_us;
     uint64_t request_sequence;
     /* The number of dictionary transfers that this controller process has started. */
     uint32_t transfer_count;

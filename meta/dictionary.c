@@ -14,7 +14,8 @@
  *   (DICTIONARY-3) An account starts another job only while it has fewer jobs than there are free
  *       slots. One account thus gets at most half of the slots.
  *   (DICTIONARY-4) The shards delete a dropped table's rows once no statement uses the table. The
- *       reply to the DROP does not wait for that.
+ *       reply to the DROP does not wait for that. A drop that a shard cannot make yet is put off,
+ *       because an open transaction could otherwise keep all dropped tables in memory.
  *   (DICTIONARY-5) A request is removed from the queue when it is cancelled or times out.
  *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
  *       the request arrives later.
@@ -37,6 +38,8 @@
 /* A job with a larger definition than this starts only while the running jobs hold less than
  * DEFINITION_BYTES_MAX. That bounds the controller's memory, and never delays an ordinary table. */
 #define JOB_SMALL_BYTES (128 * KIB)
+/* The pause between two passes over the dropped tables whose rows could not be deleted yet. */
+#define DROP_PAUSE_US 20000
 
 void dictionary_open(struct controller *controller) {
     struct changes *changes = &controller->changes;
@@ -366,20 +369,32 @@ static void drop_begin(struct controller *controller, const struct meta_drop *dr
     changes->drop_table_id = drop->table_id;
 }
 
-static void drop_work(struct controller *controller) {
+/* Begins the next drop of the current pass whose table no statement uses. A change of the map may
+ * make a pass skip a drop, which the next pass then finds. */
+static void drop_begin_next(struct controller *controller) {
     struct changes *changes = &controller->changes;
-    if (changes->drop_table_id == 0) {
-        uint64_t cursor = 0;
-        for (const struct meta_drop *drop;
-             (drop = map_next(&controller->state.dictionary.drops, &cursor, NULL)) != NULL;) {
-            if (!members_have_left(controller, drop->version, &drop->table_id, 1) ||
-                !members_have_left(controller, drop->version, drop->index_tables,
-                                   drop->index_table_count))
-                continue;
+    const struct map *drops = &controller->state.dictionary.drops;
+    if (drops->count == 0 || controller->now_us < changes->drop_again_us) return;
+    for (const struct meta_drop *drop;
+         (drop = map_next(drops, &changes->drop_cursor, NULL)) != NULL;) {
+        if (members_have_left(controller, drop->version, &drop->table_id, 1) &&
+            members_have_left(controller, drop->version, drop->index_tables,
+                              drop->index_table_count)) {
             drop_begin(controller, drop);
-            break;
+            return;
         }
     }
+    changes->drop_cursor = 0;
+    changes->drop_again_us = controller->now_us + DROP_PAUSE_US;
+}
+
+static void drop_work(struct controller *controller) {
+    struct changes *changes = &controller->changes;
+    if (changes->drop_table_id != 0 && changes->drop_run.has_met_busy) {
+        changes->drop_table_id = 0;
+        changes->drop_run.is_active = false;
+    }
+    if (changes->drop_table_id == 0) drop_begin_next(controller);
     run_work(controller, &changes->drop_run);
 }
 
@@ -505,6 +520,8 @@ void dictionary_on_peer(struct controller *controller, const struct peer *peer) 
 uint64_t dictionary_deadline(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     uint64_t at_us = MIN(run_deadline(&changes->drop_run), run_deadline(&changes->fence_run));
+    if (changes->drop_table_id == 0 && controller->state.dictionary.drops.count > 0)
+        at_us = MIN(at_us, changes->drop_again_us);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
         const struct running_job *running = &changes->jobs[slot];
         at_us = MIN(at_us, run_deadline(&running->run));

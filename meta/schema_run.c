@@ -29,6 +29,7 @@ void run_begin(struct controller *controller, struct schema_run *run, uint32_t m
     run->item_count = run->item_capacity = run->shard_count = 0;
     run->failed = STATUS_OK;
     run->is_active = true;
+    run->has_met_busy = false;
     run->shards = arena_array(&run->run_arena, struct run_shard, placement->shard_count);
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         uint16_t shard = placement->shards[i].shard;
@@ -146,6 +147,7 @@ bool run_on_done(struct controller *controller, struct schema_run *run,
         struct run_shard *shard = &run->shards[i];
         if (shard->request_id != request_id) continue;
         enum status status = (enum status)message->done.status;
+        run->has_met_busy |= status == STATUS_BUSY;
         shard->request_id = 0;
         shard->again_us = controller->now_us;
         if (status == STATUS_OK || status == STATUS_END)
