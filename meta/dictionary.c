@@ -35,9 +35,11 @@
 /* How long a DDL request from a session with a table lock waits for a running schema change. The
  * time is short because that change may itself be waiting for the lock (DICTIONARY-8). */
 #define LOCKED_QUEUE_US 100000
-/* A job with a larger definition than this starts only while the running jobs hold less than
- * DEFINITION_BYTES_MAX. That bounds the controller's memory, and never delays an ordinary table. */
+/* A job with a larger definition than JOB_SMALL_BYTES starts only while its account's jobs hold
+ * fewer bytes than are left of JOBS_BYTES_MAX. That bounds the controller's memory, leaves room for
+ * other accounts, and never delays an ordinary table. */
 #define JOB_SMALL_BYTES (128 * KIB)
+#define JOBS_BYTES_MAX  (4 * (uint64_t)DEFINITION_BYTES_MAX)
 /* The pause between two passes over the dropped tables whose rows could not be deleted yet. */
 #define DROP_PAUSE_US 20000
 
@@ -239,14 +241,16 @@ static bool job_has_room(const struct controller *controller, const struct ddl *
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     const struct meta_table *table = dictionary_table(dictionary, ddl->database, ddl->name);
     size_t size = MAX(ddl->definition.size, table == NULL ? 0 : table->definition_bytes.size);
-    uint64_t owner_hash = hash_bytes(ddl->owner), bytes = 0;
+    uint64_t owner_hash = hash_bytes(ddl->owner), bytes = 0, own_bytes = 0;
     uint32_t own_count = 0;
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
         const struct running_job *running = &controller->changes.jobs[slot];
-        own_count += running->job.kind != 0 && running->owner_hash == owner_hash;
         bytes += dictionary->jobs[slot].size;
+        if (running->job.kind == 0 || running->owner_hash != owner_hash) continue;
+        own_count++;
+        own_bytes += dictionary->jobs[slot].size;
     }
-    if (size > JOB_SMALL_BYTES && bytes >= DEFINITION_BYTES_MAX) return false;
+    if (size > JOB_SMALL_BYTES && bytes + own_bytes >= JOBS_BYTES_MAX) return false;
     return own_count < META_JOBS_MAX - dictionary->job_count;
 }
 
