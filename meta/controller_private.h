@@ -185,6 +185,7 @@ struct changes {
     struct list answers;
     struct running_job *jobs; /* One for each of the META_JOBS_MAX slots (meta/job_private.h). */
     uint32_t turn; /* The slot that is served first in the next decision, or else the queue. */
+    struct running_job *deciding; /* The job whose step the current decision has, or NULL. */
     /* For each hash of a name, the last dictionary version that may have changed it (CLAIM-2). */
     uint32_t name_versions[NAME_VERSION_COUNT];
     /* Maps the key of a database to the last version that has changed one of its names (CLAIM-4).
@@ -222,7 +223,7 @@ void dictionary_decide(struct controller *controller, struct decision *decision)
 /* Called after a decision that changed the dictionary has been applied to the in-memory state. */
 void dictionary_on_decided(struct controller *controller);
 /* Fails the requests of a decision that the system shard could not store. Returns whether there
- * were any. */
+ * were any. A job that has not committed rolls back (JOB-5). */
 bool dictionary_on_refused(struct controller *controller, enum status status);
 /* Called while the system shard does not answer. Ends the waits of the running jobs' requesters,
  * and of the requests that arrived before `since_us`. */

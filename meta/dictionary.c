@@ -545,6 +545,7 @@ uint64_t dictionary_deadline(const struct controller *controller) {
 static bool slot_decide(struct controller *controller, uint32_t slot, struct decision *decision) {
     struct running_job *running = &controller->changes.jobs[slot];
     if (running->job.kind == 0 || !job_decide(controller, running, decision)) return false;
+    controller->changes.deciding = running;
     claims_note_change(controller, &running->claims, decision->dictionary_version);
     return true;
 }
@@ -552,6 +553,7 @@ static bool slot_decide(struct controller *controller, uint32_t slot, struct dec
 /* The jobs and the queue take turns, so that none of them starves. */
 void dictionary_decide(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
+    changes->deciding = NULL;
     drop_decide(controller, decision);
     for (uint32_t i = 0; i <= META_JOBS_MAX; i++) {
         uint32_t turn = changes->turn;
@@ -582,6 +584,8 @@ void dictionary_on_decided(struct controller *controller) {
 }
 
 bool dictionary_on_refused(struct controller *controller, enum status status) {
+    struct running_job *running = controller->changes.deciding;
+    if (running != NULL && !job_alter_is_settled(&running->job)) running->refusal = status;
     bool has_some = false;
     LIST_EACH(link, &controller->changes.queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);

@@ -27,6 +27,8 @@
  *       transactions and running statements. If the step is not published yet, the shards get the
  *       previous definition back at once (SCHEMA_REVERT). Otherwise the following steps undo the
  *       change. The requester gets its reply as soon as the rollback is decided.
+ *   (JOB-5) A job rolls back if the system shard cannot store a step up to its commit. That step
+ *       may rewrite many child tables, so repeating it would delay all other changes.
  */
 #include "meta/job_private.h"
 
@@ -205,6 +207,7 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
     job_derive(controller, running);
     if (is_other_job) running->owner_hash = 0;
     running->fill_answer = 0;
+    running->refusal = STATUS_OK;
     running->since_us = controller->now_us;
     if (is_other_job) running->given_up = STATUS_OK;
     if (is_other_job || running->job.kind == 0) running->request.request_id = 0;
@@ -303,6 +306,7 @@ uint64_t job_timeout_at(const struct running_job *running) {
 enum status job_given_up(const struct controller *controller, const struct running_job *running) {
     if (job_alter_is_settled(&running->job)) return STATUS_OK;
     if (running->given_up != STATUS_OK) return running->given_up;
+    if (running->refusal != STATUS_OK) return running->refusal;
     if (running->needs_requester && !job_requester_is_live(controller, &running->job))
         return STATUS_ABORTED;
     return controller->now_us >= job_timeout_at(running) ? STATUS_TIMEOUT : STATUS_OK;
@@ -312,7 +316,7 @@ enum status job_given_up(const struct controller *controller, const struct runni
  * rolls back after a refusal or a cancellation. */
 static bool job_decide_shards(struct controller *controller, struct running_job *running,
                               struct decision *decision) {
-    enum status status = running->run.failed;
+    enum status status = running->refusal != STATUS_OK ? running->refusal : running->run.failed;
     /* The step relies on the requesting session's table lock to keep transactions away. That lock
      * is gone if its SQL daemon has died, so abort. */
     if (running->job.holds_lock && !job_requester_is_live(controller, &running->job))

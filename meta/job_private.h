@@ -77,6 +77,7 @@ struct running_job {
      * It is DDL_FILLED for success, DDL_UNFILLABLE for failure, or 0 for none yet. */
     uint8_t fill_answer;
     enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
+    enum status refusal;  /* Why the system shard could not store the next step, or OK (JOB-5). */
     uint64_t since_us;    /* When the current phase of the job began. */
     /* How long a phase may wait for other sessions, in seconds. 0 means no limit. */
     uint32_t wait_s;

@@ -193,7 +193,7 @@ void rebuild_switch(struct controller *controller, struct running_job *running,
 
 static bool decide_shards(struct controller *controller, struct running_job *running,
                           struct decision *decision) {
-    enum status failed = running->run.failed;
+    enum status failed = running->refusal != STATUS_OK ? running->refusal : running->run.failed;
     if (failed == STATUS_OK && !run_is_done(&running->run)) {
         bool is_killed =
             running->fill_answer == DDL_UNFILLABLE && running->job.step != REBUILD_THAW;
@@ -212,8 +212,10 @@ bool rebuild_decide(struct controller *controller, struct running_job *running,
     if (running->is_online_rebuild) return rebuild_online_decide(controller, running, decision);
     if (running->job.phase == JOB_SHARDS) return decide_shards(controller, running, decision);
     if (running->job.step == EXCHANGE_SETTLE) return exchange_settle(controller, running, decision);
-    if (running->fill_answer == DDL_UNFILLABLE) {
-        give_up(controller, running, decision, STATUS_CANCELLED);
+    enum status failed =
+        running->fill_answer == DDL_UNFILLABLE ? STATUS_CANCELLED : running->refusal;
+    if (failed != STATUS_OK) {
+        give_up(controller, running, decision, failed);
         return true;
     }
     if (!job_requester_is_live(controller, &running->job)) {

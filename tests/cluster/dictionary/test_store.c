@@ -263,6 +263,40 @@ Test(dictionary_store, a_full_shard_refuses_growth_but_takes_a_drop) {
     test_cluster_close(world);
 }
 
+/* Makes the system shard refuse every write of a table that has the index `more`. It gets a piece
+ * with a name that is too long, because a full shard would refuse the rollback too. */
+static bool refuse_new_index(struct test_cluster *world, const struct message *message) {
+    static const uint8_t long_name[DICTIONARY_NAME_BYTES_MAX + 1];
+    if (message->header.kind != MESSAGE_DICTIONARY_WRITE) return false;
+    struct reader pieces = reader_of(message->dictionary_write.pieces);
+    for (struct pack_piece piece; unpack_piece(&pieces, &piece);) {
+        if (!slice_equal(slice_part(piece.name, 0, 6), SLICE_LITERAL("table/")) ||
+            memmem(piece.bytes.data, piece.bytes.size, "more", 4) == NULL)
+            continue;
+        struct buffer refused = buffer_of(world->drops_argument);
+        pack_piece(&refused, &(struct pack_piece){.name = slice_of(long_name, sizeof long_name)});
+        ((struct message *)(uintptr_t)message)->dictionary_write.pieces = buffer_slice(&refused);
+    }
+    return false;
+}
+
+static void add_refused_index(struct test_cluster_fiber *fiber) {
+    struct test_cluster *world = fiber->argument;
+    world->drops = refuse_new_index;
+    world->drops_argument = &fiber->arena;
+    CHECK(test_cluster_add_index(fiber, "t", "more", TEST_CLUSTER_PLAIN) == STATUS_TOO_LARGE);
+    world->drops = NULL;
+    CHECK(test_cluster_table(fiber->cluster, "t")->definition->index_count == 2);
+    CHECK(test_cluster_add_index(fiber, "t", "more", TEST_CLUSTER_PLAIN) == STATUS_OK);
+}
+
+Test(dictionary_store, a_job_whose_step_cannot_be_stored_rolls_back) {
+    struct test_cluster *world = world_open(&single);
+    test_cluster_call(world, SQL, add_refused_index, world);
+    test_cluster_call(world, SQL, expect_row, NULL);
+    test_cluster_close(world);
+}
+
 Test(dictionary_store, the_history_keeps_only_the_newest_statements) {
     enum { SIZE = DICTIONARY_STATEMENT_BYTES_MAX };
     struct test_cluster *world = world_open(&single);
