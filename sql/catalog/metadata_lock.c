@@ -301,10 +301,11 @@ static void add_object(struct info_row *row, const struct metadata_lock *lock) {
 /* Returns whether a schema change has begun under this lock. The lock then excludes no statement
  * any more, so only the change is shown. */
 static bool has_lapsed(const struct session_locks *session, const struct metadata_lock *lock) {
-    for (uint32_t i = 0; i < session->lock_count && lock->kind == METADATA_DDL; i++)
-        if (session->locks[i].kind == METADATA_CHANGE && !lock->is_pending &&
-            table_access_overlaps(&session->locks[i].object, &lock->object))
-            return true;
+    if (lock->kind != METADATA_DDL || lock->is_pending) return false;
+    /* put_session lists the changes last. */
+    for (uint32_t i = session->lock_count; i > 0 && session->locks[i - 1].kind == METADATA_CHANGE;
+         i--)
+        if (table_access_overlaps(&session->locks[i - 1].object, &lock->object)) return true;
     return false;
 }
 

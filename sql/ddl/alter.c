@@ -17,6 +17,8 @@
 #include "sql/ddl/alter.h"
 #include "sql/catalog/privilege.h"
 
+#define COMPARE_WORK 16 /* The cost of comparing two names, for waiter_count. */
+
 static enum status unsupported(struct ddl_alter *alter, const char *what) {
     return diagnostics_unsupported(alter->table.diagnostics, what);
 }
@@ -295,6 +297,16 @@ static enum status column_extras(struct ddl_alter *alter, const struct ast_colum
     return status;
 }
 
+/* An action searches the columns or constraints by name, and a statement may have any number of
+ * actions. So it yields between them, and notices a KILL. */
+static enum status alter_yield(struct ddl_alter *alter) {
+    const struct ddl_table *table = &alter->table;
+    struct waiter *waiter = table->session->waiter;
+    waiter_count(waiter, COMPARE_WORK * (1 + (uint64_t)table->column_count + table->check_count));
+    return waiter_must_stop(waiter) ? diagnostics_status(table->diagnostics, STATUS_CANCELLED)
+                                    : STATUS_OK;
+}
+
 static enum status alter_actions(struct ddl_alter *alter, const struct ast_alters *actions) {
     enum status status = STATUS_OK;
     for (uint32_t pass = 0; pass < PASS_COUNT; pass++) {
@@ -304,7 +316,8 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
         if (pass == PASS_KEYS && status == STATUS_OK) status = ddl_checks_keep(alter);
         for (uint32_t i = 0; i < actions->count && status == STATUS_OK; i++) {
             const struct ast_alter *action = &actions->items[i];
-            if (pass_of(action) == pass) status = alter_apply(alter, action);
+            status = alter_yield(alter);
+            if (status == STATUS_OK && pass_of(action) == pass) status = alter_apply(alter, action);
             bool has_column = action->kind == AST_ALTER_ADD_COLUMN ||
                               action->kind == AST_ALTER_MODIFY_COLUMN ||
                               action->kind == AST_ALTER_CHANGE_COLUMN;

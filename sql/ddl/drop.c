@@ -14,9 +14,8 @@
 #include "sql/query/query.h"
 
 #define ATTEMPTS_MAX 100
-/* The limit on the "old TO new" pairs of one RENAME TABLE. Each is compared with all others without
- * yielding to other fibers. */
-#define RENAME_PAIRS_MAX 1024
+/* The cost of resolving a name, for waiter_count. */
+#define RESOLVE_WORK 512
 
 static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
                                    struct slice database, struct slice name) {
@@ -54,6 +53,7 @@ enum status ddl_check_distinct(struct session *session, const struct ast_names *
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
         struct ast_name *name = &names->items[i];
         struct buffer key = buffer_of(arena);
+        waiter_count(session->waiter, RESOLVE_WORK);
         quote_name(&key, name->schema.size > 0 ? name->schema : session->frame->database);
         buffer_append_byte(&key, '.');
         buffer_append(&key, name->object);
@@ -148,6 +148,7 @@ static enum status drop_once(struct session *session, const struct ast_drop *dro
     struct drop_target *targets = arena_array(arena, struct drop_target, names->count);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
+        waiter_count(session->waiter, RESOLVE_WORK);
         status = resolve_target(session, drop, &names->items[i], &targets[i]);
         if (targets[i].temporary == NULL && !targets[i].is_stored)
             append_name(&missing, targets[i].database, names->items[i].object);
@@ -392,9 +393,6 @@ static enum status rename_once(struct session *session, const struct ast_rename 
 }
 
 enum status ddl_rename_table_run(struct session *session, const struct ast_statement *statement) {
-    if (statement->rename->from.count > RENAME_PAIRS_MAX)
-        return diagnostics_unsupported_count(session->frame->diagnostics, RENAME_PAIRS_MAX,
-                                             "renames in one RENAME TABLE");
     enum status status;
     do status = rename_once(session, statement->rename);
     while (status == STATUS_OLD_SCHEMA);

@@ -13,6 +13,8 @@
 #include "base/grow.h"
 #include "sql/catalog/privilege.h"
 
+#define COMPARE_WORK 16 /* The fixed cost of comparing two names, for waiter_count. */
+
 /* ---- adding and dropping ---- */
 
 int32_t ddl_foreign_key_find(const struct ddl_table *table, struct slice name) {
@@ -181,6 +183,7 @@ const struct table *ddl_referring_table(struct session *session, struct slice da
         bool stays =
             !(slice_equal(definition->database, database) && slice_equal(definition->name, name));
         for (uint32_t n = 0; leaving != NULL && n < leaving->count && stays; n++) {
+            waiter_count(session->waiter, leaving->items[n].object.size + COMPARE_WORK);
             struct slice other = leaving->items[n].schema;
             if (other.size == 0) other = session->frame->database;
             stays = !(slice_equal(other, definition->database) &&

@@ -168,15 +168,15 @@ static enum status pass_rename(struct session *session, const struct ast_rename 
 
 static enum status pass_alter(struct session *session, const struct ast_alter_table *alter) {
     enum status status = pass_name(session, &alter->table, TABLE_LOCK_WRITE);
+    struct ast_names to = {0}; /* Only the last RENAME TO takes effect. */
     for (uint32_t i = 0; i < alter->actions.count && status == STATUS_OK; i++) {
         struct ast_alter *action = &alter->actions.items[i];
         if (action->kind == AST_ALTER_EXCHANGE_PARTITION)
             status = pass_name(session, &action->table, TABLE_LOCK_WRITE);
-        if (action->kind != AST_ALTER_RENAME_TABLE) continue;
-        const struct ast_names to = {.items = &action->table, .count = 1};
-        status = own_widen(session, &to);
+        if (action->kind == AST_ALTER_RENAME_TABLE)
+            to = (struct ast_names){.items = &action->table, .count = 1};
     }
-    return status;
+    return status == STATUS_OK && to.count > 0 ? own_widen(session, &to) : status;
 }
 
 /* Waits while another session holds FLUSH TABLES WITH READ LOCK. The access has no table name, so

@@ -8,6 +8,10 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 
+/* The limit on the "old TO new" pairs of one RENAME TABLE. It is checked before the table locks,
+ * because they and the statement compare each pair with all others without yielding. */
+#define RENAME_PAIRS_MAX 1024
+
 enum status needs_nothing(struct session *session, const struct ast_statement *statement) {
     (void)session, (void)statement;
     return STATUS_OK;
@@ -150,6 +154,9 @@ enum status needs_for_drop(struct session *session, const struct ast_statement *
 enum status needs_for_rename_table(struct session *session, const struct ast_statement *statement) {
     const struct ast_rename *rename = statement->rename;
     enum status status = STATUS_OK;
+    if (rename->from.count > RENAME_PAIRS_MAX)
+        return diagnostics_unsupported_count(session->frame->diagnostics, RENAME_PAIRS_MAX,
+                                             "renames in one RENAME TABLE");
     for (uint32_t i = 0; i < rename->from.count && status == STATUS_OK; i++) {
         status = on_stored(session, PRIVILEGE(ALTER) | PRIVILEGE(DROP), &rename->from.items[i]);
         if (status == STATUS_OK)
