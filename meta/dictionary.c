@@ -162,7 +162,6 @@ static uint64_t pending_request_yields_at(const struct pending_request *pending_
 static void job_attach(struct running_job *running, const struct message *request) {
     running->request = request->header;
     running->wait_s = request->ddl.wait_s;
-    running->owner_hash = hash_bytes(request->ddl.owner);
 }
 
 static bool header_is_older(const struct message_header *header,
@@ -246,7 +245,7 @@ static bool job_has_room(const struct controller *controller, const struct ddl *
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
         const struct running_job *running = &controller->changes.jobs[slot];
         bytes += dictionary->jobs[slot].size;
-        if (running->job.kind == 0 || running->owner_hash != owner_hash) continue;
+        if (running->job.kind == 0 || running->job.owner_hash != owner_hash) continue;
         own_count++;
         own_bytes += dictionary->jobs[slot].size;
     }

@@ -40,7 +40,7 @@
 
 static struct slice job_encode(const struct job *job, struct arena *arena) {
     size_t size =
-        96 + job->rename.size + job->current.size + job->target.size + job->partitioned.size;
+        104 + job->rename.size + job->current.size + job->target.size + job->partitioned.size;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_u8(&writer, job->kind);
     writer_u8(&writer, job->phase);
@@ -62,6 +62,7 @@ static struct slice job_encode(const struct job *job, struct arena *arena) {
     writer_u8(&writer, job->confirms);
     writer_u8(&writer, job->is_committed);
     writer_slice(&writer, job->rename);
+    writer_u64(&writer, job->owner_hash);
     CHECK(!writer.failed);
     return writer_written(&writer);
 }
@@ -98,6 +99,7 @@ static void job_decode(struct slice bytes, uint16_t slot, struct job *job_out) {
         job_out->is_committed = reader_u8(&reader);
         job_out->rename = reader_slice(&reader);
     }
+    if (reader_left(&reader) > 0) job_out->owner_hash = reader_u64(&reader);
     CHECK(!reader.failed); /* The controller encoded the job itself. */
 }
 
@@ -205,7 +207,6 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
     running->run.is_active = false;
     running->is_ready = running->is_fill_requested = false;
     job_derive(controller, running);
-    if (is_other_job) running->owner_hash = 0;
     running->fill_answer = 0;
     running->refusal = STATUS_OK;
     running->since_us = controller->now_us;

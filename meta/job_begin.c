@@ -1,5 +1,6 @@
 /* job_begin.c: validates CREATE, TRUNCATE and ALTER TABLE requests, and builds the first step of
  * their schema change job (job.c). */
+#include "base/hash.h"
 #include "meta/job_private.h"
 #include "row/table/object_name.h"
 
@@ -31,6 +32,7 @@ struct job job_open(const struct decision *decision, const struct message *reque
                         .holds_lock = request->ddl.holds_lock,
                         .confirms = request->ddl.confirms,
                         .rename = request->ddl.rename,
+                        .owner_hash = hash_bytes(request->ddl.owner),
                         .node = request->header.from_node,
                         .incarnation = request->header.from_incarnation};
 }

@@ -56,6 +56,7 @@ struct job {
     uint8_t confirms;     /* The job commits only after the requester's DDL_FILLED (wire/meta.h). */
     uint8_t is_committed; /* The step ALTER_COMMIT is published, so the job cannot fail any more. */
     struct slice rename;  /* The struct pack_rename of RENAME TO until the commit, or empty. */
+    uint64_t owner_hash;  /* Identifies the requesting account, or is 0 if that is not known. */
 };
 
 /* A job and the controller's volatile knowledge of its progress. */
@@ -85,7 +86,6 @@ struct running_job {
     /* The tables whose outdated definitions must not be in use when the next step begins. */
     uint32_t *drained_ids;
     uint32_t drained_count;
-    uint64_t owner_hash; /* Identifies the requesting account, or is 0 if that is not known. */
     /* The key of the job's table and the quota that its final definition needs (OWNER-4). */
     struct slice reserved_key;
     uint64_t reserved_bytes;
