@@ -45,6 +45,7 @@ live_tests = {
     'security/fuzz': ['extended'],
     'security/hardening': [],
     'security/hostile_clients': ['extended'],
+    'security/hostile_ddl': ['extended'],
     'security/local_users': [],
     'security/logins': [],
     'security/privileges': [],
