@@ -92,11 +92,11 @@ static enum status rename_one(const struct ddl_run *run, struct renames *renames
     struct renamed from = {NULL, rename->database, rename->name};
     struct renamed to = {NULL, rename->new_database, rename->new_name};
     struct renamed *place, *taken;
-    if (rename->name.size == 0) /* This entry renames only an object, such as a view. */
-        return rename_find(run, renames, &to, &taken) != NULL ? STATUS_DUPLICATE : STATUS_OK;
+    /* As in MySQL, a new name that is taken is reported before an old name that is missing. */
+    if (rename_find(run, renames, &to, &taken) != NULL) return STATUS_DUPLICATE;
+    if (rename->name.size == 0) return STATUS_OK; /* It renames only an object, such as a view. */
     to.table = rename_find(run, renames, &from, &place);
     if (to.table == NULL || !database_exists(run, to.database)) return STATUS_NOT_FOUND;
-    if (rename_find(run, renames, &to, &taken) != NULL) return STATUS_DUPLICATE;
     if (place == NULL && renames->count == RENAMES_MAX) return STATUS_TOO_LARGE;
     if (place == NULL) place = &renames->tables[renames->count++];
     *place = to;

@@ -138,7 +138,7 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_DROP_PRIMARY: return drop_index(alter, SLICE_LITERAL("PRIMARY"));
     case AST_ALTER_RENAME_KEY:
     case AST_ALTER_KEY_VISIBLE: return change_index(alter, action);
-    case AST_ALTER_RENAME_TABLE: alter->rename_to = &action->table; return STATUS_OK;
+    case AST_ALTER_RENAME_TABLE: return STATUS_OK; /* alter_try has noted the new name. */
     case AST_ALTER_OPTION:
         alter->names_counter |= action->option.kind == AST_OPTION_AUTO_INCREMENT;
         alter->is_forced |= action->option.kind == AST_OPTION_ENGINE;
@@ -178,7 +178,12 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
                               const struct ast_name *name) {
     const struct table *old;
     *alter = (struct ddl_alter){0};
-    enum status status = catalog_base_table(session, name, &old);
+    struct slice database;
+    enum status status = catalog_database(session, name->schema, &database);
+    if (status == STATUS_OK && !catalog_is_virtual(database) &&
+        temporary_find(session, database, name->object) == NULL)
+        status = ddl_check_database(session, database);
+    if (status == STATUS_OK) status = catalog_base_table(session, name, &old);
     if (status != STATUS_OK) return status;
     struct buffer bytes = buffer_of(session->frame->arena);
     struct table_definition *copy;
@@ -222,12 +227,18 @@ static enum status check_new_name(const struct ddl_alter *alter) {
         status = privilege_check_table(session, PRIVILEGE(DROP), old->database, old->name);
     if (status == STATUS_OK && !ddl_is_temporary(old))
         status = ddl_triggers_check_move(session, old->database, old->name, database);
+    if (status == STATUS_OK) status = ddl_check_database(session, database);
     if (status != STATUS_OK) return status;
     const struct table *other =
         ddl_is_temporary(alter->old)
             ? temporary_find(session, database, alter->rename_to->object)
             : schema_table(session->schema, database, alter->rename_to->object);
-    if (other == NULL || other->definition->id == alter->old->id) return STATUS_OK;
+    struct view view;
+    bool is_taken = other != NULL
+                        ? other->definition->id != old->id
+                        : !ddl_is_temporary(old) &&
+                              view_find(session, database, alter->rename_to->object, &view);
+    if (!is_taken) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_TABLE_EXISTS_ERROR,
                              ddl_text(&alter->table, alter->rename_to->object));
 }
@@ -336,6 +347,14 @@ static bool only_drops_keys(const struct ast_alters *actions) {
     return true;
 }
 
+/* Returns the name in the statement's last RENAME TO, or NULL. */
+static const struct ast_name *new_name_of(const struct ast_alters *actions) {
+    for (uint32_t i = actions->count; i > 0; i--)
+        if (actions->items[i - 1].kind == AST_ALTER_RENAME_TABLE)
+            return &actions->items[i - 1].table;
+    return NULL;
+}
+
 /* Makes one attempt at the statement. Sets *leaves_columns_out if hidden columns are left unused.
  */
 static enum status alter_try(struct session *session, const struct ast_alter_table *ast,
@@ -353,8 +372,9 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     alter.validates = ast->validation == AST_YES;
     alter.only_drops_keys = only_drops_keys(&ast->actions);
     ddl_place_open(&alter, ast->actions.count);
-    status = alter_actions(&alter, &ast->actions);
-    if (status == STATUS_OK) status = check_new_name(&alter);
+    alter.rename_to = new_name_of(&ast->actions);
+    status = check_new_name(&alter); /* MySQL checks the new name before the other actions. */
+    if (status == STATUS_OK) status = alter_actions(&alter, &ast->actions);
     if (status == STATUS_OK && alter.rename_to != NULL) status = plan_rename(&alter, &ast->table);
     if (status == STATUS_OK) status = alter_send(&alter, &clauses);
     *leaves_columns_out = alter.leaves_columns;

@@ -340,6 +340,8 @@ MUST_USE enum status ddl_name_fits(struct session *session, struct slice name);
 MUST_USE enum status ddl_check_table_name(struct session *session, struct slice name);
 /* Fails with ER_NONUNIQ_TABLE (1066) if the list names a table twice. */
 MUST_USE enum status ddl_check_distinct(struct session *session, const struct ast_names *names);
+/* Fails with ER_BAD_DB_ERROR (1049) if the database does not exist. */
+MUST_USE enum status ddl_check_database(struct session *session, struct slice database);
 /* Checks the new name of a renamed table, and the CREATE and INSERT privileges on it. */
 MUST_USE enum status ddl_check_new_name(struct session *session, const struct ast_name *name,
                                         struct slice *database_out);

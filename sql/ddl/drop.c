@@ -223,10 +223,13 @@ enum status ddl_check_new_name(struct session *session, const struct ast_name *n
                                struct slice *database_out) {
     enum status status =
         ddl_name(session, name, PRIVILEGE(CREATE) | PRIVILEGE(INSERT), database_out);
-    if (status == STATUS_OK) status = ddl_check_table_name(session, name->object);
-    if (status != STATUS_OK || schema_has_database(session->schema, *database_out)) return status;
+    return status == STATUS_OK ? ddl_check_table_name(session, name->object) : status;
+}
+
+enum status ddl_check_database(struct session *session, struct slice database) {
+    if (schema_has_database(session->schema, database)) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
-                             arena_text(session->frame->arena, *database_out));
+                             arena_text(session->frame->arena, database));
 }
 
 /* Resolves the names of one "old TO new" pair of RENAME TABLE, and checks the privileges on them.
@@ -299,6 +302,29 @@ static bool is_view_name(struct session *session, const struct ast_name *name) {
     return name->object.size > 0 && view_find(session, name->schema, name->object, &view);
 }
 
+static bool is_name_in_use(struct session *session, const struct ast_name *name) {
+    return schema_table(session->schema, name->schema, name->object) != NULL ||
+           is_view_name(session, name);
+}
+
+/* Replaces the error of pair `failed` of a RENAME TABLE if MySQL would report another one first.
+ * MySQL checks the pairs in order, and begins each with its new name. A missing or taken name is
+ * otherwise left to the controller, because it may change while the statement waits for its locks.
+ */
+static enum status report_first_error(struct session *session, const struct ddl_rename *renames,
+                                      uint32_t failed, enum status status) {
+    for (uint32_t i = 0; i <= failed; i++) {
+        const struct ddl_rename *rename = &renames[i];
+        const struct ast_name from = origin_of(renames, i, rename->database, rename->name);
+        const struct ast_name to = origin_of(renames, i, rename->new_database, rename->new_name);
+        bool is_taken = is_name_in_use(session, &to);
+        if (!is_taken && (i == failed || is_name_in_use(session, &from))) continue;
+        diagnostics_clear(session->frame->diagnostics);
+        return rename_refused(session, rename, is_taken ? STATUS_DUPLICATE : STATUS_NOT_FOUND);
+    }
+    return status;
+}
+
 /* Returns whether the table's new name would send statements to other shards than those that have
  * its rows. The tables of the database `mysql` are all in the system shard. System tables are
  * refused later, with an error of their own. */
@@ -322,8 +348,10 @@ static enum status rename_object(struct session *session, const struct ddl_chang
     const struct ast_name to = origin_of(renames, place, rename->new_database, rename->new_name);
     bool is_view = is_view_name(session, &from);
     if (is_view_name(session, &to)) return rename_refused(session, rename, STATUS_DUPLICATE);
-    enum status status =
-        ddl_triggers_check_move(session, from.schema, from.object, rename->new_database);
+    enum status status = ddl_check_database(session, rename->database);
+    if (status == STATUS_OK) status = ddl_check_database(session, rename->new_database);
+    if (status == STATUS_OK)
+        status = ddl_triggers_check_move(session, from.schema, from.object, rename->new_database);
     if (status != STATUS_OK) return status;
     if (is_view && !slice_equal(rename->database, rename->new_database))
         return diagnostics_error(session->frame->diagnostics, ER_FORBID_SCHEMA_CHANGE,
@@ -368,8 +396,10 @@ enum status ddl_rename_plan(struct session *session, const struct ast_rename *re
     if (status == STATUS_OK && schema_version(session->schema) != version) return STATUS_OLD_SCHEMA;
     *change_out = (struct ddl_change){
         .kind = DDL_RENAME_TABLE, .renames = renames, .moved = moved, .rename_count = count};
-    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         status = rename_object(session, change_out, i, &moved[i]);
+        if (status != STATUS_OK) status = report_first_error(session, renames, i, status);
+    }
     return status;
 }
 
@@ -379,8 +409,10 @@ static enum status rename_once(struct session *session, const struct ast_rename 
     uint32_t count = rename->from.count, refused = 0;
     struct ddl_change change;
     enum status status = ddl_rename_plan(session, rename, &change);
-    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         status = check_orphans(session, change.renames, i);
+        if (status != STATUS_OK) status = report_first_error(session, change.renames, i, status);
+    }
     if (status != STATUS_OK) return status;
     const struct ddl_rename *renames = change.renames;
     change.refused_out = &refused;

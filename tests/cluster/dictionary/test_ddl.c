@@ -113,7 +113,8 @@ static void rename_truncate_drop(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_insert_now(fiber, test_cluster_table(fiber->cluster, "t"), 1, 10) ==
           STATUS_OK);
     CHECK(ddl_simple(fiber, DDL_RENAME_TABLE, "t", "u") == STATUS_OK);
-    CHECK(ddl_simple(fiber, DDL_RENAME_TABLE, "t", "u") == STATUS_NOT_FOUND);
+    CHECK(ddl_simple(fiber, DDL_RENAME_TABLE, "t", "u") == STATUS_DUPLICATE);
+    CHECK(ddl_simple(fiber, DDL_RENAME_TABLE, "t", "v") == STATUS_NOT_FOUND);
     CHECK(test_cluster_get_now(fiber, test_cluster_table(fiber->cluster, "u"), 1, &value) ==
           STATUS_OK);
     CHECK(ddl_simple(fiber, DDL_TRUNCATE_TABLE, "u", "") == STATUS_OK);
@@ -141,7 +142,7 @@ static void swap_names(struct test_cluster_fiber *fiber) {
     struct ddl_rename renames[] = {{TEST_CLUSTER_DATABASE, t, TEST_CLUSTER_DATABASE, x},
                                    {TEST_CLUSTER_DATABASE, u, TEST_CLUSTER_DATABASE, t},
                                    {TEST_CLUSTER_DATABASE, x, TEST_CLUSTER_DATABASE, u},
-                                   {TEST_CLUSTER_DATABASE, x, TEST_CLUSTER_DATABASE, t}};
+                                   {TEST_CLUSTER_DATABASE, x, TEST_CLUSTER_DATABASE, x}};
     uint32_t version = version_of(fiber->cluster), refused = 0;
     struct ddl_change change = {
         .kind = DDL_RENAME_TABLE, .renames = renames, .rename_count = 4, .refused_out = &refused};
