@@ -424,7 +424,7 @@ void txn_set_lock_wait(struct txn *txn, uint32_t lock_wait_ms);
  */
 bool txn_is_over(const struct txn *txn);
 bool txn_has_written(const struct txn *txn);
-/* Returns whether the transaction has sent a locking read or a write to any shard. */
+/* Returns whether the transaction has sent a locking read or a write. XA START does not count. */
 bool txn_has_locks(const struct txn *txn);
 /* Returns whether an autocommit write, whose request included the commit, has or may have
  * committed. */
@@ -435,7 +435,7 @@ MUST_USE enum status txn_rollback_to(struct txn *txn, uint32_t savepoint);
 /* Returns whether the transaction has neither a snapshot nor a lock yet. */
 bool txn_is_untouched(const struct txn *txn);
 /* Rolls back to a savepoint that was set while the transaction was untouched. Unlike
- * txn_rollback_to, it also gives up all locks and the snapshot, as InnoDB does. */
+ * txn_rollback_to, it also gives up all row locks and the snapshot, as InnoDB does (X13). */
 MUST_USE enum status txn_restart(struct txn *txn, uint32_t savepoint);
 /* Commits and frees `txn`, and suspends the fiber until the outcome is known. Returns
  *     OK               committed

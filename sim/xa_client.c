@@ -130,6 +130,14 @@ static bool move_money(struct sql_client_answer *answer, uint32_t row, int amoun
                    amount, row);
 }
 
+/* Begins the branch with a write that a rollback to a savepoint undoes, so that the branch must
+ * lock its name again (X13). If the write stayed, the sum of the money would change. */
+static bool make_false_start(struct sql_client_answer *answer, uint32_t row) {
+    return sql_run(answer, "SAVEPOINT start") &&
+           sql_run(answer, "SELECT id FROM purse WHERE id = %u FOR UPDATE NOWAIT", row) &&
+           move_money(answer, row, 1) && sql_run(answer, "ROLLBACK TO start");
+}
+
 static uint64_t draw_linger_us(struct xa_client *client) {
     const struct xa_history *history = client->history;
     uint32_t pending_count = 0;
@@ -150,7 +158,8 @@ static void prepare_branch(struct xa_client *client) {
     int amount = (int)random_range(random, 1, 20);
     branch->decide_at_us = client->sql_client.waiter.now_us + draw_linger_us(client);
     if (!sql_run(&answer, "XA START '%u', '', %u", number, number)) return;
-    bool is_whole = sql_run(&answer, "SELECT id FROM purse WHERE id = %u FOR UPDATE NOWAIT", row) &&
+    bool is_whole = (number % 4 != 3 || make_false_start(&answer, row)) &&
+                    sql_run(&answer, "SELECT id FROM purse WHERE id = %u FOR UPDATE NOWAIT", row) &&
                     move_money(&answer, row, -amount) && move_money(&answer, row + 1, amount) &&
                     sql_run(&answer, "INSERT INTO journal VALUES (%u)", number);
     is_whole = sql_run(&answer, "XA END '%u', '', %u", number, number) && is_whole;

@@ -59,7 +59,7 @@ enum status txn_enter_branch(struct txn *txn, struct slice name) {
         status = txn_on_refusal(txn, &refusal, &since_us);
         if (status != STATUS_OK) return status;
     }
-    txn->branch = arena_copy(&txn->txn_arena, name);
+    if (txn->branch.size == 0) txn->branch = arena_copy(&txn->txn_arena, name);
     return STATUS_OK;
 }
 

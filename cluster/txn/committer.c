@@ -517,11 +517,11 @@ static struct committer *committer_of_abort(const struct txn *txn) {
     return NULL;
 }
 
-void committer_await_abort(struct txn *txn) {
+void committer_await_abort(struct txn *txn, uint64_t extra_us) {
     struct waiter *waiter = txn->waiter;
     const uint64_t deadline_before = waiter->deadline_us;
     bool may_wait = true;
-    waiter->deadline_us = txn->cluster->now_us + ABORT_WAIT_US;
+    waiter->deadline_us = txn->cluster->now_us + ABORT_WAIT_US + extra_us;
     /* The committer frees itself, so it is looked up again after each wait. */
     for (struct committer *committer; (committer = committer_of_abort(txn)) != NULL;) {
         committer->abort_waiter = may_wait ? waiter : NULL;

@@ -96,8 +96,8 @@ void committer_resolve(struct txn *txn, struct committer_result *result);
 /* Rolls the transaction back in all its shards, in the background. */
 void committer_abort(struct txn *txn);
 /* Suspends the fiber until all shards have acknowledged the transaction's rollback. It returns
- * early if the fiber is cancelled or a shard is silent for a second. */
-void committer_await_abort(struct txn *txn);
+ * early if the fiber is cancelled or a shard is silent for a second plus `extra_us`. */
+void committer_await_abort(struct txn *txn, uint64_t extra_us);
 
 /* Detaches `result` from its committer, because the fiber stops waiting (COMMITTER-1). */
 void committers_leave(struct cluster *cluster, struct committer_result *result);

@@ -360,7 +360,11 @@ bool txn_has_written(const struct txn *txn) {
     return false;
 }
 
-bool txn_has_locks(const struct txn *txn) { return txn->shard_count > 0; }
+bool txn_has_locks(const struct txn *txn) {
+    /* The first request of an XA branch locks only its name. */
+    if (txn->branch.size > 0 && txn->shard_count == 1) return txn->shards[0].request_count > 1;
+    return txn->shard_count > 0;
+}
 
 bool txn_may_have_committed(const struct txn *txn) {
     return txn->phase == TXN_PHASE_COMMITTED || txn->phase == TXN_PHASE_UNKNOWN;
@@ -377,13 +381,20 @@ enum status txn_rollback_to(struct txn *txn, uint32_t savepoint) {
 
 bool txn_is_untouched(const struct txn *txn) { return txn->snapshot == 0 && !txn_has_locks(txn); }
 
+/* Releases all locks by aborting the transaction in its shards. It waits for their confirmation,
+ * because the next request could otherwise meet the old locks. An XA branch must lock its name
+ * again, so it waits as long as for a lock (X13). */
+static void txn_release_all(struct txn *txn) {
+    bool is_branch = txn->branch.size > 0;
+    committer_abort(txn);
+    committer_await_abort(txn, is_branch ? (uint64_t)txn->options.lock_wait_ms * 1000 : 0);
+    /* The shards refuse an aborted transaction's number, so the next request must get a new one. */
+    txn->watermark_entry.number = 0;
+    if (is_branch && txn_enter_branch(txn, txn->branch) != STATUS_OK) txn_abandon(txn);
+}
+
 enum status txn_restart(struct txn *txn, uint32_t savepoint) {
-    if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
-        committer_abort(txn);
-        /* The shards refuse an aborted transaction's number, so the next request must get a new
-         * one. */
-        txn->watermark_entry.number = 0;
-    }
+    if (txn->phase == TXN_PHASE_OPEN && txn_has_locks(txn)) txn_release_all(txn);
     snapshot_drop(txn->cluster, txn);
     return txn_rollback_to(txn, savepoint); /* This undoes the writes to temporary tables. */
 }
@@ -589,7 +600,7 @@ enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_f
 
 void txn_abort_and_wait(struct txn *txn) {
     txn_abandon(txn);
-    if (txn->watermark_entry.number != 0) committer_await_abort(txn);
+    if (txn->watermark_entry.number != 0) committer_await_abort(txn, 0);
 }
 
 void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {

@@ -31,8 +31,7 @@ struct savepoint {
     /* The number of entries in session->table_uses, the transaction's shared metadata locks, when
      * the savepoint was set. */
     uint32_t use_count;
-    /* When the savepoint was set, the transaction had used no table, and had no snapshot and no XA
-     * name. */
+    /* When the savepoint was set, the transaction had used no table and had no snapshot. */
     bool is_at_start;
 };
 

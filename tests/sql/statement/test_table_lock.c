@@ -162,6 +162,25 @@ Test(table_lock, the_global_read_lock_stops_commits_instead_of_waiting) {
     run(HOLDER, "XA COMMIT 'x'");
 }
 
+Test(table_lock, an_xa_branch_releases_tables_at_a_savepoint_and_keeps_its_name) {
+    run(HOLDER, "XA START 'x'");
+    run(HOLDER, "SAVEPOINT first");
+    run(HOLDER, "DELETE FROM other");
+    run(HOLDER, "ROLLBACK TO first");
+    run(CHANGER, "TRUNCATE other");
+    expect(CHANGER, "XA START 'x'", "error 1440");
+    run(HOLDER, "SELECT * FROM t");
+    run(HOLDER, "SAVEPOINT second");
+    run(HOLDER, "SELECT * FROM other");
+    run(HOLDER, "ROLLBACK TO second");
+    run(CHANGER, "TRUNCATE other");
+    run(HOLDER, "INSERT INTO other (id) VALUES (77)");
+    run(HOLDER, "XA END 'x'");
+    run(HOLDER, "XA PREPARE 'x'");
+    run(CHANGER, "XA COMMIT 'x'");
+    expect(CHANGER, "SELECT id FROM other", "77");
+}
+
 /* mysqldump --single-transaction relies on this. */
 Test(table_lock, a_rollback_to_a_savepoint_releases_tables_unless_rows_are_locked) {
     run(HOLDER, "START TRANSACTION WITH CONSISTENT SNAPSHOT");
