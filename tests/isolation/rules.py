@@ -458,6 +458,18 @@ def ddl_snapshot(divergence):
     return has_ddl and all(divergence.expected.get(step) == "error 1412" for step in divergence.steps)
 
 
+def ddl_moved_column(divergence):
+    """InnoDB rebuilds a table to move a column, so a read from an older snapshot gets ER_TABLE_DEF_CHANGED (1412). Tessera
+    rewrites no row, and serves the read. As proof, MySQL must return the same rows if the move is left out."""
+    case, number = divergence.case, divergence.mysql.events[divergence.at].step
+    if divergence.steps != {number} or divergence.expected.get(number) != "error 1412" or not divergence.step.is_plain_read:
+        return False
+    sent = [case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
+    kept = [step for step in sent if not re.fullmatch(r"ALTER TABLE \w+ MODIFY [^,]* (FIRST|AFTER \w+)", step.sql)]
+    return kept != sent and (
+        divergence.play_on_mysql(ending_after(divergence, kept)).outcomes.get(len(kept) - 1) == divergence.actual.get(number))
+
+
 def racers(divergence):
     """Returns the steps that may race in the event. These are the blocked steps, and also the event's own step if it
     is a ROLLBACK TO SAVEPOINT followed by another statement."""
@@ -497,6 +509,7 @@ RULES = {
     "read-only-branch": read_only_branch,
     "escalated-queue": escalated_queue,
     "ddl-snapshot": ddl_snapshot,
+    "ddl-moved-column": ddl_moved_column,
     "wake-order": wake_order,
     "first-error": first_error,
     "dirty-batches": dirty_batches,
