@@ -1,21 +1,33 @@
 /* alter_rename.c: the new column names of an ALTER TABLE.
  *
- * As in MySQL, CHANGE and RENAME COLUMN refer to a column by its name from before the statement,
- * and all new names take effect at once. Two columns can therefore exchange their names.
+ * As in MySQL, MODIFY, CHANGE, RENAME COLUMN and ALTER COLUMN refer to a column by its name from
+ * before the statement, and only one of them may name each column. All new names take effect at
+ * once, so two columns can exchange their names.
  */
 #include "sql/ddl/ddl.h"
 
-/* Records in `names` the name that a CHANGE or RENAME COLUMN action gives to its column. */
+static bool changes_column(const struct ast_alter *action) {
+    return action->kind == AST_ALTER_MODIFY_COLUMN || action->kind == AST_ALTER_CHANGE_COLUMN ||
+           action->kind == AST_ALTER_RENAME_COLUMN || action->kind == AST_ALTER_SET_DEFAULT ||
+           action->kind == AST_ALTER_DROP_DEFAULT || action->kind == AST_ALTER_SET_VISIBLE;
+}
+
+static struct slice name_after(const struct ast_alter *action, struct slice before) {
+    if (action->kind == AST_ALTER_MODIFY_COLUMN || action->kind == AST_ALTER_CHANGE_COLUMN)
+        return action->column->name;
+    return action->kind == AST_ALTER_RENAME_COLUMN ? action->new_name : before;
+}
+
+/* Records in `names` the name that the action's column has after the statement. */
 static enum status note_name(struct ddl_alter *alter, const struct ast_alter *action,
                              struct slice *names) {
     struct ddl_table *table = &alter->table;
-    struct slice name =
-        action->kind == AST_ALTER_CHANGE_COLUMN ? action->column->name : action->new_name;
     int32_t place = ddl_table_find(table, action->name);
     if (place < 0 || names[place].size > 0)
         return diagnostics_error(table->diagnostics, ER_BAD_FIELD_ERROR,
                                  ddl_text(table, action->name),
                                  ddl_text(table, table->definition.name));
+    struct slice name = name_after(action, table->columns[place].name);
     if (name.size == 0 || name.data[name.size - 1] == ' ')
         return diagnostics_error(table->diagnostics, ER_WRONG_COLUMN_NAME, ddl_text(table, name));
     names[place] = name;
@@ -30,8 +42,7 @@ enum status ddl_columns_rename(struct ddl_alter *alter, const struct ast_alters 
         arena_alloc_zeroed(table->arena, (table->column_count + 1) * sizeof *names);
     for (uint32_t i = 0; i < actions->count; i++) {
         const struct ast_alter *action = &actions->items[i];
-        if (action->kind != AST_ALTER_CHANGE_COLUMN && action->kind != AST_ALTER_RENAME_COLUMN)
-            continue;
+        if (!changes_column(action)) continue;
         enum status status = note_name(alter, action, names);
         if (status != STATUS_OK) return status;
     }
