@@ -269,6 +269,9 @@ static enum status to_enum(const struct conversion *c, struct value *out) {
         *out = (struct value){.kind = VALUE_ENUM, .u = member};
         return status;
     }
+    /* Other text can be the number of a member, but not a fraction that would round to one. */
+    *out = (struct value){.kind = VALUE_ENUM};
+    if (text.size > 0 && memchr(text.data, '.', text.size) != NULL) return STATUS_TRUNCATED;
     struct value index = value_of_string(text, c->type->collation);
     struct conversion as_number = *c;
     as_number.value = &index;

@@ -187,6 +187,15 @@ static enum status by_temporary(struct ddl_alter *alter, const struct alter_clau
     return is_same ? STATUS_OK : alter_temporary(alter, definition);
 }
 
+/* Returns whether the statement makes an existing column NOT NULL. */
+static bool forbids_null(const struct ddl_alter *alter, const struct table_definition *definition) {
+    for (uint32_t i = 0; i < alter->table.column_count; i++)
+        if (alter->sources[i] >= 0 && !column_type_is_nullable(&definition->columns[i].type) &&
+            column_type_is_nullable(&alter->old->columns[alter->sources[i]].type))
+            return true;
+    return false;
+}
+
 static enum status by_rebuild(struct ddl_alter *alter, const struct alter_clauses *clauses,
                               const struct rule *rule, struct table_definition *definition) {
     if (clauses->algorithm_kind == ALTER_INSTANT) return refuse_instant(alter, rule->reason);
@@ -197,7 +206,15 @@ static enum status by_rebuild(struct ddl_alter *alter, const struct alter_clause
         obstacle != NULL)
         return refuse(alter->table.diagnostics, "ALGORITHM=INPLACE",
                       rule->reason != NULL ? obstacle : NULL, "ALGORITHM=COPY");
-    return alter_by_rebuild(alter, clauses, definition);
+    enum status status = alter_by_rebuild(alter, clauses, definition);
+    /* A change that MySQL makes in place converts no value, so only a NULL in a column that becomes
+     * NOT NULL can count as truncated. InnoDB has an error of its own for that. */
+    struct diagnostics *diagnostics = alter->table.diagnostics;
+    if (rule->in_mysql == MYSQL_COPY || diagnostics->error.number != WARN_DATA_TRUNCATED ||
+        !forbids_null(alter, definition))
+        return status;
+    diagnostics_clear(diagnostics);
+    return diagnostics_error(diagnostics, ER_INVALID_USE_OF_NULL);
 }
 
 /* Returns UNSUPPORTED, without an error, if the table must be rebuilt instead. */

@@ -1,7 +1,7 @@
 /* copy.c: copies the rows for an ALTER by copy and for EXCHANGE PARTITION.
  *
  * At this point the new table exists under a hidden name, and the old one accepts no writes. The
- * copy is an ordinary statement, so its conversions, defaults and errors are those of INSERT:
+ * copy is an ordinary statement, whose values dml_convert_for_alter converts:
  *
  *   INSERT INTO db.`#copy-7` (kept columns) SELECT kept columns FROM db.t ORDER BY primary key
  *
@@ -108,13 +108,6 @@ static enum status copy_run(struct session *session, const struct ast_statement 
     return status;
 }
 
-enum status ddl_copy_report_null(struct session *session, enum status status) {
-    struct diagnostics *diagnostics = session->frame->diagnostics;
-    if (diagnostics->error.number != ER_BAD_NULL_ERROR) return status;
-    diagnostics_clear(diagnostics);
-    return diagnostics_error(diagnostics, ER_INVALID_USE_OF_NULL);
-}
-
 enum parent_kind { PARENT_OTHER, PARENT_SELF };
 
 /* Marks the foreign keys with this kind of parent that the ALTER adds and must check. Returns NULL
@@ -151,7 +144,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                .shown_table = alter->table.definition.name};
     session_stage_begin(session, STAGE_COPY, old->definition);
     enum status status = copy_run(session, statement, &pieces);
-    if (status != STATUS_OK) return ddl_copy_report_null(session, status);
+    if (status != STATUS_OK) return status;
     const uint8_t *self_keys = new_keys(alter, PARENT_SELF);
     if (self_keys != NULL) status = ddl_validation_of_copy(alter, copy, self_keys);
     if (status != STATUS_OK) return status;

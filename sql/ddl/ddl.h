@@ -294,9 +294,6 @@ void ddl_place_identify(struct ddl_alter *alter);
  * has left the dictionary. */
 MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old,
                                    const struct table *copy, uint64_t *row_count_out);
-/* Replaces ER_BAD_NULL_ERROR (1048) by ER_INVALID_USE_OF_NULL (1138), which MySQL reports when an
- * ALTER makes a column with NULLs NOT NULL. Returns `status` after any other error. */
-MUST_USE enum status ddl_copy_report_null(struct session *session, enum status status);
 /* Copies the rows of `from` into a hidden table with the same columns. A nonempty `partition`
  * restricts the copy to that partition. `shown` is the target's name in error messages. */
 MUST_USE enum status ddl_copy_same_columns(struct session *session, const struct table *from,

@@ -352,7 +352,7 @@ static enum status failure_of(struct rebuild *rebuild, enum status status) {
         status = STATUS_OLD_SCHEMA;
     if (status == STATUS_OLD_SCHEMA || status == STATUS_UNSUPPORTED)
         diagnostics_clear(session->frame->diagnostics);
-    return ddl_copy_report_null(session, status);
+    return status;
 }
 
 enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t successor_id,

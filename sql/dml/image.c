@@ -216,9 +216,7 @@ static enum status column_convert(struct image_maker *maker, struct slice row, u
     if (is_counter && value_is_null(&value)) return STATUS_UNSUPPORTED;
     if (value.kind == VALUE_TIMESTAMP && to->type.kind != COLUMN_TIMESTAMP)
         value = timezone_to_local(maker->eval.zone, &value);
-    value = dml_value_for_alter(&value, from, &to->type, maker->eval.arena);
-    enum status status =
-        dml_convert(&maker->execution, to, dml_null_of(&maker->execution, 2), &value, out);
+    enum status status = dml_convert_for_alter(&maker->execution, to, from, &value, out);
     if (status != STATUS_OK) return status;
     return is_counter && !maker->conversion.keeps_zero && is_zero(out) ? STATUS_UNSUPPORTED
                                                                        : STATUS_OK;

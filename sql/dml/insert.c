@@ -164,11 +164,19 @@ static enum status fill_typed(struct insertion *insertion, uint32_t place,
 /* Like fill_typed, for a value that ALTER TABLE copies from the old table. */
 static enum status fill_altered(struct insertion *insertion, uint32_t place,
                                 const struct value *value, const struct column_type *type) {
-    const struct column_definition *column =
-        &insertion->table->definition->columns[insertion->plan->columns[place]];
-    const struct value given =
-        dml_value_for_alter(value, type, &column->type, insertion->execution->eval->arena);
-    return fill_given(insertion, place, &given);
+    uint32_t column = insertion->plan->columns[place];
+    struct value converted = *value;
+    /* NULL in the AUTO_INCREMENT column gets a generated value. */
+    if ((int32_t)column != insertion->counter_column || !value_is_null(value)) {
+        enum status status = dml_convert_for_alter(insertion->execution,
+                                                   &insertion->table->definition->columns[column],
+                                                   type, value, &converted);
+        if (status != STATUS_OK) return status;
+    }
+    if ((int32_t)column == insertion->counter_column) insertion->counter_given = converted;
+    insertion->values[column] = converted;
+    publish(insertion, column);
+    return STATUS_OK;
 }
 
 static enum status fire(struct insertion *insertion, enum ast_trigger_time time) {

@@ -26,10 +26,13 @@ enum dml_null dml_null_of(const struct execution *execution, uint64_t row_count)
 MUST_USE enum status dml_convert(struct execution *execution,
                                  const struct column_definition *column, enum dml_null on_null,
                                  const struct value *given, struct value *out);
-/* Prepares a value for dml_convert when ALTER TABLE changes its column's type. Unlike INSERT, it
- * converts to and from BIT by number, and looks a number up among the names of an ENUM or SET. */
-struct value dml_value_for_alter(const struct value *value, const struct column_type *from,
-                                 const struct column_type *to, struct arena *arena);
+/* Converts the value of a column that ALTER TABLE copies, whose old type is `from`. Unlike INSERT,
+ * it converts to and from BIT by number, and looks a number up among the names of an ENUM or SET.
+ * NULL for a NOT NULL column is reported as WARN_DATA_TRUNCATED (1265), as MySQL's copy does. */
+MUST_USE enum status dml_convert_for_alter(struct execution *execution,
+                                           const struct column_definition *column,
+                                           const struct column_type *from,
+                                           const struct value *given, struct value *out);
 /* Evaluates `expr` and converts the result as dml_convert does. */
 MUST_USE enum status dml_compute(struct execution *execution,
                                  const struct column_definition *column, enum dml_null on_null,

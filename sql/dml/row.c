@@ -287,14 +287,10 @@ static bool takes_dates(const struct column_definition *column) {
     return kind == COLUMN_DATE || kind == COLUMN_DATETIME || kind == COLUMN_TIMESTAMP;
 }
 
-/* Returns whether a JSON column refuses the value without a CAST. Only ALTER TABLE converts numbers
- * and dates to JSON implicitly. */
-static bool needs_json_cast(const struct execution *execution,
-                            const struct column_definition *column, const struct value *given) {
-    if (column->type.kind != COLUMN_JSON || given->kind == VALUE_JSON ||
-        given->kind == VALUE_STRING)
-        return false;
-    return execution->context == NULL || execution->context->copy == NULL;
+/* Returns whether a JSON column refuses the value without a CAST. */
+static bool needs_json_cast(const struct column_definition *column, const struct value *given) {
+    return column->type.kind == COLUMN_JSON && given->kind != VALUE_JSON &&
+           given->kind != VALUE_STRING;
 }
 
 /* Returns whether the value is a long string in another character set. value_fits would scan all of
@@ -316,7 +312,7 @@ enum status dml_convert(struct execution *execution, const struct column_definit
         if (out->kind == VALUE_STRING) out->collation = column->type.collation;
         return STATUS_OK;
     }
-    if (needs_json_cast(execution, column, given))
+    if (needs_json_cast(column, given))
         return report_conversion(execution, column, given, STATUS_INVALID);
     struct value moment;
     bool is_moment = given->kind == VALUE_STRING && takes_dates(column) &&
@@ -343,28 +339,6 @@ enum status dml_convert(struct execution *execution, const struct column_definit
     return STATUS_OK;
 }
 
-static struct value number_as_text(const struct value *number, struct arena *arena) {
-    uint8_t memory[VALUE_TEXT_BYTES_MAX];
-    return value_of_string(arena_copy(arena, value_text(number, memory)), COLLATION_DEFAULT);
-}
-
-struct value dml_value_for_alter(const struct value *value, const struct column_type *from,
-                                 const struct column_type *to, struct arena *arena) {
-    static const struct column_type integer = {.kind = COLUMN_BIGINT, .flags = COLUMN_UNSIGNED};
-    struct value number;
-    if (value_is_null(value)) return *value;
-    /* MySQL copies the bytes of a BIT value into a TEXT or BLOB column. */
-    if (value->kind == VALUE_BIT)
-        return to->kind == COLUMN_BIT || column_kind_is_blob(to->kind) ? *value
-                                                                       : value_of_uint(value->u);
-    if (to->kind == COLUMN_BIT && (value->kind == VALUE_STRING || from->member_count > 0) &&
-        value_convert(value, &integer, NULL, arena, &number) == STATUS_OK)
-        return number;
-    if (to->member_count > 0 && column_kind_is_numeric(from->kind))
-        return number_as_text(value, arena);
-    return value_for_column(value, from, to, arena);
-}
-
 enum status dml_compute(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct expr *expr, struct value *out) {
     struct value value;
@@ -378,6 +352,69 @@ enum status dml_assign(struct eval_context *eval, const struct column_definition
                        const struct value *given, struct value *out) {
     struct execution execution = {.eval = eval, .arena = eval->arena};
     return dml_convert(&execution, variable, DML_NULL_ERROR, given, out);
+}
+
+/* ---- converting for ALTER TABLE ---- */
+
+static struct value as_text(const struct value *value, struct arena *arena) {
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    return value_of_string(arena_copy(arena, value_text(value, memory)), COLLATION_DEFAULT);
+}
+
+/* Returns whether MySQL passes a value to its new column as text. A floating-point number that is
+ * too long for a string column is therefore refused, whereas INSERT would round it to fit. */
+static bool passes_as_text(const struct column_type *from, const struct column_type *to) {
+    if (to->member_count > 0) return column_kind_is_numeric(from->kind);
+    if (to->kind == COLUMN_JSON)
+        return column_kind_is_numeric(from->kind) || column_kind_is_temporal(from->kind);
+    return column_kind_is_real(from->kind) && column_kind_is_string(to->kind);
+}
+
+static struct value value_for_alter(const struct value *value, const struct column_type *from,
+                                    const struct column_type *to, struct arena *arena) {
+    static const struct column_type integer = {.kind = COLUMN_BIGINT, .flags = COLUMN_UNSIGNED};
+    struct value number;
+    /* MySQL copies the bytes of a BIT value into a TEXT, BLOB or JSON column. */
+    bool takes_bits =
+        to->kind == COLUMN_BIT || to->kind == COLUMN_JSON || column_kind_is_blob(to->kind);
+    if (value->kind == VALUE_BIT) return takes_bits ? *value : value_of_uint(value->u);
+    if (to->kind == COLUMN_BIT && (value->kind == VALUE_STRING || from->member_count > 0) &&
+        value_convert(value, &integer, NULL, arena, &number) == STATUS_OK)
+        return number;
+    return passes_as_text(from, to) ? as_text(value, arena)
+                                    : value_for_column(value, from, to, arena);
+}
+
+/* Returns whether only the length of a string type changes, and the value is too long for it. MySQL
+ * then cuts the value without a conversion, so trailing spaces count too. */
+static bool is_cut(const struct value *value, const struct column_type *from,
+                   const struct column_type *to) {
+    if (from->kind != to->kind || from->collation != to->collation || from->length <= to->length ||
+        !column_kind_is_string(to->kind) || column_kind_is_blob(to->kind))
+        return false;
+    return charset_length(collation_charset(to->collation)->id, value_slice(value)) > to->length;
+}
+
+enum status dml_convert_for_alter(struct execution *execution,
+                                  const struct column_definition *column,
+                                  const struct column_type *from, const struct value *given,
+                                  struct value *out) {
+    const struct column_type *to = &column->type;
+    if (!value_is_null(given) && !(is_strict(execution) && is_cut(given, from, to))) {
+        const struct value value = value_for_alter(given, from, to, execution->eval->arena);
+        return dml_convert(execution, column, DML_NULL_ERROR, &value, out);
+    }
+    *out = value_null();
+    if (value_is_null(given) && column_type_is_nullable(to)) return STATUS_OK;
+    struct diagnostics *diagnostics = execution->eval->diagnostics;
+    /* A spatial type has no zero value to store instead of NULL. */
+    if (column_type_is_spatial(to)) return diagnostics_error(diagnostics, ER_INVALID_USE_OF_NULL);
+    const char *text = column_text(execution, "Data truncated", column);
+    if (is_strict(execution))
+        return diagnostics_error_text(diagnostics, WARN_DATA_TRUNCATED, "%s", text);
+    diagnostics_warn_text(diagnostics, WARN_DATA_TRUNCATED, "%s", text);
+    *out = column_type_zero(to);
+    return STATUS_OK;
 }
 
 /* ---- defaults ---- */
