@@ -5,7 +5,8 @@ Each seed creates three tables, and then mixes ALTER TABLE at both ends of their
 while it switches foreign_key_checks and restrict_fk_on_non_standard_key. Both servers run every statement. They must give
 the same error, and afterwards the same SHOW CREATE TABLE and the same rows. A difference is printed with the statements that
 led to it. Both servers must accept root without a password. Use a MySQL of your own, because some seeds crash it.
-A few others report a fault of MySQL, in which a foreign key keeps the old name of a renamed column.
+A few others report a fault of MySQL, in which a foreign key keeps the old name of a renamed column, or in which
+MySQL accepts a child row without a parent (seed 36).
 The last line is "N passed, M failed".
 
 These deliberate differences (docs/reference/mysql-compatibility.md) are not reported:
@@ -15,7 +16,9 @@ These deliberate differences (docs/reference/mysql-compatibility.md) are not rep
   as further statements.
 - Tessera checks a row that references itself after the write, so it allows more changes of such a row.
 - MySQL refuses some changes only because of a foreign key whose values they do not touch. Tessera does not get such a statement.
-- A cascade that makes a duplicate key has another error number, and so has NULL in a column that becomes NOT NULL.
+- In place, InnoDB refuses a new self-reference if the same statement replaces the referenced index. MySQL then gets the
+  statement again with ALGORITHM = COPY.
+- A cascade that makes a duplicate key has another error number.
 - A statement with several faults may report any of them. --exact-errors compares the numbers nevertheless.
 - InnoDB compares the bytes of different character sets, so all texts are lowercase ASCII.
 """
@@ -31,9 +34,9 @@ TEXTS = ["VARCHAR(10)", "VARCHAR(10)", "VARCHAR(20)", "VARCHAR(100)", "VARCHAR(8
 CHARSETS = ["utf8mb4", "utf8mb4", "utf8mb4 COLLATE utf8mb4_bin", "utf8mb3", "latin1"]
 ACTIONS = ["", "", " ON DELETE CASCADE", " ON UPDATE CASCADE", " ON DELETE CASCADE ON UPDATE CASCADE",
            " ON DELETE SET NULL", " ON UPDATE SET NULL", " ON DELETE RESTRICT"]
-# ER_FOREIGN_DUPLICATE_KEY_WITH_CHILD_INFO counts as ER_DUP_ENTRY, and WARN_DATA_TRUNCATED as ER_INVALID_USE_OF_NULL.
-SAME_ERRORS = {1761: 1062, 1265: 1138}
-ER_FK_INCOMPATIBLE_COLUMNS, ER_FK_NO_UNIQUE_INDEX_PARENT = 3780, 6125
+# ER_FOREIGN_DUPLICATE_KEY_WITH_CHILD_INFO counts as ER_DUP_ENTRY.
+SAME_ERRORS = {1761: 1062}
+ER_FK_NO_INDEX_PARENT, ER_FK_INCOMPATIBLE_COLUMNS, ER_FK_NO_UNIQUE_INDEX_PARENT = 1822, 3780, 6125
 
 
 class Difference(Exception):
@@ -192,6 +195,8 @@ class Migration:
             steps += [statement([(f"{new}_", new)], []) for _, new in renames]
             if not expected[0] and any(self.mysql.error_of(step)[0] for step in steps):
                 renames = []
+        if expected[0] == ER_FK_NO_INDEX_PARENT and f"referenced table '{table.name}'" in expected[1] and not renames:
+            expected = self.mysql.error_of(statement([], actions + ["ALGORITHM = COPY"]))
         if last and not expected[0] and self.mysql.error_of(statement([], last))[0]:
             last = []
         may_only_forbid_null = len(actions) > 1 and re.search("NOT NULL|ADD PRIMARY", " ".join(actions))
