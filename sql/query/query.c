@@ -3,11 +3,13 @@
  *   (SQL-QUERY-2) A statement is run again if it met a newer table definition (OLD_SCHEMA), or if
  *       it was the first of a transaction that certainly aborted (X8). Both require that the client
  *       has received no part of its result.
- *   (SQL-QUERY-3) Between two steps of a schema change, a table may refuse writes with OLD_SCHEMA.
- *       The statement retries until innodb_lock_wait_timeout or lock_wait_timeout has passed, and
- *       then fails with ER_LOCK_WAIT_TIMEOUT (1205). The change may in turn be waiting for the
- *       transaction's locks. A transaction that has run earlier statements therefore gives up after
- *       two seconds with ER_LOCK_DEADLOCK (1213).
+ *   (SQL-QUERY-3) A statement waits for table locks before it runs, where deadlock detection sees
+ *       the wait (table_lock_gate.c). A later step of an online change holds no table lock, but can
+ *       still refuse a write with OLD_SCHEMA (V3, FOREIGN-KEY-6). The statement then retries until
+ *       innodb_lock_wait_timeout or lock_wait_timeout has passed, and fails with
+ *       ER_LOCK_WAIT_TIMEOUT (1205). Deadlock detection does not see these retries, and the step
+ *       may be waiting for this very transaction. So a transaction that has run earlier statements
+ *       is rolled back with ER_LOCK_DEADLOCK (1213) after LOCKED_WAIT_US.
  *   (SQL-QUERY-4) Only SELECT reads from a snapshot. Other statements read the newest rows with
  *       shared locks, so that they write no stale value. The exceptions are those of InnoDB.
  *   (SQL-QUERY-5) A statement that locks rows in batches restarts, and then locks row by row, if it
