@@ -206,6 +206,8 @@ struct schema_pins {
  * must then plan again with the newest dictionary version. */
 MUST_USE bool schema_pin(struct cluster *cluster, struct schema_pins *pins,
                          const struct table *table, enum pin_kind kind);
+/* Returns whether the pinned definition is outdated, so that a schema change may wait for it. */
+bool schema_pin_is_outdated(const struct cluster *cluster, const struct schema_pin *pin);
 /* Releases all pins but the first `kept_count`. */
 void schema_unpin(struct cluster *cluster, struct schema_pins *pins, uint32_t kept_count);
 

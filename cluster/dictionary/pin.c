@@ -60,6 +60,11 @@ bool schema_pin(struct cluster *cluster, struct schema_pins *pins, const struct 
     return true;
 }
 
+bool schema_pin_is_outdated(const struct cluster *cluster, const struct schema_pin *pin) {
+    struct schema_table *table = (struct schema_table *)(uintptr_t)schema_table_of(pin->table);
+    return table_is_outdated(&cluster->schemas, table, pin->kind);
+}
+
 static void table_unlink(struct schemas *schemas, struct schema_table *table) {
     list_remove(&table->pinned_link);
     schema_entry_release(schemas->source, table->entry);

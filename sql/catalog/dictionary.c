@@ -11,6 +11,7 @@
 #include "sql/catalog/quota.h"
 #include "sql/catalog/system_table.h"
 #include "sql/common/redact.h"
+#include "sql/session/metadata_wait.h"
 #include "sql/session/stage.h"
 
 #define DATABASE_FORMAT 1
@@ -62,6 +63,19 @@ static struct slice history_text(struct session *session) {
     return buffer_slice(&shown);
 }
 
+/* Calls cluster_ddl. A new table with foreign keys waits for the users of its parents (JOB-3),
+ * which the deadlock detector must know. */
+static enum status change_send(struct session *session, const struct ddl_change *change) {
+    if (change->kind != DDL_CREATE_TABLE || change->definition->foreign_key_count == 0)
+        return cluster_ddl(session_cluster(session), session->waiter, change);
+    metadata_wait_begin(session, METADATA_WAIT_CHANGE, &(struct metadata_objects){0});
+    session->metadata_wait->created = change->definition;
+    enum status status = cluster_ddl(session_cluster(session), session->waiter, change);
+    session->metadata_wait->created = NULL;
+    (void)metadata_wait_end(session);
+    return status;
+}
+
 enum status dictionary_change(struct session *session, struct ddl_change *change) {
     enum status allowed = system_table_check_change(session, change);
     if (allowed != STATUS_OK) return allowed;
@@ -81,7 +95,7 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     change->quota = quota_of_dictionary(session);
     change->excess_out = &excess;
     session->schema = NULL;
-    enum status status = cluster_ddl(session_cluster(session), session->waiter, change);
+    enum status status = change_send(session, change);
     session->schema = schema_hold(session_cluster(session));
     change->excess_out = NULL;
     if (excess != DDL_EXCEEDS_NOTHING) return quota_refuse_dictionary(session, excess);

@@ -69,10 +69,21 @@ static void edge_add(struct graph *graph, const struct session_locks *waiter,
         .is_soft = is_stopped && holder->wait_kind == METADATA_WAIT_TAKE};
 }
 
+/* Returns the lock on the table that the session changes, which precedes those on its parents. */
+static const struct metadata_lock *change_of(const struct session_locks *session) {
+    for (uint32_t i = 0; i < session->lock_count; i++)
+        if (session->locks[i].kind == METADATA_CHANGE) return &session->locks[i];
+    return NULL;
+}
+
 /* Returns whether the waiter's lock `wanted` cannot proceed before the use `used` has ended. */
 static bool use_blocks(const struct metadata_lock *wanted, const struct session_locks *user,
                        const struct metadata_lock *used) {
     if (!table_accesses_conflict(&wanted->object, &used->object)) return false;
+    if (wanted->kind == METADATA_PARENT) return used->kind == METADATA_OUTDATED;
+    if (wanted->kind == METADATA_FUTURE_PARENT)
+        return used->kind == METADATA_CHANGE && used == change_of(user);
+    if (used->kind != METADATA_USE) return false;
     if (wanted->kind == METADATA_CHANGE)
         return used->object.mode == TABLE_LOCK_WRITE || used->is_outdated;
     return wanted->object.mode != TABLE_LOCK_ALL_READ || user->is_writing;
@@ -97,12 +108,14 @@ static void user_add(struct graph *graph, uint64_t key, struct user user) {
 }
 
 /* Enters each use under its object and its database. A writer is also entered under the empty
- * names of the global read lock. */
+ * names of the global read lock. Changes and outdated definitions concern only their object. */
 static void users_add(struct graph *graph, const struct session_locks *session) {
     for (uint32_t i = 0; i < session->lock_count; i++) {
         const struct table_access *object = &session->locks[i].object;
         const struct user user = {NULL, session, &session->locks[i]};
         waiter_count(graph->waiter, 3 * EDGE_WORK);
+        if (user.lock->kind == METADATA_OUTDATED || user.lock->kind == METADATA_CHANGE)
+            user_add(graph, key_of_object(object->database, object->table), user);
         if (user.lock->kind != METADATA_USE || user.lock->is_pending) continue;
         user_add(graph, key_of_object(object->database, object->table), user);
         user_add(graph, key_of_object(object->database, SLICE_EMPTY), user);
@@ -116,7 +129,9 @@ static void add_user_edges(struct graph *graph, const struct session_locks *wait
     for (uint32_t i = 0; i < waiter->lock_count && graph->edge_count < EDGES_MAX; i++) {
         const struct metadata_lock *wanted = &waiter->locks[i];
         waiter_count(graph->waiter, EDGE_WORK);
-        if (is_change ? wanted->kind != METADATA_CHANGE : !wanted->is_pending) continue;
+        bool is_of_change = wanted->kind == METADATA_CHANGE || wanted->kind == METADATA_PARENT ||
+                            wanted->kind == METADATA_FUTURE_PARENT;
+        if (is_change ? !is_of_change : !wanted->is_pending) continue;
         uint64_t key = key_of_object(wanted->object.database, wanted->object.table);
         for (const struct user *user = map_find(&graph->users, key); user != NULL;
              user = user->next) {

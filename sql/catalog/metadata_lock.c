@@ -65,18 +65,54 @@ static void put_named(struct buffer *out, const struct session *session) {
                                               .kind = METADATA_NAMED});
 }
 
-static void put_changed(struct buffer *out, struct slice database, struct slice table) {
-    put_lock(out,
-             &(struct metadata_lock){{database, table, TABLE_LOCK_WRITE}, .kind = METADATA_CHANGE});
+static void put_table(struct buffer *out, enum metadata_lock_kind kind, struct slice database,
+                      struct slice table) {
+    put_lock(out, &(struct metadata_lock){{database, table, TABLE_LOCK_WRITE}, .kind = kind});
 }
 
-/* Lists the table that the session changes. The validation of a new foreign key also waits for the
- * writers of its parent. */
+static void put_outdated(struct buffer *out, const struct session *session) {
+    for (uint32_t i = 0; i < session->pins.count; i++) {
+        const struct schema_pin *pin = &session->pins.items[i];
+        const struct table_definition *definition = pin->table->definition;
+        if (schema_pin_is_outdated(session_cluster(session), pin))
+            put_table(out, METADATA_OUTDATED, definition->database, definition->name);
+    }
+}
+
+/* Lists the table that the session changes, and then its parents. The validation of a new foreign
+ * key also waits for the writers of its parent. */
 static void put_change(struct buffer *out, const struct table_definition *definition) {
-    put_changed(out, definition->database, definition->name);
+    put_table(out, METADATA_CHANGE, definition->database, definition->name);
     for (uint32_t i = 0; i < definition->foreign_key_count; i++) {
         const struct foreign_key_definition *key = &definition->foreign_keys[i];
-        if (key->state == CONSTRAINT_UNVALIDATED) put_changed(out, key->database, key->table);
+        put_table(out, METADATA_PARENT, key->database, key->table);
+        if (key->state == CONSTRAINT_UNVALIDATED)
+            put_table(out, METADATA_CHANGE, key->database, key->table);
+    }
+}
+
+/* Returns whether the parent has a child of this name, which may be a hidden table. */
+static bool has_child(const struct schema *schema, const struct table *parent,
+                      const struct table_definition *wanted) {
+    for (uint32_t i = 0; i < parent->child_key_count; i++) {
+        const struct table *child = schema_table_by_id(schema, parent->child_keys[i].table_id);
+        if (child != NULL && slice_equal(child->definition->database, wanted->database) &&
+            slice_equal(child->definition->name, wanted->name))
+            return true;
+    }
+    return false;
+}
+
+/* Lists the parents of the table that the session creates. */
+static void put_creation(struct buffer *out, const struct schema *newest,
+                         const struct table_definition *created) {
+    for (uint32_t i = 0; i < created->foreign_key_count; i++) {
+        const struct foreign_key_definition *key = &created->foreign_keys[i];
+        const struct table *parent = schema_table(newest, key->database, key->table);
+        if (parent == NULL) continue;
+        put_table(out,
+                  has_child(newest, parent, created) ? METADATA_PARENT : METADATA_FUTURE_PARENT,
+                  key->database, key->table);
     }
 }
 
@@ -118,11 +154,13 @@ static void put_session(struct buffer *out, const struct session *session,
                                 session->table_uses.is_writing};
     put_numbers(out, numbers, ARRAY_COUNT(numbers));
     put_uses(out, session, newest);
+    put_outdated(out, session);
     put_named(out, session);
     put_exclusive(out, wait);
     const struct table *changed =
         stage->kind == STAGE_NONE ? NULL : schema_table_by_id(newest, stage->table_id);
     if (changed != NULL) put_change(out, changed->definition);
+    if (wait->created != NULL) put_creation(out, newest, wait->created);
     for (; txns != NULL; txns = txns->next)
         put_numbers(out, (uint64_t[]){ENTRY_TXN, txns->name.incarnation, txns->name.number}, 3);
 }
@@ -270,6 +308,9 @@ static const char *lock_type(const struct metadata_lock *lock) {
     case METADATA_CHANGE: return "SHARED_UPGRADABLE";
     case METADATA_NAMED:
     case METADATA_DDL:
+    case METADATA_PARENT:
+    case METADATA_FUTURE_PARENT:
+    case METADATA_OUTDATED:
     case METADATA_LOCK_KIND_COUNT: break;
     }
     return "EXCLUSIVE";
@@ -314,7 +355,8 @@ static enum status emit_locks(struct info_row *row, const struct session_locks *
     for (uint32_t i = 0; i < session->lock_count && status == STATUS_OK; i++) {
         const struct metadata_lock *lock = &session->locks[i];
         bool is_explicit = lock->kind == METADATA_NAMED || lock->object.mode == TABLE_LOCK_ALL_READ;
-        if (has_lapsed(session, lock)) continue;
+        /* The kinds after METADATA_CHANGE are no locks, and serve only the deadlock detector. */
+        if (lock->kind > METADATA_CHANGE || has_lapsed(session, lock)) continue;
         add_object(row, lock);
         info_null(row);                        /* COLUMN_NAME */
         info_uint(row, session->id << 24 | i); /* OBJECT_INSTANCE_BEGIN only has to be unique. */

@@ -20,6 +20,13 @@ enum metadata_lock_kind {
     /* A schema change that the controller runs. It does not exclude other sessions, but each of its
      * steps waits for the table's writers and for statements with an older definition. */
     METADATA_CHANGE,
+    /* The parent of a table whose schema change is running. Each step waits for the statements that
+     * have an older definition of the parent, or an older list of its children. */
+    METADATA_PARENT,
+    /* The parent of a table whose CREATE TABLE has not begun, and so waits for its changes. */
+    METADATA_FUTURE_PARENT,
+    /* A running statement has an outdated definition of the table, or list of its children. */
+    METADATA_OUTDATED,
     METADATA_LOCK_KIND_COUNT
 };
 
@@ -57,6 +64,8 @@ struct metadata_wait {
     enum metadata_verdict verdict;
     /* A copy of the session's table lock in the dictionary, in held_arena. */
     struct metadata_objects held;
+    /* The definition of a table that the session is asking the controller to create, or NULL. */
+    const struct table_definition *created;
     struct arena held_arena;
 };
 
