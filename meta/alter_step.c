@@ -15,19 +15,20 @@
  *     everything else    unchanged                                 changed
  *
  * An index is built only while new constraints are validated. A rollback is a cleanup without a
- * commit, which removes the new constraints, then the new indexes, and then the hidden columns.
+ * commit, which removes the new constraints, and then the new indexes.
  *
  *   (ALTER-STEP-1) A definition before the commit shows exactly the table from before the ALTER.
  *   (ALTER-STEP-2) A hidden new column is generated from a constant, its value in the existing
  *       rows. Writers therefore maintain it like the expression of a functional index.
  *   (ALTER-STEP-3) An index that is not public is invisible exactly if the commit has dropped it.
- *       Upserts can thus tell it from a new index, which may yet be rolled back (ON-DUPLICATE-8).
+ *       Writers can thus tell it from a new index, which refuses no write (V12).
+ *   (ALTER-STEP-4) A rollback leaves the hidden new columns. Dropping a column invalidates the
+ *       plans of running statements, so it needs the table lock, which a rollback does not have.
+ *       The next ALTER TABLE drops them (ALTER-SLOTS-1).
  */
 #include <inttypes.h>
 
 #include "meta/job_private.h"
-
-#define NEW_COLUMN_PREFIX "!new!"
 
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id) {
     for (uint32_t i = 1; i < definition->index_count; i++)
@@ -57,12 +58,6 @@ static const uint16_t *columns_moved(const uint16_t *columns, uint32_t count,
     return moved;
 }
 
-static bool is_hidden_new(const struct column_definition *column) {
-    const struct slice prefix = SLICE_LITERAL(NEW_COLUMN_PREFIX);
-    return (column->options & COLUMN_HIDDEN) != 0 && column->name.size > prefix.size &&
-           slice_equal(slice_part(column->name, 0, prefix.size), prefix);
-}
-
 /* Makes the hidden form of a new column (ALTER-STEP-2). Returns false if the column's value in the
  * existing rows has no exact literal. */
 static bool hide_column(struct column_definition *column, uint32_t slot, struct arena *arena) {
@@ -72,7 +67,7 @@ static bool hide_column(struct column_definition *column, uint32_t slot, struct 
     if ((column->options & COLUMN_GENERATED) != 0) return false;
     if (!is_null && !column_kind_is_integer(column->type.kind)) return false;
     *column = (struct column_definition){
-        .name = slice_of_text(arena_printf(arena, NEW_COLUMN_PREFIX "%" PRIu32, slot)),
+        .name = slice_of_text(arena_printf(arena, COLUMN_UNCOMMITTED_PREFIX "%" PRIu32, slot)),
         .type = column->type,
         .options = COLUMN_HIDDEN | COLUMN_GENERATED_STORED,
         .default_value = value_null(),
@@ -98,7 +93,7 @@ static bool set_columns(struct table_definition *next, const struct table_defini
  * Returns false if that is not possible. */
 static bool add_hidden_columns(struct table_definition *next, const struct table_definition *now,
                                const struct table_definition *target, struct arena *arena) {
-    /* A rollback drops the columns again, which takes a row version. */
+    /* After a rollback the columns must be dropped again, which takes a row version. */
     if (table_row_version(target) != table_row_version(now) ||
         table_row_version(now) == TABLE_ROW_VERSIONS_MAX)
         return false;
@@ -120,23 +115,6 @@ static bool add_hidden_columns(struct table_definition *next, const struct table
         if (!hide_column(&columns[place], slot, arena)) return false;
     }
     return set_columns(next, now, columns, sources, arena);
-}
-
-static void drop_hidden_columns(struct table_definition *next, const struct table_definition *now,
-                                struct arena *arena) {
-    struct column_definition *columns =
-        arena_array(arena, struct column_definition, now->column_count);
-    int32_t *sources = arena_array(arena, int32_t, now->column_count);
-    uint16_t count = 0;
-    for (uint32_t i = 0; i < now->column_count; i++) {
-        if (is_hidden_new(&now->columns[i])) continue;
-        columns[count] = now->columns[i];
-        sources[count++] = (int32_t)i;
-    }
-    if (count == now->column_count) return;
-    next->column_count = count;
-    bool fits = set_columns(next, now, columns, sources, arena);
-    CHECK(fits); /* add_hidden_columns has left a row version, and alter_may_prepare a slot. */
 }
 
 /* ---- preparing ---- */
@@ -358,17 +336,15 @@ bool alter_clean_up(const struct table_definition *now, uint32_t first_gone_id, 
     *next_out = table_without_pending(now, arena);
     if (table_has_pending_constraints(now)) return true;
     struct index_definition *indexes = own_indexes(next_out, 0, arena);
-    uint32_t going_count = 0, receded_count = 0;
+    uint32_t going_count = 0;
     next_out->index_count = 1;
     for (uint32_t i = 1; i < now->index_count; i++) {
         struct index_definition index = now->indexes[i];
         bool is_going = index.state != INDEX_PUBLIC || index.id >= first_gone_id;
         going_count += is_going;
         if (is_going && !index_recede(&index)) continue;
-        receded_count += is_going;
         indexes[next_out->index_count++] = index;
     }
-    if (receded_count == 0) drop_hidden_columns(next_out, now, arena);
     stored_follow(next_out, now, now, arena);
     return going_count > 0;
 }

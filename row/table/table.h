@@ -79,6 +79,14 @@ struct column_definition {
 static inline bool column_is_unstored(const struct column_definition *column) {
     return (column->options & COLUMN_UNSTORED) != 0;
 }
+/* An ALTER TABLE that builds an index on a new column first adds that column as a hidden one, whose
+ * name has this prefix (ALTER-STEP-2). */
+#define COLUMN_UNCOMMITTED_PREFIX "!new!"
+static inline bool column_is_uncommitted(const struct column_definition *column) {
+    const struct slice prefix = SLICE_LITERAL(COLUMN_UNCOMMITTED_PREFIX);
+    return (column->options & COLUMN_HIDDEN) != 0 && column->name.size > prefix.size &&
+           slice_equal(slice_part(column->name, 0, prefix.size), prefix);
+}
 
 enum index_kind {
     INDEX_PRIMARY = 0,

@@ -394,11 +394,35 @@ static void drop_unused_columns(struct session *session, const struct ast_name *
         diagnostics_clear(session->frame->diagnostics);
 }
 
+static bool has_uncommitted_columns(struct session *session, const struct ast_name *name) {
+    struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
+    const struct table *table = catalog_find(session, database, name->object);
+    for (uint32_t i = 0; table != NULL && i < table->definition->column_count; i++)
+        if (column_is_uncommitted(&table->definition->columns[i])) return true;
+    return false;
+}
+
+/* Drops the hidden columns that a failed ALTER TABLE has left (ALTER-STEP-4). This is a change of
+ * its own, because a statement that drops a column cannot build an index on a new one in place. It
+ * gets no row in the dictionary's history, since the client's statement may yet fail. */
+static enum status drop_uncommitted_columns(struct session *session, const struct ast_name *name) {
+    const struct ast_alter_table nothing = {.table = *name};
+    const struct slice source = session->frame->source;
+    bool leaves_columns;
+    if (!has_uncommitted_columns(session, name)) return STATUS_OK;
+    session->frame->source = SLICE_EMPTY;
+    enum status status = alter_try(session, &nothing, &leaves_columns);
+    session->frame->source = source;
+    return status;
+}
+
 static enum status alter_run(struct session *session, const struct ast_alter_table *ast) {
     enum status status = STATUS_OLD_SCHEMA;
     bool leaves_columns = false;
-    for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++)
-        status = alter_try(session, ast, &leaves_columns);
+    for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
+        status = drop_uncommitted_columns(session, &ast->table);
+        if (status == STATUS_OK) status = alter_try(session, ast, &leaves_columns);
+    }
     if (status == STATUS_OLD_SCHEMA) return ddl_refused(session, status);
     if (status != STATUS_OK) return status;
     if (leaves_columns) drop_unused_columns(session, &ast->table);
