@@ -97,17 +97,6 @@ bool sql_peer_is_any(const struct cluster *cluster);
 /* Handles a PEER_QUERY message from another SQL daemon. */
 void sql_peer_on_query(struct cluster *cluster, const struct message *message);
 
-/* Receives the progress and the result of a backfill, as described in struct ddl_change. */
-struct backfill_report {
-    uint64_t *row_count;
-    struct ddl_duplicate *duplicate;
-};
-/* Fills a write-only unique index from the rows of its table. Returns DUPLICATE if two rows have
- * the same key. */
-MUST_USE enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
-                                    const struct table *table, uint32_t index,
-                                    const struct backfill_report *report);
-
 /* cluster_close calls these to free the memory of each module. */
 void txns_close(struct cluster *cluster);
 void scans_close(struct cluster *cluster);

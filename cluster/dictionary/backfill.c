@@ -18,6 +18,10 @@
  *       back and halved. Only a batch of one row waits, and only for that row.
  *   (BACKFILL-4) A batch that takes longer than BATCH_TARGET_US has queued with the requests of
  *       clients, which are thus slow too. The backfill then halves its batches and pauses.
+ *   (BACKFILL-5) One pass over the rows proves nothing. If two rows have the same key, the writer
+ *       of the second may delete the entry of the first before the pass meets the second. Each
+ *       entry belongs to a current row, so the index is complete exactly if a snapshot has as many
+ *       entries as rows with a key. Otherwise the backfill makes another pass.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
@@ -30,10 +34,14 @@
 #define PAUSE_US_MAX        50000u
 /* The pause after a single row has found its index entry locked. */
 #define CONFLICT_PAUSE_US 2000u
+/* A batch waits this long for a row at a time, and then the backfill checks its own time limit. */
+#define LOCK_WAIT_MS 1000
+#define PASSES_MAX   16 /* BACKFILL-5 */
 
 struct backfill {
     struct cluster *cluster;
     struct waiter *waiter;
+    const struct backfill_options *options;
     const struct table *table;
     const struct index_table *index_table;
     uint32_t index;
@@ -48,6 +56,8 @@ struct backfill {
     uint64_t elapsed_us;  /* The time that the last batch took until its commit. */
     struct slice refused; /* The entry whose key another row has too. */
     uint32_t read_count;  /* The number of rows that the current batch has read. */
+    uint64_t floor;       /* The session floor after the last transaction (T4). */
+    uint64_t progress_us; /* When a transaction last succeeded. */
 };
 
 static void backfill_open(struct backfill *backfill, struct cluster *cluster, struct waiter *waiter,
@@ -55,6 +65,7 @@ static void backfill_open(struct backfill *backfill, struct cluster *cluster, st
     *backfill =
         (struct backfill){.cluster = cluster, .waiter = waiter, .table = table, .index = index};
     backfill->row_limit = BATCH_ROWS_SLOW_MIN;
+    backfill->progress_us = cluster->now_us;
     backfill->index_table = &schema_table_of(table)->index_tables[index];
     entry_table_open(&backfill->entry, table, index);
     backfill->batch_call = call_arena_take(cluster);
@@ -177,21 +188,26 @@ static enum status backfill_try(struct backfill *backfill, struct txn *txn,
     return status;
 }
 
+static struct txn *backfill_open_txn(struct backfill *backfill) {
+    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
+                                        .lock_wait_ms = LOCK_WAIT_MS,
+                                        .session_floor = backfill->floor};
+    arena_reset(backfill->batch_arena);
+    return txn_open(backfill->cluster, backfill->waiter, &options);
+}
+
 /* Backfills one batch of rows in a transaction of its own. Returns END when the table is done. */
 static enum status backfill_batch(struct backfill *backfill) {
-    struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ, .lock_wait_ms = 50000};
-    struct txn *txn = txn_open(backfill->cluster, backfill->waiter, &options);
+    struct txn *txn = backfill_open_txn(backfill);
     struct slice last = SLICE_EMPTY;
-    uint64_t floor;
-    arena_reset(backfill->batch_arena);
     const uint64_t since_us = backfill->cluster->now_us;
     enum status status = backfill_try(backfill, txn, &last);
     backfill->elapsed_us = backfill->cluster->now_us - since_us;
     if (status != STATUS_OK) {
-        txn_rollback(txn, &floor);
+        txn_rollback(txn, &backfill->floor);
         return status;
     }
-    status = txn_commit(txn, &floor);
+    status = txn_commit(txn, &backfill->floor);
     if (status != STATUS_OK) return status;
     arena_reset(backfill->position_arena);
     backfill->position = arena_copy(backfill->position_arena, last);
@@ -203,7 +219,16 @@ static enum status backfill_batch(struct backfill *backfill) {
 static bool status_is_repeated(enum status status) {
     return status == STATUS_OK || status == STATUS_DEADLOCK || status == STATUS_ABORTED ||
            status == STATUS_UNKNOWN_OUTCOME || status == STATUS_LOCK_TIMEOUT ||
-           status == STATUS_LOCK_NOWAIT;
+           status == STATUS_LOCK_NOWAIT || status == STATUS_SNAPSHOT_ENDED ||
+           status == STATUS_OLD_SNAPSHOT;
+}
+
+/* Notes the `outcome` of a transaction, and returns whether all have failed for too long. */
+static bool backfill_is_stuck(struct backfill *backfill, enum status outcome) {
+    const uint64_t now_us = backfill->cluster->now_us;
+    const uint64_t wait_us = (uint64_t)backfill->options->wait_s * 1000000;
+    if (outcome == STATUS_OK) backfill->progress_us = now_us;
+    return wait_us != 0 && now_us >= backfill->progress_us + wait_us;
 }
 
 /* Chooses the size of the next batch from the `outcome` of the last one, and pauses if that is due
@@ -211,9 +236,12 @@ static bool status_is_repeated(enum status status) {
 static enum status backfill_pace(struct backfill *backfill, enum status outcome) {
     const uint32_t limit = backfill->row_limit;
     uint64_t pause_us = 0;
+    if (backfill_is_stuck(backfill, outcome)) return STATUS_TIMEOUT;
     if (outcome == STATUS_LOCK_NOWAIT) {
         backfill->row_limit = MAX(limit / 2, 1u);
         pause_us = limit == 1 ? CONFLICT_PAUSE_US : 0;
+    } else if (outcome == STATUS_LOCK_TIMEOUT) {
+        return STATUS_OK; /* The same row is awaited again. */
     } else if (limit < BATCH_ROWS_SLOW_MIN) {
         backfill->row_limit = 2 * limit;
     } else if (backfill->elapsed_us <= BATCH_TARGET_US) {
@@ -245,22 +273,84 @@ static void backfill_describe(const struct backfill *backfill, struct ddl_duplic
     out->key = buffer_slice(&key);
 }
 
-enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
-                           const struct table *table, uint32_t index,
-                           const struct backfill_report *report) {
-    struct call_arena *call = call_arena_take(cluster);
-    struct backfill *backfill = arena_new(&call->arena, struct backfill);
-    backfill_open(backfill, cluster, waiter, table, index);
+/* Goes through all rows once, and adds their number to *row_count unless that is NULL. */
+static enum status backfill_pass(struct backfill *backfill, uint64_t *row_count) {
     enum status status;
+    backfill->position = SLICE_EMPTY;
     do {
         status = backfill_batch(backfill);
-        if (status == STATUS_OK && report->row_count != NULL)
-            *report->row_count += backfill->read_count;
+        if (status == STATUS_OK && row_count != NULL) *row_count += backfill->read_count;
         if (status_is_repeated(status)) status = backfill_pace(backfill, status);
     } while (status == STATUS_OK);
-    if (status == STATUS_DUPLICATE && report->duplicate != NULL && backfill->refused.size > 0)
-        backfill_describe(backfill, report->duplicate);
-    backfill_close(backfill);
-    call_arena_give(cluster, call);
     return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* ---- counting (BACKFILL-5) ---- */
+
+/* Counts the rows of `table` that have no NULL in `key`, without locking them. */
+static enum status count_keys(struct backfill *backfill, struct txn *txn, const struct table *table,
+                              const struct key_layout *key, uint64_t *count_out) {
+    struct buffer range = buffer_of(backfill->batch_arena);
+    pack_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
+    const struct scan_spec spec = {.table = table,
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = buffer_slice(&range),
+                                   .position_count = 1,
+                                   .takes_stubs = 1};
+    struct scan *scan;
+    struct scan_batch batch;
+    *count_out = 0;
+    enum status status = scan_open(txn, &spec, backfill->batch_arena, &scan);
+    if (status != STATUS_OK) return status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++)
+            *count_out += !key_row_has_null(key, batch.rows[i].bytes);
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* Returns END if every row has its entry at one snapshot, and OK if some row lacks it. */
+static enum status backfill_count(struct backfill *backfill) {
+    const struct table *table = backfill->table, *entries = &backfill->entry.schema_table.table;
+    struct txn *txn = backfill_open_txn(backfill);
+    uint64_t row_count, entry_count;
+    txn_begin_statement(txn);
+    enum status status =
+        count_keys(backfill, txn, table, table->index_keys[backfill->index], &row_count);
+    if (status == STATUS_OK)
+        status = count_keys(backfill, txn, entries, entries->index_keys[0], &entry_count);
+    txn_rollback(txn, &backfill->floor);
+    return status == STATUS_OK && entry_count == row_count ? STATUS_END : status;
+}
+
+/* ---- whole indexes ---- */
+
+static enum status backfill_run(struct backfill *backfill) {
+    for (uint32_t pass = 0; pass < PASSES_MAX; pass++) {
+        enum status status =
+            backfill_pass(backfill, pass == 0 ? backfill->options->row_count : NULL);
+        if (status == STATUS_OK) status = backfill_count(backfill);
+        if (!status_is_repeated(status)) return status == STATUS_END ? STATUS_OK : status;
+        backfill->progress_us = backfill->cluster->now_us;
+    }
+    return STATUS_TIMEOUT;
+}
+
+enum status cluster_backfill(struct cluster *cluster, struct waiter *waiter,
+                             const struct table *table, const struct backfill_options *options) {
+    struct call_arena *call = call_arena_take(cluster);
+    struct backfill *backfill = arena_new(&call->arena, struct backfill);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 1; i < table->definition->index_count && status == STATUS_OK; i++) {
+        const struct index_definition *index = &table->definition->indexes[i];
+        if (index->kind != INDEX_UNIQUE || !index_is_uncommitted(index)) continue;
+        backfill_open(backfill, cluster, waiter, table, i);
+        backfill->options = options;
+        status = backfill_run(backfill);
+        if (status == STATUS_DUPLICATE && options->duplicate != NULL && backfill->refused.size > 0)
+            backfill_describe(backfill, options->duplicate);
+        backfill_close(backfill);
+    }
+    call_arena_give(cluster, call);
+    return status;
 }

@@ -81,7 +81,7 @@ struct ddl_call {
      * that with a BUSY reply. */
     bool caller_helps;
     bool ignores_kill, waits_for_controller;
-    struct backfill_report report;
+    struct backfill_options backfill;
     enum status failure; /* Why the backfill of a unique index has failed, or STATUS_OK. */
 };
 
@@ -128,18 +128,22 @@ static enum status ddl_request(struct ddl_call *call) {
     }
 }
 
-/* Backfills every unique index of the table that is in the write-only state. */
+static bool has_write_only_unique(const struct table_definition *definition) {
+    for (uint32_t i = 1; i < definition->index_count; i++)
+        if (definition->indexes[i].kind == INDEX_UNIQUE &&
+            definition->indexes[i].state == INDEX_WRITE_ONLY)
+            return true;
+    return false;
+}
+
+/* Backfills the table's new unique indexes, if the job is at that step. */
 static enum status ddl_fill(const struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
     struct schema *schema = schema_hold(cluster);
     const struct table *table = schema_table_by_id(schema, call->done.table_id);
     enum status status = STATUS_OK;
-    for (uint32_t i = 1; table != NULL && i < table->definition->index_count; i++) {
-        const struct index_definition *index = &table->definition->indexes[i];
-        if (index->kind != INDEX_UNIQUE || index->state != INDEX_WRITE_ONLY) continue;
-        if (status == STATUS_OK)
-            status = backfill_index(cluster, call->waiter, table, i, &call->report);
-    }
+    if (table != NULL && has_write_only_unique(table->definition))
+        status = cluster_backfill(cluster, call->waiter, table, &call->backfill);
     schema_release(cluster, schema);
     return status;
 }
@@ -179,7 +183,8 @@ static void ddl_report(struct ddl_call *call, enum status outcome, uint32_t vers
     bool has_given_up = outcome == STATUS_CANCELLED || outcome == STATUS_TIMEOUT;
     call->ddl = (struct ddl){.ddl_kind = outcome == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE,
                              .nonce = call->ddl.nonce,
-                             .based_on = has_given_up ? 0 : version};
+                             .based_on = has_given_up ? 0 : version,
+                             .wait_s = call->ddl.wait_s};
 }
 
 /* Exchanges requests with the controller until its reply is final. After the reply BUSY, it
@@ -212,7 +217,8 @@ static enum status ddl_run(struct ddl_call *call) {
     enum status status = ddl_exchange(call);
     if (status == STATUS_OK) status = ddl_await(call);
     /* The controller does not know why the backfill has failed. */
-    if (status == STATUS_DUPLICATE && call->failure != STATUS_OK) status = call->failure;
+    if ((status == STATUS_DUPLICATE || status == STATUS_CANCELLED) && call->failure != STATUS_OK)
+        status = call->failure;
     if (call->killed > waiter->cancel) waiter_cancel(waiter, call->killed);
     return status;
 }
@@ -221,13 +227,14 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                         const struct ddl_change *change) {
     struct call_arena *memory = call_arena_take(cluster);
     struct arena *arena = &memory->arena;
-    struct ddl_call call = {.cluster = cluster,
-                            .waiter = waiter,
-                            .incarnation = cluster->incarnation,
-                            .caller_helps = change->copying != NULL,
-                            .ignores_kill = change->ignores_kill,
-                            .report = {change->backfilled_rows, change->duplicate_out},
-                            .waits_for_controller = change->waits_for_controller};
+    struct ddl_call call = {
+        .cluster = cluster,
+        .waiter = waiter,
+        .incarnation = cluster->incarnation,
+        .caller_helps = change->copying != NULL,
+        .ignores_kill = change->ignores_kill,
+        .backfill = {change->wait_s, change->backfilled_rows, change->duplicate_out},
+        .waits_for_controller = change->waits_for_controller};
     call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,
         .nonce = random_u64(&cluster->random),
@@ -255,8 +262,9 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
     if (status == STATUS_DENIED && change->excess_out != NULL)
         *change->excess_out = (enum ddl_excess)call.done.table_id;
     if (status == STATUS_BUSY)
-        *change->copying = (struct ddl_copying){call.done.nonce, call.done.table_id,
-                                                call.incarnation, call.done.version};
+        *change->copying =
+            (struct ddl_copying){call.done.nonce, call.done.table_id, call.incarnation,
+                                 call.done.version, change->wait_s};
     return status;
 }
 
@@ -264,7 +272,8 @@ enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                                struct ddl_copying *copying, enum status outcome) {
     struct ddl_call call = {.cluster = cluster,
                             .waiter = waiter,
-                            .ddl = {.nonce = copying->nonce},
+                            .ddl = {.nonce = copying->nonce, .wait_s = copying->wait_s},
+                            .backfill = {.wait_s = copying->wait_s},
                             .caller_helps = true,
                             .incarnation = copying->incarnation,
                             .is_sent = true,

@@ -143,6 +143,11 @@ struct index_definition {
     struct slice comment;
 };
 
+/* Returns whether the index belongs to an ALTER TABLE that has not committed, or that has failed.
+ * An index that is being dropped is invisible instead (ALTER-STEP-3). */
+static inline bool index_is_uncommitted(const struct index_definition *index) {
+    return index->state != INDEX_PUBLIC && !index->is_invisible;
+}
 /* Returns the position of the CAST(.. AS type ARRAY) part of a multi-valued index, or -1 for other
  * indexes. */
 static inline int32_t index_array_part(const struct index_definition *index) {
