@@ -68,6 +68,12 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: an UPDATE or DELETE is pushed down
      * to the shards during an online rebuild, so the new table misses it (V10). */
     uint8_t skips_mirror;
+    /* Enables a deliberate bug that the simulator must detect: a statement stops waiting for an
+     * unreachable controller although its schema change job needs it (V11). */
+    uint8_t abandons_jobs;
+    /* Enables a deliberate bug that the simulator must detect: a write that violates a constraint
+     * which is being added does not report that (V12). */
+    uint8_t hides_violations;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,

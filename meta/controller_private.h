@@ -51,7 +51,10 @@ struct member {
     /* The revision of the cluster configuration that the node had logged when it registered. A
      * revision above the controller's shows that the configuration store is an old copy (R6). */
     uint64_t seen_revision;
-    uint64_t refused_nonce;   /* The last registration whose refusal was logged. */
+    uint64_t refused_nonce; /* The last registration whose refusal was logged. */
+    /* The newest DDL request from the node, and the incarnation that sent it (DICTIONARY-6). */
+    uint64_t ddl_request_id;
+    uint32_t ddl_incarnation;
     uint32_t learned_version; /* The newest dictionary version that a SQL daemon has. */
     /* The set of table ids of which its statements still use a definition from before that version.
      */

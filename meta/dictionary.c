@@ -18,7 +18,8 @@
  *       because an open transaction could otherwise keep all dropped tables in memory.
  *   (DICTIONARY-5) A request is removed from the queue when it is cancelled or times out.
  *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
- *       the request arrives later.
+ *       the request arrives later. An overtaken request starts nothing, because its sender may
+ *       have cancelled it meanwhile, and a cancellation of a queued request leaves no record.
  *   (DICTIONARY-7) A request from an ended incarnation of a SQL daemon is refused, because the
  *       table lock that protected it may be gone (V5).
  *   (DICTIONARY-8) A requester that holds a table lock waits only briefly for a running job. The
@@ -117,11 +118,20 @@ static bool pending_request_answer_again(struct controller *controller,
     return true;
 }
 
+static bool kind_is_report(uint8_t kind) { return kind == DDL_FILLED || kind == DDL_UNFILLABLE; }
+
+/* Makes the sender of `request` the one that gets the job's replies. */
+static void job_attach(const struct controller *controller, struct running_job *running,
+                       const struct message *request) {
+    if (running->request.request_id == 0) running->since_us = controller->now_us;
+    running->request = request->header;
+    running->wait_s = request->ddl.wait_s;
+}
+
 /* Handles DDL_FILLED and DDL_UNFILLABLE, with which the requester reports the result of its work on
  * the step `based_on`, or cancels the job. A table rebuild takes a cancellation as a failed copy.
  */
 static void on_fill_answer(struct running_job *running, const struct message *message) {
-    running->request = message->header;
     bool gives_up = message->ddl.ddl_kind == DDL_UNFILLABLE;
     bool is_of_step = message->ddl.based_on == running->job.version;
     if (gives_up ? is_of_step || running->job.kind == DDL_REBUILD_TABLE
@@ -158,12 +168,6 @@ static uint64_t pending_request_yields_at(const struct pending_request *pending_
     return pending_request->blocked_since_us + LOCKED_QUEUE_US;
 }
 
-/* Makes the sender of `request` the one that gets the job's replies. */
-static void job_attach(struct running_job *running, const struct message *request) {
-    running->request = request->header;
-    running->wait_s = request->ddl.wait_s;
-}
-
 static bool header_is_older(const struct message_header *header,
                             const struct message_header *known) {
     return header->from_incarnation == known->from_incarnation &&
@@ -188,19 +192,39 @@ static bool ddl_is_late(const struct changes *changes, const struct message *mes
     return false;
 }
 
+/* Notes a request, and returns whether a later one of its sender has arrived before it. */
+static bool ddl_is_overtaken(struct controller *controller, const struct message_header *header) {
+    struct member *member = member_of(controller, header->from_node);
+    if (member == NULL || header->from_incarnation < member->ddl_incarnation) return false;
+    if (header->from_incarnation == member->ddl_incarnation &&
+        header->request_id < member->ddl_request_id)
+        return true;
+    member->ddl_incarnation = header->from_incarnation;
+    member->ddl_request_id = header->request_id;
+    return false;
+}
+
+/* Tells the sender of a request to send it again, if it still waits for a reply. */
+static void ddl_send_back(struct controller *controller, const struct message_header *request) {
+    struct message *message = controller_message(controller, MESSAGE_DONE, request->from_node);
+    message->header.to_incarnation = request->from_incarnation;
+    message->header.request_id = request->request_id;
+    message->done = (struct done){.status = STATUS_UNAVAILABLE};
+}
+
 void dictionary_on_ddl(struct controller *controller, const struct message *message) {
     struct changes *changes = &controller->changes;
     if (ddl_is_late(changes, message)) return;
+    bool is_overtaken = ddl_is_overtaken(controller, &message->header);
     uint8_t kind = message->ddl.ddl_kind;
     controller->is_decision_wanted = true;
     struct running_job *running = job_find(changes, message->ddl.nonce);
-    if (running != NULL && (kind == DDL_FILLED || kind == DDL_UNFILLABLE)) {
-        on_fill_answer(running, message);
-        return;
-    }
     if (running != NULL) {
-        job_attach(running, message);
-        running->is_fill_requested = false;
+        job_attach(controller, running, message);
+        if (kind_is_report(kind))
+            on_fill_answer(running, message);
+        else
+            running->is_fill_requested = false;
         return;
     }
     LIST_EACH(link, &changes->queue) {
@@ -210,6 +234,10 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         /* DDL_UNFILLABLE for a queued request means that the SQL daemon cancels it. dictionary_work
          * will remove the request (DICTIONARY-5). */
         if (kind == DDL_UNFILLABLE) pending_request->message->ddl.ddl_kind = kind;
+        return;
+    }
+    if (is_overtaken && done_find(&controller->state, message->ddl.nonce) == NULL) {
+        ddl_send_back(controller, &message->header); /* DICTIONARY-6 */
         return;
     }
     LIST_EACH(link, &changes->answers) {
@@ -441,7 +469,7 @@ static void queue_settle(struct controller *controller) {
         pending_request->is_decided = false;
         struct running_job *running = job_find(changes, pending_request->message->ddl.nonce);
         if (running != NULL) {
-            job_attach(running, pending_request->message);
+            job_attach(controller, running, pending_request->message);
             if (pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE)
                 running->given_up = STATUS_CANCELLED;
             pending_request_give(controller, pending_request);

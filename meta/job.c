@@ -18,7 +18,8 @@
  * Jobs on different tables run side by side (claim.c).
  *
  *   (JOB-1) The controller hands work that needs SQL to the requester, with a DDL_DONE reply that
- *       has STATUS_BUSY. If the requester fails or dies, the job rolls back.
+ *       has STATUS_BUSY. If the requester fails or dies, the job rolls back. A live requester
+ *       repeats its request or report until the job has a result, so no wait needs a limit (V11).
  *   (JOB-2) Index ids and table ids are never reused. Their counters are in the store.
  *   (JOB-3) A statement that deletes parent rows must know of a new child table before that table
  *       has rows. So a new table with foreign keys is frozen (read-only) until each statement on
@@ -31,10 +32,6 @@
  *       may rewrite many child tables, so repeating it would delay all other changes.
  */
 #include "meta/job_private.h"
-
-/* How long a schema change that cannot commit alone waits for the requesting SQL daemon
- * to repeat its request, for example after a restart of the controller. */
-#define UNHEARD_S 30
 
 /* ---- encoding ---- */
 
@@ -207,6 +204,7 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
     running->run.is_active = false;
     running->is_ready = running->is_fill_requested = false;
     job_derive(controller, running);
+    if (is_other_job) running->wait_s = 0;
     running->fill_answer = 0;
     running->refusal = STATUS_OK;
     running->since_us = controller->now_us;
@@ -292,12 +290,10 @@ static void job_fail_shards(struct controller *controller, struct running_job *r
 /* ---- cancellation and timeouts (JOB-4) ---- */
 
 /* Returns when the current phase of the schema change times out. The timeout does not run while the
- * requesting SQL daemon backfills, copies or validates rows. That daemon may have given up while
- * the controller was down, so a change that needs it waits at most UNHEARD_S to hear
- * from it. */
+ * requesting SQL daemon backfills, copies or validates rows. After a restart of the controller, it
+ * begins when the requester is heard again, because the requester may have been working. */
 uint64_t job_timeout_at(const struct running_job *running) {
-    bool is_unheard = running->needs_requester && running->request.request_id == 0;
-    uint32_t wait_s = is_unheard ? UNHEARD_S : running->wait_s;
+    uint32_t wait_s = running->wait_s;
     bool is_awaited = running->job.kind == DDL_ALTER_TABLE && running->request.request_id != 0;
     bool waits = running->job.kind != 0 && (!job_alter_is_settled(&running->job) || is_awaited) &&
                  wait_s != 0 && !running->is_fill_requested;

@@ -11,12 +11,16 @@
  * When the statement is killed, the daemon sends DDL_UNFILLABLE and keeps waiting, because only the
  * controller knows whether the change has already been made. A request is never resent in a later
  * incarnation of the daemon, because its plan may be outdated (V5).
+ *
+ * The controller waits for the work of a live daemon without a limit, and trusts its table lock.
+ * A call on which a change relies therefore outlasts any outage of the controller or of the system
+ * shard (V11). It ends only with the controller's verdict, or with the daemon's incarnation.
  */
 #include "cluster/cluster_private.h"
 #include "wire/pack.h"
 
 #define RETRY_US 100000
-/* A change gives up after this long without a connection to the controller. */
+/* Unless it waits for the controller, a call gives up after this long without a connection. */
 #define META_GONE_US 10000000
 #define PUBLIC_US    10000000
 
@@ -113,7 +117,10 @@ static enum status ddl_request(struct ddl_call *call) {
         call->is_sent |= rpc.state == RPC_SENT;
         enum status status = ddl_wait(call, &rpc);
         if (status == STATUS_CANCELLED) return status;
-        if (status == STATUS_OK && rpc.answer.header.kind == MESSAGE_DDL_DONE) {
+        bool is_answered = status == STATUS_OK && rpc.answer.header.kind == MESSAGE_DDL_DONE;
+        /* The controller answers UNKNOWN_OUTCOME while it cannot reach the system shard. */
+        if (is_answered &&
+            !(call->waits_for_controller && rpc_status(&rpc) == STATUS_UNKNOWN_OUTCOME)) {
             call->done = rpc.answer.ddl_done;
             return STATUS_OK;
         }
@@ -223,6 +230,12 @@ static enum status ddl_run(struct ddl_call *call) {
     return status;
 }
 
+/* Returns whether the controller may need the caller's work or table lock for the change (V11). */
+static bool relies_on_caller(const struct cluster *cluster, const struct ddl_change *change) {
+    return !cluster->options.abandons_jobs &&
+           (change->holds_lock || change->copying != NULL || change->kind == DDL_ALTER_TABLE);
+}
+
 enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                         const struct ddl_change *change) {
     struct call_arena *memory = call_arena_take(cluster);
@@ -234,7 +247,7 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .caller_helps = change->copying != NULL,
         .ignores_kill = change->ignores_kill,
         .backfill = {change->wait_s, change->backfilled_rows, change->duplicate_out},
-        .waits_for_controller = change->waits_for_controller};
+        .waits_for_controller = change->waits_for_controller || relies_on_caller(cluster, change)};
     call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,
         .nonce = random_u64(&cluster->random),
@@ -277,8 +290,6 @@ enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                             .caller_helps = true,
                             .incarnation = copying->incarnation,
                             .is_sent = true,
-                            /* The caller may hold a table lock on which the report relies (V10). It
-                             * must not release the lock while the report can still arrive. */
                             .waits_for_controller = true};
     ddl_report(&call, outcome, copying->version);
     (void)ddl_defer_kill(&call);

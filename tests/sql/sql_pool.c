@@ -26,6 +26,7 @@ struct sql_pool {
     bool is_running;
     uint32_t wait_count, cancel_at, crash_at;
     enum sql_pool_process crashing;
+    uint64_t outage_us;
     uint32_t start_counts[POOL_DAEMON + 1];
     struct chunk_source *daemon_source;
     enum cancel_cause cancel_cause; /* The default, CANCEL_NOT, means CANCEL_QUERY. */
@@ -131,6 +132,8 @@ static void crash(struct sql_pool *pool) {
         pool->is_running = false;
     }
     sim_crash(pool->sim, pool->crashing);
+    const uint64_t until_us = sim_now(pool->sim) + pool->outage_us;
+    while (pool->outage_us > 0 && sim_step(pool->sim, until_us)) continue;
     sim_start(pool->sim, pool->crashing);
     if (pool->crashing == POOL_DAEMON) sql_pool_run(pool, wait_ready, pool);
 }
@@ -207,6 +210,7 @@ void sql_pool_crash_at(struct sql_pool *pool, enum sql_pool_process process, uin
     pool->crashing = process;
     pool->crash_at = wait_count;
 }
+void sql_pool_set_outage(struct sql_pool *pool, uint64_t us) { pool->outage_us = us; }
 uint32_t sql_pool_start_count(const struct sql_pool *pool) {
     return pool->start_counts[POOL_DAEMON];
 }

@@ -30,6 +30,8 @@ enum sql_pool_process { POOL_CONTROLLER, POOL_STORE, POOL_DAEMON };
  * handle.
  */
 void sql_pool_crash_at(struct sql_pool *pool, enum sql_pool_process process, uint32_t wait_count);
+/* Sets how long a crashed process stays down. The default is 0. */
+void sql_pool_set_outage(struct sql_pool *pool, uint64_t us);
 /* Returns how often the SQL daemon has started. */
 uint32_t sql_pool_start_count(const struct sql_pool *pool);
 /* Returns the memory of the SQL daemon, which its crash frees. */

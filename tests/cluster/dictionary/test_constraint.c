@@ -307,7 +307,7 @@ Test(constraint, survives_a_controller_crash_at_any_message) {
     }
 }
 
-Test(constraint, is_removed_when_its_requester_stops_waiting_for_the_controller) {
+Test(constraint, is_completed_after_a_long_outage_of_the_controller) {
     struct test_cluster *test_cluster = open_both();
     struct adding adding = unvalidated(1);
     struct writing writing = {"p", 0};
@@ -315,11 +315,12 @@ Test(constraint, is_removed_when_its_requester_stops_waiting_for_the_controller)
     request(test_cluster, &adding);
     test_cluster_kill(test_cluster, NODE_META_FIRST);
     end(test_cluster, slow);
-    test_cluster_run_fibers(test_cluster, 60000000);
-    cr_assert_eq(adding.status, STATUS_UNKNOWN_OUTCOME);
+    test_cluster_run_for(test_cluster, 60000000);
+    cr_assert_eq(adding.status, STATUS_BUSY);
     test_cluster_start(test_cluster, NODE_META_FIRST);
-    test_cluster_run_for(test_cluster, 40000000);
-    expect_ended(test_cluster, NO_KEY, 0);
+    test_cluster_run_fibers(test_cluster, 10000000);
+    cr_assert_eq(adding.status, STATUS_OK);
+    expect_ended(test_cluster, CONSTRAINT_PUBLIC, 1);
     close_both(test_cluster);
 }
 

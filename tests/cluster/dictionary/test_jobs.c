@@ -361,3 +361,34 @@ Test(jobs, a_lost_reply_is_repeated_after_many_other_changes) {
     cr_assert_eq(create.status, STATUS_OK);
     close_tables(test_cluster);
 }
+
+/* Loses the first DDL request, and keeps a copy of it in `drops_argument`. */
+static bool delays_request(struct test_cluster *test_cluster, const struct message *message) {
+    if (message->header.kind != MESSAGE_DDL) return false;
+    struct message *late = test_cluster->drops_argument;
+    *late = (struct message){.header = message->header};
+    late->ddl = (struct ddl){.ddl_kind = DDL_DROP_TABLE,
+                             .nonce = message->ddl.nonce,
+                             .database = TEST_CLUSTER_DATABASE,
+                             .name = SLICE_LITERAL("t")};
+    test_cluster->drops = NULL;
+    return true;
+}
+
+Test(jobs, a_request_that_arrives_after_its_cancellation_changes_nothing) {
+    struct test_cluster *test_cluster = open_tables();
+    struct request drop = {.kind = DDL_DROP_TABLE, .name = "t"};
+    struct message late;
+    test_cluster->drops = delays_request;
+    test_cluster->drops_argument = &late;
+    struct test_cluster_fiber *fiber =
+        test_cluster_spawn(test_cluster, REQUESTER, send_request, &drop);
+    test_cluster_run_for(test_cluster, 1000);
+    waiter_cancel(&fiber->waiter, CANCEL_QUERY);
+    test_cluster_run_fibers(test_cluster, 1000000);
+    cr_assert_eq(drop.status, STATUS_CANCELLED);
+    test_cluster_post(test_cluster, &late);
+    test_cluster_run_for(test_cluster, 1000000);
+    cr_assert_eq(start(test_cluster, &drop), STATUS_OK);
+    close_tables(test_cluster);
+}

@@ -1,9 +1,10 @@
 /* test_atomic.c: tests that a DDL or account statement takes effect completely or not at all.
  *
  * Each statement is interrupted at its first wait, then at its second, and so on until it finishes.
- * The interruption is a KILL, a crash of the SQL daemon, or a crash of the controller. Afterwards
- * the whole schema must equal that from before the statement or that of an undisturbed run, and it
- * must agree with the reply if the client got one.
+ * The interruption is a KILL, a crash of the SQL daemon, or a crash of the controller with or
+ * without a long outage. Afterwards the whole schema must equal that from before the statement or
+ * that of an undisturbed run, and it must agree with the reply if the client got one. No job and no
+ * table lock may be left (V11).
  */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -13,9 +14,16 @@
 
 #define WAITS_MAX  600
 #define DUMP_BYTES 16384
+#define OUTAGE_US  12000000 /* Longer than an ordinary request waits for the controller. */
 
 enum { VICTIM, OTHER };
-enum interruption { BY_KILL, BY_DAEMON_CRASH, BY_CONTROLLER_CRASH, INTERRUPTION_COUNT };
+enum interruption {
+    BY_KILL,
+    BY_DAEMON_CRASH,
+    BY_CONTROLLER_CRASH,
+    BY_CONTROLLER_OUTAGE,
+    INTERRUPTION_COUNT
+};
 
 static struct session_world *world;
 
@@ -94,6 +102,7 @@ static void dump_take(struct dump *dump) {
 static char interrupt(const char *text, enum interruption how, uint32_t wait_count,
                       bool *has_ended_out) {
     struct sql_pool *pool = session_world_pool(world);
+    sql_pool_set_outage(pool, how == BY_CONTROLLER_OUTAGE ? OUTAGE_US : 0);
     if (how == BY_KILL)
         sql_pool_cancel_at(pool, wait_count);
     else
@@ -126,6 +135,9 @@ static void expect_atomic_with(const char *text, enum interruption how, const st
                       how, wait_count, reply, now.text);
             session_world_query(world, OTHER, "DO SLEEP(0.3)");
         }
+        run("SET lock_wait_timeout = 5");
+        run("FLUSH TABLES WITH READ LOCK"); /* This waits for all jobs and table locks. */
+        run("UNLOCK TABLES");
         if (!is_before) {
             reset();
             continue;
@@ -197,6 +209,11 @@ Test(atomic, an_alter_that_adds_an_index_among_other_changes) {
     expect_atomic("ALTER TABLE t RENAME COLUMN id TO k, DROP CHECK t_chk_1, ADD KEY (b)", "ok 0");
     expect_atomic("ALTER TABLE t DROP c, ADD z INT FIRST, ADD KEY (b), ADD UNIQUE (a)", "ok 0");
     expect_atomic("ALTER TABLE t DROP KEY ka, COMMENT 'x', ADD UNIQUE (c)", "error 1062");
+}
+
+Test(atomic, an_alter_that_only_adds_a_unique_index_or_a_constraint) {
+    expect_atomic("ALTER TABLE t ADD UNIQUE (b)", "ok 0");
+    expect_atomic("ALTER TABLE t ADD CHECK (c > 0)", "ok 3");
 }
 
 Test(atomic, an_alter_that_indexes_a_new_column) {
