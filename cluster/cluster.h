@@ -651,7 +651,7 @@ MUST_USE enum status txn_change(struct txn *txn, const struct change_spec *spec,
 
 /* ---- AUTO_INCREMENT counters, named locks and statistics ---- */
 
-enum sequence_kind { SEQUENCE_AUTO_INCREMENT, SEQUENCE_ROW_ID };
+enum sequence_kind { SEQUENCE_AUTO_INCREMENT, SEQUENCE_ROW_ID, SEQUENCE_VIOLATION };
 struct sequence_draw {
     const struct table *table;
     enum sequence_kind kind;
@@ -676,6 +676,12 @@ MUST_USE enum status cluster_sequence_peek(struct cluster *cluster, struct waite
  * *next_io to the counter's value in the system shard. */
 MUST_USE enum status cluster_row_ids_raise(struct cluster *cluster, struct waiter *waiter,
                                            const struct table *table, uint64_t *next_io);
+/* Reports that the transaction violates a unique index or constraint that ALTER TABLE is still
+ * adding to `table` (V12). The write may proceed only if this returns OK. */
+MUST_USE enum status txn_report_violation(struct txn *txn, const struct table *table);
+/* Reads a counter that rises with each such report. It may also rise in a failover. */
+MUST_USE enum status cluster_count_violations(struct cluster *cluster, struct waiter *waiter,
+                                              const struct table *table, uint64_t *count_out);
 
 /* A session as the holder of named locks (X14). It must not move, and cluster_named_lock_forget
  * must be called before it is freed. Names are compared as bytes. */

@@ -1,7 +1,7 @@
 /* constraint.c: adding a CHECK or FOREIGN KEY constraint while writes continue.
  *
- * A new constraint passes through the states below as part of an ALTER job (job.c). An unproven
- * constraint is enforced for new writes, but the existing rows have not been validated yet. An
+ * A new constraint passes through the states below as part of an ALTER job (job.c). New writes are
+ * checked against an unproven constraint (V12), but the existing rows are not validated yet. An
  * unused foreign key is on a new column in which all rows are NULL. A trusted constraint needs no
  * validation. meta/README.md explains why no violating row can remain.
  *

@@ -327,13 +327,13 @@ static struct pending_request *queue_first(struct controller *controller, struct
     return NULL;
 }
 
-/* Returns whether the dictionary is running out of versions or table ids. Both have 32 bits and are
- * never reused. New changes are refused early, so that the largest possible running job can still
- * finish. */
+/* Returns whether the dictionary is running out of versions or table ids. Versions have 32 bits,
+ * and table ids share theirs with the kind of a counter. Neither is reused. New changes are refused
+ * early, so that the largest possible running job can still finish. */
 static bool numbers_are_used_up(const struct decision *decision, const struct ddl *ddl) {
-    const uint32_t end = UINT32_MAX - (1u << 24);
-    return decision->dictionary_version >= end ||
-           (decision->next_table_id >= end && kind_is_job(ddl->ddl_kind));
+    const uint32_t reserve = 1u << 24;
+    return decision->dictionary_version >= UINT32_MAX - reserve ||
+           (decision->next_table_id >= ~SEQUENCE_KIND_BITS - reserve && kind_is_job(ddl->ddl_kind));
 }
 
 /* Adds the request's change to the decision, or returns why it is refused. */

@@ -13,9 +13,10 @@
  *   (JOB-ALTER-2) The requester fills the index tables of new unique indexes, and validates the
  *       rows against new constraints. The controller asks for this with a reply that has
  *       STATUS_BUSY.
- *   (JOB-ALTER-3) A commit that does more than add indexes and constraints must wait for the
- *       transactions that use the table (V4). The requester then has set `confirms`, and takes the
- *       table lock before it answers the last BUSY.
+ *   (JOB-ALTER-3) A commit that does more than add indexes must wait for the
+ *       transactions that use the table (V4). So must one that adds a unique index or validates a
+ *       constraint, because those transactions may violate it (V12). The requester then has set
+ *       `confirms`, and takes the table lock before it answers the last BUSY.
  */
 #include "meta/job_private.h"
 

@@ -358,8 +358,11 @@ enum listed_wait_kind {
 /* SEQUENCE: SQL daemon -> system shard. It allocates `count` values of an AUTO_INCREMENT counter,
  * or raises the counter to at_least (X11). The reply, SEQUENCE_REPLY, grants the values from
  * `first` to first + count - 1. To address a table's counter of hidden row ids, set
- * SEQUENCE_ROW_ID_BIT in table_id. */
+ * SEQUENCE_ROW_ID_BIT in table_id. SEQUENCE_VIOLATION_BIT addresses the number of writes that have
+ * violated a constraint while ALTER TABLE was adding it (V12). */
 #define SEQUENCE_ROW_ID_BIT      0x80000000u
+#define SEQUENCE_VIOLATION_BIT   0x40000000u
+#define SEQUENCE_KIND_BITS       (SEQUENCE_ROW_ID_BIT | SEQUENCE_VIOLATION_BIT)
 #define SEQUENCE_FIELDS(F)       F(u32, table_id) F(u64, count) F(u64, at_least)
 #define SEQUENCE_REPLY_FIELDS(F) F(u8, status) F(u64, first) F(u64, count)
 

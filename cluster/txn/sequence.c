@@ -12,8 +12,9 @@
  *       than the statement.
  *   (SEQUENCE-2) An explicit value raises the counter above itself. The value 2^64 - 1 is never
  *       granted, and a counter that has reached it is exhausted.
- *   (SEQUENCE-3) A counter's name is the table's id, with SEQUENCE_ROW_ID_BIT for row ids. A
- *       partition that is filled as a table of its own uses the counters of its table.
+ *   (SEQUENCE-3) A counter's name is the table's id, with a bit for each other kind than
+ *       AUTO_INCREMENT. A partition that is filled as a table of its own uses the counters of its
+ *       table.
  *   (SEQUENCE-4) The rest of a cached range is kept if the next range follows it directly, so the
  *       values of a single daemon have no gaps.
  *   (SEQUENCE-5) A daemon caches ranges in two cases. The table may request it with AUTO_ID_CACHE,
@@ -28,6 +29,7 @@
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
+#include "cluster/txn/txn.h"
 
 #define RANGE_MIN           16
 #define RANGE_MAX           4096
@@ -86,8 +88,13 @@ struct allocation {
 static uint32_t sequence_name(const struct table *table, enum sequence_kind kind) {
     const struct table_definition *own = table->definition;
     uint32_t id = (uint32_t)(own->base_table_id != 0 ? own->base_table_id : own->id);
-    CHECK((id & SEQUENCE_ROW_ID_BIT) == 0);
-    return kind == SEQUENCE_ROW_ID ? id | SEQUENCE_ROW_ID_BIT : id;
+    CHECK((id & SEQUENCE_KIND_BITS) == 0);
+    switch (kind) {
+    case SEQUENCE_AUTO_INCREMENT: return id;
+    case SEQUENCE_ROW_ID: return id | SEQUENCE_ROW_ID_BIT;
+    case SEQUENCE_VIOLATION: return id | SEQUENCE_VIOLATION_BIT;
+    }
+    UNREACHABLE();
 }
 
 static void counter_drop_range(struct counter *counter) {
@@ -106,7 +113,7 @@ static struct counter *counter_allocate(struct cluster *cluster) {
             continue;
         }
         if (counter->user_count > 0 || counter->rpc.state == RPC_SENT) continue;
-        uint32_t table_id = counter->name & ~SEQUENCE_ROW_ID_BIT;
+        uint32_t table_id = counter->name & ~SEQUENCE_KIND_BITS;
         if (schema_table_by_id(cluster->schemas.newest, table_id) == NULL)
             return map_remove(&sequences->counters, counter->name);
     }
@@ -134,6 +141,8 @@ static struct counter *counter_of(struct cluster *cluster, const struct table *t
 
 /* Returns how many values a request should fetch at least, or 0 for no cache (SEQUENCE-5). */
 static uint64_t counter_cache_size(const struct cluster *cluster, const struct counter *counter) {
+    /* Each violation must reach the system shard, where ALTER TABLE looks for it. */
+    if ((counter->name & SEQUENCE_VIOLATION_BIT) != 0) return 0;
     if (counter->auto_id_cache != 0) return counter->auto_id_cache > 1 ? counter->auto_id_cache : 0;
     return cluster->sequences.is_only_daemon ? counter->range_size : 0;
 }
@@ -392,5 +401,31 @@ enum status cluster_row_ids_raise(struct cluster *cluster, struct waiter *waiter
     counter_drop_range(counter);
     enum status status = allocation_await(cluster, counter, &allocation);
     *next_io = allocation.first;
+    return status;
+}
+
+/* ---- violations of constraints that are being added (V12) ---- */
+
+enum status txn_report_violation(struct txn *txn, const struct table *table) {
+    struct cluster *cluster = txn->cluster;
+    /* One report covers the statement, because the ALTER reads the counter after it has ended. */
+    bool is_reported = txn->violated_table_id == table->definition->id &&
+                       txn->violating_statement == txn->statement_first;
+    if (is_reported || cluster->options.hides_violations) return STATUS_OK;
+    struct allocation allocation = {.waiter = txn->waiter, .count = 1};
+    enum status status =
+        allocation_await(cluster, counter_of(cluster, table, SEQUENCE_VIOLATION), &allocation);
+    if (status != STATUS_OK) return status;
+    txn->violated_table_id = table->definition->id;
+    txn->violating_statement = txn->statement_first;
+    return STATUS_OK;
+}
+
+enum status cluster_count_violations(struct cluster *cluster, struct waiter *waiter,
+                                     const struct table *table, uint64_t *count_out) {
+    struct allocation allocation = {.waiter = waiter};
+    enum status status =
+        allocation_await(cluster, counter_of(cluster, table, SEQUENCE_VIOLATION), &allocation);
+    *count_out = allocation.first;
     return status;
 }

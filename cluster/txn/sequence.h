@@ -14,8 +14,8 @@
 #define SEQUENCE_TOPIC UINT8_MAX
 
 struct sequences {
-    /* Maps a table id to its struct counter. The key has SEQUENCE_ROW_ID_BIT set for a counter of
-     * hidden row ids (SEQUENCE-3). */
+    /* Maps a table id to its struct counter. The key also has the bit of the counter's kind
+     * (SEQUENCE-3). */
     struct map counters;
     uint64_t sweep_cursor; /* The search for counters of dropped tables continues here. */
     uint64_t turn;         /* Counts the iterations of the event loop. */

@@ -70,6 +70,9 @@ struct txn {
     /* The newest dictionary version at the time when the snapshot was requested. */
     uint32_t snapshot_schema;
     uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
+    /* The table and the statement of the last txn_report_violation. */
+    uint64_t violated_table_id;
+    uint32_t violating_statement;
     struct pending_snapshot pending_snapshot;
     /* The last internal statement number used, and the first of the current statement (TXN-3). */
     uint32_t statement, statement_first;

@@ -28,6 +28,9 @@
  *   (WRITE-8) InnoDB reports a duplicate unique key before it waits for a range lock in a secondary
  *       index. So a write whose row has met a range lock first tries only its index table entries,
  *       and undoes them again.
+ *   (WRITE-9) A duplicate in an index that ALTER TABLE has not committed yet does not fail the
+ *       batch. The batch reports the violation to the ALTER, and is sent again without new entries
+ *       for such indexes (V12).
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -120,6 +123,7 @@ struct write_batch {
     /* The write at locked_at has met a range lock. It must check its unique keys before it waits,
      * because InnoDB reports a duplicate key first (WRITE-8). */
     bool checks_entries;
+    bool omits_entries;    /* Uncommitted indexes get no new entries (WRITE-9). */
     bool is_commit;        /* The request also commits the transaction (WRITE-3). */
     bool is_first_request; /* The transaction has sent no locking or writing request before. */
     /* Some row is too long even after its long values are moved out, because the key lists of its
@@ -241,18 +245,20 @@ static void entry_delete(struct write_batch *batch, uint32_t index, struct batch
  * entries, and an index that is not yet readable may lack the entries of old rows (V3). */
 static void batch_add_entry(struct write_batch *batch, uint32_t index,
                             const struct row_write *write) {
-    uint8_t state = batch->spec->table->definition->indexes[index].state;
+    const struct index_definition *definition = &batch->spec->table->definition->indexes[index];
+    bool takes_entries = definition->state != INDEX_DELETE_ONLY &&
+                         !(batch->omits_entries && index_is_uncommitted(definition));
     struct batch_op old_op, new_op;
     bool has_old = write->kind != ROW_INSERT && entry_op(batch, index, write->old_row, &old_op);
     bool has_new = write->kind != ROW_DELETE && entry_op(batch, index, write->row, &new_op);
-    if (has_old && has_new && slice_equal(old_op.key, new_op.key)) {
-        if (slice_equal(old_op.row, new_op.row) && state == INDEX_PUBLIC) return;
-        new_op.kind = state == INDEX_PUBLIC ? WRITE_UPDATE : WRITE_PUT;
-        if (state != INDEX_DELETE_ONLY) batch_add(batch, index, &new_op);
+    if (has_old && has_new && slice_equal(old_op.row, new_op.row)) return;
+    if (has_old && has_new && takes_entries && slice_equal(old_op.key, new_op.key)) {
+        new_op.kind = definition->state == INDEX_PUBLIC ? WRITE_UPDATE : WRITE_PUT;
+        batch_add(batch, index, &new_op);
         return;
     }
     if (has_old) entry_delete(batch, index, &old_op);
-    if (!has_new || state == INDEX_DELETE_ONLY) return;
+    if (!has_new || !takes_entries) return;
     new_op.kind = WRITE_INSERT;
     batch_add(batch, index, &new_op);
 }
@@ -551,6 +557,18 @@ static enum status batch_meet_lock(struct write_batch *batch, const struct write
     return batch_take_back(batch);
 }
 
+/* Handles a refusal that concerns only the statement. Returns END to try again (WRITE-9). */
+static enum status batch_meet_refusal(struct write_batch *batch, const struct write_group *group) {
+    const struct table *table = batch->spec->table;
+    if (group->status != STATUS_DUPLICATE ||
+        !index_is_uncommitted(&table->definition->indexes[group->target->index]))
+        return batch_fail(batch, group, group->status);
+    enum status status = txn_report_violation(batch->txn, table);
+    if (status != STATUS_OK) return batch_fail(batch, group, status);
+    batch->omits_entries = true;
+    return batch_take_back(batch);
+}
+
 /* Finds the outcome of a request that included the commit (WRITE-3). Returns OK if it has
  * committed, and END if the batch should be sent again. */
 static enum status batch_resolve(struct write_batch *batch, const struct write_group *group) {
@@ -656,7 +674,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (may_be_committed) return batch_resolve(batch, group);
     if (group->status == STATUS_LOCK_NOWAIT && !txn_is_in_attempt(txn))
         return batch_meet_lock(batch, group);
-    if (!refusal_is_beyond_statement(group->status)) return batch_fail(batch, group, group->status);
+    if (!refusal_is_beyond_statement(group->status)) return batch_meet_refusal(batch, group);
     struct txn_refusal refusal = {&group->rpc, group->status, true};
     status = txn_on_refusal(txn, &refusal, since_us);
     if (status != STATUS_OK) return batch_fail(batch, group, status);

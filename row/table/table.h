@@ -173,8 +173,8 @@ static inline uint16_t index_list_column(const struct index_definition *index) {
  * still be rolled back. */
 enum constraint_state {
     CONSTRAINT_PUBLIC = 0,
-    /* Existing rows are not validated yet. The constraint rejects new violations, but performs no
-     * CASCADE or SET NULL. */
+    /* Existing rows are not validated yet. A write that violates the constraint succeeds and is
+     * reported to the ALTER TABLE (V12). The constraint performs no CASCADE or SET NULL. */
     CONSTRAINT_UNVALIDATED = 1,
     /* A foreign key that is being added on a new column, which is NULL in all rows. A statement
      * that sets the column waits until the key is fully in force (CONSTRAINT_PUBLIC). */

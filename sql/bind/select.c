@@ -30,7 +30,7 @@ static uint16_t origin_flags(const struct table_definition *definition, uint32_t
     const struct index_definition *primary = primary_key_presented(definition);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
-        for (uint32_t p = 0; p < index->part_count; p++) {
+        for (uint32_t p = 0; p < index->part_count && index->state == INDEX_PUBLIC; p++) {
             if (index->parts[p].column != column) continue;
             flags |= ORIGIN_KEY_PART;
             if (index == primary) {

@@ -70,6 +70,17 @@ MUST_USE enum status alter_inherit_slots(struct ddl_alter *alter,
                                          const struct alter_clauses *clauses,
                                          struct table_definition *definition);
 
+/* ---- alter_confirm.c ---- */
+
+/* Returns whether the definition adds a unique index or a constraint that writes can violate. */
+bool alter_may_be_violated(const struct table_definition *pending);
+/* Reads the table's counter of violations. A failure comes without an error in the diagnostics. */
+MUST_USE enum status alter_count_violations(const struct ddl_alter *alter, uint64_t *count_out);
+/* Returns OK with the table locked if the change may commit. `checked_count` is the counter from
+ * before the change began. Only a failure that is due to the rows comes with an error. */
+MUST_USE enum status alter_confirm(const struct ddl_alter *alter, const struct ddl_change *change,
+                                   uint64_t checked_count);
+
 /* ---- alter_install.c ---- */
 
 /* Changes the definition, builds new indexes and validates new constraints, without rewriting rows.

@@ -65,7 +65,8 @@ static bool changes_more(const struct ddl_alter *alter, const struct table_defin
 
 /* Does the statement's part of a step before the commit. It validates the new constraints if the
  * step has them, and locks the table if the commit comes next. */
-static enum status prepare_step(struct ddl_alter *alter, const struct ddl_change *change) {
+static enum status prepare_step(struct ddl_alter *alter, const struct ddl_change *change,
+                                uint64_t violation_count) {
     struct session *session = alter->table.session;
     const struct table *table = schema_table_by_id(session->schema, alter->old->id);
     if (table == NULL) return STATUS_ABORTED;
@@ -77,8 +78,7 @@ static enum status prepare_step(struct ddl_alter *alter, const struct ddl_change
         status = ddl_validation_run(session, table, change->name,
                                     &session->frame->answer->affected_rows);
     if (status != STATUS_OK || !is_last || !change->confirms) return status;
-    const struct table_access access = {change->database, change->name, TABLE_LOCK_WRITE};
-    return table_lock_take_again(session, &(struct ddl_lock){DDL_LOCK_ONLINE, &access, 1});
+    return alter_confirm(alter, change, violation_count);
 }
 
 enum status alter_in_place(struct ddl_alter *alter, const struct table_definition *pending) {
@@ -88,10 +88,14 @@ enum status alter_in_place(struct ddl_alter *alter, const struct table_definitio
     struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, pending);
     change.copying = &step;
     change.duplicate_out = &duplicate;
-    change.confirms = changes_more(alter, pending);
-    enum status status = alter_change(alter, &change);
+    change.confirms = alter_may_be_violated(pending) || changes_more(alter, pending);
+    uint64_t violation_count = 0;
+    enum status status = STATUS_OK;
+    if (alter_may_be_violated(pending)) status = alter_count_violations(alter, &violation_count);
+    if (status != STATUS_OK) return diagnostics_status(alter->table.diagnostics, status);
+    status = alter_change(alter, &change);
     while (status == STATUS_BUSY) {
-        enum status outcome = prepare_step(alter, &change);
+        enum status outcome = prepare_step(alter, &change, violation_count);
         /* A failure that is not due to the rows does not wait for the rollback. */
         bool has_given_up = outcome != STATUS_OK && outcome != STATUS_INVALID;
         status = dictionary_copied(session, &step, has_given_up ? STATUS_CANCELLED : outcome);

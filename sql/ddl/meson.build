@@ -2,6 +2,7 @@ sources = files(
     'alter.c',
     'alter_column.c',
     'alter_compare.c',
+    'alter_confirm.c',
     'alter_install.c',
     'alter_method.c',
     'alter_slots.c',

@@ -24,10 +24,7 @@
 
 /* The ALTER fails if this many cut-overs in a row have found rows without an image. */
 #define CUT_OVERS_MAX 16
-/* The shards may still be finishing the last writers when the lock is granted. The cut-over waits
- * this long for them, and then lets writers proceed for a while. */
-#define SETTLE_US       20000u
-#define SETTLE_POLL_US  500u
+/* If the shards have not settled under the lock, writers proceed for this long. */
 #define SETTLE_PAUSE_US 100000u
 
 /* ---- what cannot be done online ---- */
@@ -230,20 +227,6 @@ static enum status carry_row_ids(struct rebuild_step *step) {
 
 /* ---- the cut-over ---- */
 
-/* Counts the rows of a locked table. Returns BUSY if its last writers have not ended by `until_us`.
- */
-static enum status count_settled(struct session *session, const struct table *table,
-                                 uint64_t until_us, uint64_t *count_out) {
-    struct cluster *cluster = session_cluster(session);
-    struct waiter *waiter = session->waiter;
-    for (;;) {
-        enum status status = cluster_count_rows(cluster, waiter, table, count_out);
-        if (status != STATUS_BUSY || waiter->now_us >= until_us) return status;
-        status = cluster_wait_change(cluster, waiter, waiter->now_us + SETTLE_POLL_US);
-        if (status != STATUS_OK) return status;
-    }
-}
-
 /* Decides whether the successor is complete (DDL-REBUILD-1), and if so sets its counters. */
 static enum status cut_over_work(struct rebuild_step *step, void *context) {
     struct cut_over *cut_over = context;
@@ -251,9 +234,9 @@ static enum status cut_over_work(struct rebuild_step *step, void *context) {
     const uint64_t until_us = session->waiter->now_us + SETTLE_US;
     uint64_t image_count = 0;
     cut_over->state = CUT_OVER_UNSETTLED;
-    enum status status = count_settled(session, step->old, until_us, &cut_over->row_count);
+    enum status status = rebuild_count_settled(session, step->old, until_us, &cut_over->row_count);
     if (status == STATUS_OK)
-        status = count_settled(session, step->successor, until_us, &image_count);
+        status = rebuild_count_settled(session, step->successor, until_us, &image_count);
     if (status == STATUS_OK)
         status = image_check_stale(session_cluster(session), session->waiter, step->successor);
     if (status != STATUS_OK) return status == STATUS_BUSY ? STATUS_OK : status;

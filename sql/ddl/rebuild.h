@@ -55,6 +55,14 @@ struct rebuild_scan {
  * has stopped the scan, unreported. */
 MUST_USE enum status rebuild_scan_run(struct rebuild_step *step, const struct rebuild_scan *scan);
 
+/* The shards may still be finishing the last writers when a table lock is granted. The holder of
+ * the lock waits this long for them. */
+#define SETTLE_US 20000u
+/* Counts the rows of a locked table. Returns BUSY if its last writers have not ended by `until_us`.
+ * No status comes with an error. */
+MUST_USE enum status rebuild_count_settled(struct session *session, const struct table *table,
+                                           uint64_t until_us, uint64_t *count_out);
+
 /* A row of the old table that may lack its image. */
 struct backfill_key {
     struct slice key;

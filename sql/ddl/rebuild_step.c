@@ -7,6 +7,7 @@
 #define LOCK_WAIT_MS   1000
 #define PAUSE_FIRST_US 1000u
 #define PAUSE_US_MAX   64000u
+#define SETTLE_POLL_US 500u
 
 /* Returns NOT_FOUND if the controller has given the rebuild up. */
 static enum status step_open(struct rebuild_step *step) {
@@ -119,4 +120,16 @@ enum status rebuild_scan_run(struct rebuild_step *step, const struct rebuild_sca
         status = scan_visit(step, wanted, &batch);
     scan_close(scan);
     return status;
+}
+
+enum status rebuild_count_settled(struct session *session, const struct table *table,
+                                  uint64_t until_us, uint64_t *count_out) {
+    struct cluster *cluster = session_cluster(session);
+    struct waiter *waiter = session->waiter;
+    for (;;) {
+        enum status status = cluster_count_rows(cluster, waiter, table, count_out);
+        if (status != STATUS_BUSY || waiter->now_us >= until_us) return status;
+        status = cluster_wait_change(cluster, waiter, waiter->now_us + SETTLE_POLL_US);
+        if (status != STATUS_OK) return status;
+    }
 }

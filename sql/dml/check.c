@@ -2,7 +2,8 @@
  *
  * A CHECK constraint is evaluated once the row has the values that will be stored. A result of NULL
  * passes. A generated AUTO_INCREMENT value is not known yet, but DDL rejects a constraint on that
- * column with ER_CHECK_CONSTRAINT_REFERS_AUTO_INCREMENT_COLUMN (3818).
+ * column with ER_CHECK_CONSTRAINT_REFERS_AUTO_INCREMENT_COLUMN (3818). A constraint that ALTER
+ * TABLE is still adding refuses no row. A violation is reported to the ALTER instead (V12).
  *
  * WITH CHECK OPTION tests whether the view would show the new row. We copy the new values into the
  * slots that the view's conditions read. Here a result of NULL fails. The conditions see 0 for an
@@ -29,8 +30,31 @@ static enum status report_violated(struct execution *execution,
     return STATUS_END;
 }
 
-enum status dml_check_row(struct execution *execution, const struct bound_checks *checks,
-                          const struct value *values) {
+/* Evaluates a constraint that is not validated yet. Its errors and warnings are not those of the
+ * statement, and an error counts as a violation. */
+static enum status check_unvalidated(struct execution *execution, const struct table *table,
+                                     const struct bound_check *check) {
+    struct eval_context *eval = execution->eval;
+    struct diagnostics *own = eval->diagnostics, ignored;
+    int truth;
+    diagnostics_open(&ignored, eval->arena, 0);
+    eval->diagnostics = &ignored;
+    enum status status = expr_truth(check->condition, eval, &truth);
+    eval->diagnostics = own;
+    if (status == STATUS_OK && truth != 0 && ignored.error.number == 0) return STATUS_OK;
+    if (status != STATUS_CANCELLED) status = txn_report_violation(execution->context->txn, table);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
+}
+
+static enum status check_public(struct execution *execution, const struct bound_check *check) {
+    int truth;
+    enum status status = expr_truth(check->condition, execution->eval, &truth);
+    return status == STATUS_OK && truth == 0 ? report_violated(execution, check->definition)
+                                             : status;
+}
+
+enum status dml_check_row(struct execution *execution, const struct table *table,
+                          const struct bound_checks *checks, const struct value *values) {
     uint32_t count = dml_has_triggers(execution) ? checks->all_count : checks->count;
     for (uint32_t i = 0; i < count; i++) {
         const struct bound_check *check = &checks->items[i];
@@ -38,10 +62,10 @@ enum status dml_check_row(struct execution *execution, const struct bound_checks
             uint32_t column = check->columns[c];
             execution->slots[checks->row_slot + column] = values[column];
         }
-        int truth;
-        enum status status = expr_truth(check->condition, execution->eval, &truth);
+        enum status status = check->definition->state == CONSTRAINT_UNVALIDATED
+                                 ? check_unvalidated(execution, table, check)
+                                 : check_public(execution, check);
         if (status != STATUS_OK) return status;
-        if (truth == 0) return report_violated(execution, check->definition);
     }
     return STATUS_OK;
 }

@@ -50,7 +50,8 @@ struct lookup {
 bool conflict_index_is_unique(const struct table *table, uint32_t index) {
     const struct index_definition *definition = &table->definition->indexes[index];
     if (index == 0) return table_row_id_column(table->definition) < 0;
-    return definition->kind == INDEX_UNIQUE && definition->state != INDEX_DELETE_ONLY;
+    return definition->kind == INDEX_UNIQUE && definition->state != INDEX_DELETE_ONLY &&
+           !index_is_uncommitted(definition); /* ON-DUPLICATE-8 */
 }
 
 static bool is_multi_valued(const struct table *table, uint32_t index) {

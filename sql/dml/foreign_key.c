@@ -18,8 +18,9 @@
  *   (FOREIGN-KEY-5) The keys of at most PIECE_WRITES writes are looked up at a time, because every
  *       request of a scan carries the whole list of keys.
  *   (FOREIGN-KEY-6) A foreign key that ALTER TABLE is still adding may yet be removed, so it must
- *       change no rows: all its actions are RESTRICT. A write that sets a value for a key in state
- *       CONSTRAINT_UNUSED waits until the key has been added or removed.
+ *       change no rows and refuse none. Each case in which it would is reported to the ALTER as a
+ *       violation (V12). A write that sets a value for a key in state CONSTRAINT_UNUSED waits until
+ *       the key has been added or removed.
  *   (FOREIGN-KEY-7) While a statement waits for a parent, the child's primary key is locked but the
  *       child is not written. InnoDB has not entered the child into the foreign key's index at that
  *       point, so the transaction that holds the parent can search that index without a deadlock.
@@ -132,6 +133,8 @@ static const char *refused_change(enum mysql_error error) {
 enum status dml_report_violation(struct execution *execution, enum mysql_error error,
                                  const struct resolved_foreign_key *constraint) {
     struct diagnostics *diagnostics = execution->eval->diagnostics;
+    if (constraint->foreign_key->state == CONSTRAINT_UNVALIDATED) /* FOREIGN-KEY-6 */
+        return txn_report_violation(execution->context->txn, constraint->child);
     if (may_quote(execution, error, constraint))
         return diagnostics_error(diagnostics, error, constraint_text(execution, constraint));
     if (error != ER_NO_REFERENCED_ROW_2) error = ER_ROW_IS_REFERENCED_2;
@@ -299,10 +302,10 @@ static enum status parent_lookups_finish(struct dml_foreign_keys *foreign_keys,
                                          struct parent_lookup *lookups) {
     for (uint32_t i = 0; i < foreign_keys->parent_count; i++) {
         enum status status = parent_lookup_finish(&lookups[i]);
+        if (status == STATUS_OK && lacks_parent(&lookups[i]))
+            status = dml_report_violation(foreign_keys->execution, ER_NO_REFERENCED_ROW_2,
+                                          lookups[i].keys.constraint);
         if (status != STATUS_OK) return status;
-        if (lacks_parent(&lookups[i]))
-            return dml_report_violation(foreign_keys->execution, ER_NO_REFERENCED_ROW_2,
-                                        lookups[i].keys.constraint);
     }
     return STATUS_OK;
 }
@@ -350,6 +353,7 @@ void dml_drop_refused(struct dml_foreign_keys *foreign_keys,
                       const uint8_t *is_refused, struct write_spec *spec) {
     struct row_write *writes = (struct row_write *)(uintptr_t)spec->writes;
     uint32_t kept = 0;
+    if (constraint->foreign_key->state == CONSTRAINT_UNVALIDATED) return; /* FOREIGN-KEY-6 */
     for (uint32_t i = 0; i < spec->count; i++) {
         if (is_refused[i])
             warn_of_violation(foreign_keys->execution, error, constraint);

@@ -82,10 +82,12 @@ void lookup_keys_mark(const struct lookup_keys *keys, struct lookup_match match,
 
 /* ---- foreign_key.c ---- */
 
-/* Fails the statement because of a violated foreign key. */
+/* Fails the statement because of a violated foreign key. If the key is not validated yet, it tells
+ * the ALTER TABLE instead, and returns OK (FOREIGN-KEY-6). */
 MUST_USE enum status dml_report_violation(struct execution *execution, enum mysql_error error,
                                           const struct resolved_foreign_key *constraint);
-/* Removes the refused writes from `spec`, with a warning for each. */
+/* Removes the refused writes from `spec`, with a warning for each. A key that is not validated yet
+ * removes none. */
 void dml_drop_refused(struct dml_foreign_keys *foreign_keys,
                       const struct resolved_foreign_key *constraint, enum mysql_error error,
                       const uint8_t *is_refused, struct write_spec *spec);

@@ -281,7 +281,8 @@ enum status image_make(struct image_maker *maker, struct slice row, struct arena
     const struct table *successor = maker->successor.base;
     struct execution *execution = &maker->execution;
     enum status status = columns_fill(maker, row);
-    if (status == STATUS_OK) status = dml_check_row(execution, &maker->bound.checks, maker->values);
+    if (status == STATUS_OK)
+        status = dml_check_row(execution, successor, &maker->bound.checks, maker->values);
     if (status == STATUS_OK && maker->bound.generated.count > 0)
         status = dml_arrays_complete(successor, maker->values, maker->eval.arena);
     if (status == STATUS_OK)

@@ -216,7 +216,8 @@ static enum status check_row(struct insertion *insertion, const struct value *co
         insertion->values[insertion->counter_column] = value_of_int(0);
     enum status status = dml_check_view(insertion->execution, &insertion->view, insertion->values);
     if (status != STATUS_OK) return status;
-    return dml_check_row(insertion->execution, &insertion->plan->checks, insertion->values);
+    return dml_check_row(insertion->execution, insertion->table, &insertion->plan->checks,
+                         insertion->values);
 }
 
 /* Returns the arena for the encoded row. If the batch has no arena of its own, a long row gets a

@@ -175,7 +175,8 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     if (!update->is_changed) return STATUS_OK;
     if (touch_times(execution, update)) status = encode(execution, update);
     if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);
-    if (status == STATUS_OK) status = dml_check_row(execution, update->checks, update->values);
+    if (status == STATUS_OK)
+        status = dml_check_row(execution, update->table->base, update->checks, update->values);
     if (status == STATUS_OK) status = dml_check_partition(execution, update->table, update->row);
     if (status != STATUS_END) return status;
     update->is_changed = false;

@@ -23,8 +23,8 @@
  *       the next row gets the same value, as in MySQL.
  *   (ON-DUPLICATE-7) A new row that must wait for a range lock holds no lock on its keys meanwhile
  *       (X12), because the owner of the range may insert the same keys.
- *   (ON-DUPLICATE-8) No row is updated or replaced because of a unique index that ALTER TABLE is
- *       still adding, since the ALTER may yet fail. Such a conflict is a plain duplicate.
+ *   (ON-DUPLICATE-8) A unique index that ALTER TABLE is still adding causes no conflict, because
+ *       the ALTER may yet fail. The row is inserted, and the ALTER fails instead (V12).
  */
 #include "base/yielding_copy.h"
 #include "row/format/stub.h"
@@ -339,11 +339,6 @@ static enum status row_prepare_retry(struct upsert_row *row, enum status refusal
     return insertion_discard_counter(insertion) ? row_number(row) : STATUS_OK;
 }
 
-/* Returns whether an ALTER TABLE that has not committed yet is adding the index (ALTER-STEP-3). */
-static bool is_being_added(const struct index_definition *index) {
-    return index->state != INDEX_PUBLIC && !index->is_invisible;
-}
-
 /* Skips the row with a warning under IGNORE, and otherwise fails with ER_DUP_ENTRY (1062). */
 static enum status row_refuse(struct upsert_row *row, const struct conflict *conflict) {
     struct insertion *insertion = row->insertion;
@@ -362,8 +357,6 @@ static enum status row_step(struct upsert_row *row) {
     enum status status = row_find(row, &conflict);
     if (status == STATUS_NOT_FOUND) return row_insert(row);
     if (status != STATUS_OK) return status;
-    if (is_being_added(&insertion->table->definition->indexes[conflict.index]))
-        return row_refuse(row, &conflict); /* ON-DUPLICATE-8 */
     switch (insertion->search.use) {
     case CONFLICTS_REPLACED: return row_replace(row, &conflict);
     case CONFLICTS_UPDATED:

@@ -105,8 +105,8 @@ MUST_USE enum status dml_update_row(struct execution *execution, struct dml_upda
 
 /* Fails with ER_CHECK_CONSTRAINT_VIOLATED (3819) if the row violates a CHECK constraint. Under
  * IGNORE it warns and returns END instead. `values` is indexed by column. */
-MUST_USE enum status dml_check_row(struct execution *execution, const struct bound_checks *checks,
-                                   const struct value *values);
+MUST_USE enum status dml_check_row(struct execution *execution, const struct table *table,
+                                   const struct bound_checks *checks, const struct value *values);
 
 /* Fails with ER_NO_PARTITION_FOR_GIVEN_VALUE (1526) if the row fits no partition, and with
  * ER_ROW_DOES_NOT_MATCH_GIVEN_PARTITION_SET (1748) if its partition is not in the statement's

@@ -8,17 +8,16 @@
  *
  *   (SYSTEM-SEQUENCE-1) Every reply needs a leader check (T10). A deposed primary would hand out
  *       values that are unique, but lower than those that its successor has already given.
- *   (SYSTEM-SEQUENCE-2) A table's two counters (AUTO_INCREMENT and the hidden row id) are removed
- *       with the table. A late request can create one again, so each removal also examines a few
- *       other counters.
+ *   (SYSTEM-SEQUENCE-2) A table's counters (AUTO_INCREMENT, the hidden row id and violations) are
+ *       removed with the table. A late request can create one again, so each removal also examines
+ *       a few other counters.
  */
 #include "storage/system/private.h"
 
 #define RESERVE_MIN 64
 #define RESERVE_MAX 8192
-/* Each table has two counters, for AUTO_INCREMENT and for the hidden row id. The limit allows as
- * many again for dropped tables. */
-#define SEQUENCES_MAX (4 * FRAGMENTS_MAX)
+/* Each table has up to three counters. The limit allows as many again for dropped tables. */
+#define SEQUENCES_MAX (6 * FRAGMENTS_MAX)
 /* When a table is dropped, this many other counters are checked for whether their table still
  * exists (SYSTEM-SEQUENCE-2). */
 #define SWEEP_COUNT 16
@@ -94,6 +93,7 @@ void sequence_drop(struct shard *shard, uint32_t table_id) {
     struct system_sequences *sequences = &shard->system->sequences;
     sequence_remove(sequences, table_id);
     sequence_remove(sequences, table_id | SEQUENCE_ROW_ID_BIT);
+    sequence_remove(sequences, table_id | SEQUENCE_VIOLATION_BIT);
     for (uint32_t i = 0; i < SWEEP_COUNT; i++) {
         const struct number_sequence *other =
             map_next(&sequences->by_table, &sequences->sweep_cursor, NULL);
@@ -101,7 +101,7 @@ void sequence_drop(struct shard *shard, uint32_t table_id) {
             sequences->sweep_cursor = 0;
             return;
         }
-        if (schema_peek(&shard->schema, other->table_id & ~SEQUENCE_ROW_ID_BIT) == NULL)
+        if (schema_peek(&shard->schema, other->table_id & ~SEQUENCE_KIND_BITS) == NULL)
             sequence_remove(sequences, other->table_id);
     }
 }

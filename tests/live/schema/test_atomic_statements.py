@@ -6,6 +6,7 @@ from test_metadata_locks import Session
 
 GATE = "GET_LOCK('arrived', 0) AND GET_LOCK('gate', 60)"
 WAITING = "SELECT id FROM information_schema.processlist WHERE state = 'Waiting for table metadata lock'"
+HAS_NEW_KEY = "SELECT 1 FROM performance_schema.metadata_locks WHERE object_name = 'p' AND lock_type = 'SHARED_UPGRADABLE'"
 
 
 @pytest.fixture(scope="module")
@@ -57,16 +58,9 @@ def test_a_killed_create_select_leaves_no_table_and_delays_no_other_ddl(sessions
     third.do("CREATE TABLE x (id INT)")
 
 
-def is_refused(session, sql):
-    session.do("BEGIN")
-    error = session.error(sql)
-    session.do("ROLLBACK")
-    return error is not None
-
-
 @pytest.mark.parametrize("is_killed", [False, True])
 def test_an_alter_shows_nothing_until_the_transactions_that_began_meanwhile_have_ended(sessions, is_killed):
-    """A running DELETE on the parent keeps the ALTER in its last prepare step, in which its foreign key refuses rows."""
+    """A running DELETE on the parent keeps the ALTER in its last prepare step, in which it has its foreign key."""
     alterer, reader, deleter, holder = sessions
     holder.do("CREATE TABLE p (id INT PRIMARY KEY)", "INSERT INTO p VALUES (1), (2)", "DO GET_LOCK('gate', 60)")
     before, victim = holder.rows("SHOW CREATE TABLE t"), alterer.rows("SELECT CONNECTION_ID()")[0][0]
@@ -74,7 +68,7 @@ def test_an_alter_shows_nothing_until_the_transactions_that_began_meanwhile_have
     assert wait_until(lambda: holder.rows("SELECT IS_USED_LOCK('arrived')")[0][0])
     altering = alterer.start("ALTER TABLE t DROP KEY a, ADD z INT FIRST, ADD KEY (z), "
                              "ADD FOREIGN KEY (b) REFERENCES p (id), RENAME TO x")
-    assert wait_until(lambda: is_refused(reader, "INSERT INTO t VALUES (9, 9, 9)"))
+    assert wait_until(lambda: holder.rows(HAS_NEW_KEY))
     reader.do("UPDATE t SET a = 5 WHERE id = 1", "BEGIN", "SELECT * FROM t")
     holder.do("DO RELEASE_ALL_LOCKS()")
     assert deleting.result() is None
@@ -103,14 +97,15 @@ def test_an_upsert_changes_no_row_because_of_a_unique_index_that_is_rolled_back(
     deleting = deleter.start(f"DELETE FROM p WHERE id = 1 AND NOT ({GATE})", "DO RELEASE_ALL_LOCKS()")
     assert wait_until(lambda: holder.rows("SELECT IS_USED_LOCK('arrived')")[0][0])
     altering = alterer.start(f"ALTER TABLE t ADD UNIQUE u (a) {visibility}, ADD FOREIGN KEY (b) REFERENCES p (id)")
-    assert wait_until(lambda: is_refused(writer, "INSERT INTO t VALUES (9, 9, 9)"))
+    assert wait_until(lambda: holder.rows(HAS_NEW_KEY))
     errors = [writer.error(sql) for sql in (
         "REPLACE INTO t VALUES (3, 1, NULL)",
         "REPLACE INTO t VALUES (4, 4, NULL), (2, 1, NULL)",
-        "INSERT INTO t VALUES (3, 1, NULL) ON DUPLICATE KEY UPDATE b = NULL",
-        "INSERT IGNORE INTO t VALUES (3, 1, NULL) ON DUPLICATE KEY UPDATE b = NULL",
+        "INSERT INTO t VALUES (5, 1, NULL) ON DUPLICATE KEY UPDATE b = NULL",
+        "INSERT IGNORE INTO t VALUES (6, 1, NULL) ON DUPLICATE KEY UPDATE b = NULL",
         "REPLACE INTO t VALUES (2, 2, NULL)")]
     holder.do(f"KILL QUERY {victim}", "DO RELEASE_ALL_LOCKS()")
     assert (altering.result(), deleting.result()) == (1317, None)
-    assert errors == [1062, 1062, 1062, None, None]
-    assert list(holder.rows("SELECT * FROM t ORDER BY id")) == [(1, 1, 1), (2, 2, None)]
+    assert errors == [None] * 5
+    assert list(holder.rows("SELECT * FROM t ORDER BY id")) == [(1, 1, 1), (2, 2, None), (3, 1, None), (4, 4, None),
+                                                                (5, 1, None), (6, 1, None)]

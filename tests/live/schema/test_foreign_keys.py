@@ -158,6 +158,11 @@ class Session:
         self.do("ROLLBACK")
         return error == 1452
 
+    def sees_new_key(self):
+        """Returns whether an ALTER TABLE has announced the foreign key, and has not validated it yet."""
+        return self.value("SELECT COUNT(*) FROM performance_schema.metadata_locks "
+                          "WHERE object_name = 'parent' AND lock_type = 'SHARED_UPGRADABLE'") > 0
+
     def has_nothing(self):
         return "late" not in self.value("SHOW CREATE TABLE kid") and not self.is_refused()
 
@@ -176,12 +181,12 @@ class NewKey:
         self.old, self.other = Session(self.ports[0]), Session(self.ports[0])
 
     def add(self, *settings):
-        """Starts the ALTER TABLE and waits until the new key rejects orphans. Returns a future of
+        """Starts the ALTER TABLE and waits until it has announced the new key. Returns a future of
         the statement's error number."""
         self.requester = Session(self.ports[1])
         self.requester.do(*settings)
         outcome = self.pool.submit(self.requester.error, ADD)
-        assert wait_until(self.other.is_refused), "the key refuses nothing"
+        assert wait_until(self.other.sees_new_key), "the key is not announced"
         return outcome
 
     def add_waiting(self):
@@ -214,7 +219,7 @@ def test_a_new_key_waits_for_older_transactions(new_key):
         other.do("SET innodb_lock_wait_timeout = 1", "UPDATE kid SET pid = 3 WHERE id = 0", "UPDATE kid SET pid = 0 WHERE id = 0",
                  "INSERT INTO parent VALUES (-2)", "DELETE FROM parent WHERE id = -2")
         if is_key_known:
-            assert other.error("DELETE FROM parent WHERE id = 2") == 1451, "a key that may go again has an action"
+            other.do("DELETE FROM parent WHERE id = 2", "INSERT INTO parent VALUES (2)")  # This must not cascade.
         assert "late" not in other.value("SHOW CREATE TABLE kid"), "a key that may go again is shown"
         assert not outcome.done(), f"{unchecked} is not waited for"
         old.do("COMMIT")
@@ -237,7 +242,7 @@ def write_meanwhile(port, number, outcomes):
             watch = Stopwatch()
             error = session.error(sql)
             longest = max(longest, watch.seconds())
-            assert error is None or (error == 1451 and is_careless), f"{error}: {sql}"
+            assert error is None, f"{error}: {sql}"
     return longest
 
 
