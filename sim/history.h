@@ -51,6 +51,7 @@ enum history_outcome {
     F(CONSTRAINT, "constraint")   /* a row violates a constraint or trigger */                     \
     F(TABLE_LOCK, "table lock")   /* DDL or LOCK TABLES ignored a transaction */                   \
     F(ATOMICITY, "atomicity")     /* a DDL statement took effect only in part */                   \
+    F(JOB, "job")                 /* a schema change job never ends */                             \
     F(DEADLOCK, "deadlock")       /* locking in key order has deadlocked */                        \
     F(SHARED_LOCK, "shared lock") /* a row changed under a shared lock */                          \
     F(OWNER, "owner")             /* an account is not charged for what it owns */                 \

@@ -59,6 +59,8 @@ static const struct {
     [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, SCENARIO_REBUILD},
     [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, SCENARIO_REBUILD},
+    [FAULT_ABANDON_JOB] = {"abandon-job", FOUND_JOB, SCENARIO_MIGRATIONS},
+    [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
 };
@@ -90,6 +92,7 @@ struct totals {
     T(migration_checks, "tables checked between migrations")                                       \
     T(resolved_changes, "schema changes in doubt resolved")                                        \
     T(job_crashes.concurrent_count, "crashes during concurrent jobs")                              \
+    T(job_crashes.outage_count, "long outages during jobs")                                        \
     T(table_locks, "table locks")                                                                  \
     T(daemon_pauses, "paused daemons declared dead")                                               \
     T(comparisons, "index comparisons")                                                            \

@@ -3,7 +3,7 @@
  *   1. The cluster starts, and the clients make their first commits.
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted.
- *   4. Some seeds run a scripted recovery check (sim/outage.c).
+ *   4. Some seeds run a long outage during a job, or a scripted recovery check (sim/outage.c).
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive.
@@ -343,6 +343,15 @@ static void wait_for_first_commits(struct run *run) {
     }
 }
 
+/* Adds a long outage to some of the seeds that run schema changes (V11). */
+static void interrupt_jobs(struct run *run) {
+    const struct sim_cluster_options *options = sim_cluster_options(run->sim_cluster);
+    bool has_jobs =
+        options->has_migration_clients || options->has_rebuild_clients || options->has_ddl_clients;
+    if (has_jobs && random_chance(&run->random, 0.4))
+        job_crash_long_outage(run->sim_cluster, &run->random, &run->job_crashes);
+}
+
 /* Stops the clients and runs the audit. Reports a violation if that takes too long (RUN-1). */
 static void wait_for_audit(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + AUDIT_TIMEOUT_US;
@@ -464,6 +473,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     for (uint32_t i = 0; i < sim_cluster_process_count(run.sim_cluster); i++)
         sim_inject_disk_fault(run.sim, i, SIM_DISK_HAS_ROOM);
     all_up(&run);
+    interrupt_jobs(&run);
     if (cluster_options.has_ddl_clients)
         run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);
     struct outage_counts outages = {0};
@@ -473,7 +483,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     run_until(&run, sim_now(run.sim) + REST_US);
     sim_cluster_check_idle(run.sim_cluster);
     if (job_count_running(run.sim_cluster) > 0)
-        history_violation(sim_cluster_history(run.sim_cluster), FOUND_REST,
+        history_violation(sim_cluster_history(run.sim_cluster), FOUND_JOB,
                           "the idle controller still runs a schema change job");
     lose_power_after_change(&run);
     if (options->prints_events) sim_cluster_print(run.sim_cluster);

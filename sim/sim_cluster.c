@@ -329,6 +329,8 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
     options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
+    options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;
+    options.hides_violations = node->sim_cluster->options.fault == FAULT_HIDE_VIOLATIONS;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
     options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);

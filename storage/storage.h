@@ -71,6 +71,8 @@ enum planted_fault {
     FAULT_IGNORE_PINS,     /* a schema change does not wait for statements with old plans (V3) */
     FAULT_SKIP_MIRROR,     /* a pushed-down write is not mirrored in an online rebuild (V10) */
     FAULT_SKIP_ROW_COUNTS, /* an online rebuild ends without comparing the row counts (V10) */
+    FAULT_ABANDON_JOB,     /* a statement leaves its job if the controller stays away (V11) */
+    FAULT_HIDE_VIOLATIONS, /* a write does not report that it violates a new constraint (V12) */
     FAULT_COUNT
 };
 

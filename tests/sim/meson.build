@@ -56,6 +56,8 @@ foreach fault : [
     'forget-escalation',
     'skip-mirror',
     'skip-row-counts',
+    'abandon-job',
+    'hide-violations',
     'skip-changes',
     'ignore-pins',
     'unsynced-dictionary',
