@@ -39,6 +39,7 @@ live_tests = {
     'schema/foreign_key_migrations': [],
     'schema/foreign_keys': ['extended'],
     'schema/instant_columns': [],
+    'schema/interrupted_changes': ['extended'],
     'schema/metadata_locks': [],
     'schema/metadata_waits': [],
     'schema/online_rebuild': [],
