@@ -470,6 +470,18 @@ def ddl_moved_column(divergence):
         divergence.play_on_mysql(ending_after(divergence, kept)).outcomes.get(len(kept) - 1) == divergence.actual.get(number))
 
 
+def ddl_functional_index(divergence):
+    """Tessera stores the values of an indexed expression in the rows, so adding such an index rebuilds the table, and a read from
+    an older snapshot gets ER_TABLE_DEF_CHANGED (1412). As proof, MySQL must fail in the same way if it rebuilds the table too."""
+    case, number = divergence.case, divergence.mysql.events[divergence.at].step
+    if divergence.steps != {number} or divergence.actual.get(number) != "error 1412" or not divergence.step.is_plain_read:
+        return False
+    sent = [case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
+    forced = [dataclasses.replace(step, sql=re.sub(r"^ALTER TABLE \w+ ADD INDEX \w+ \(\(.*\)\)$", r"\g<0>, ALGORITHM = COPY", step.sql))
+              for step in sent]
+    return forced != sent and divergence.play_on_mysql(ending_after(divergence, forced)).outcomes.get(len(sent) - 1) == "error 1412"
+
+
 def racers(divergence):
     """Returns the steps that may race in the event. These are the blocked steps, and also the event's own step if it
     is a ROLLBACK TO SAVEPOINT followed by another statement."""
@@ -510,6 +522,7 @@ RULES = {
     "escalated-queue": escalated_queue,
     "ddl-snapshot": ddl_snapshot,
     "ddl-moved-column": ddl_moved_column,
+    "ddl-functional-index": ddl_functional_index,
     "wake-order": wake_order,
     "first-error": first_error,
     "dirty-batches": dirty_batches,
