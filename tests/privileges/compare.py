@@ -7,6 +7,10 @@ from case import ENDLESS_EVENT, LOST, Case, is_error
 from rules import DENIALS, Difference, number_of, rule_for
 
 
+class MySQLLost(Exception):
+    """A case has crashed the reference server, so there is nothing to compare Tessera with."""
+
+
 @dataclasses.dataclass
 class Verdict:
     case: Case  # It includes the retries that excused a difference, so its text can be replayed without MySQL.
@@ -81,7 +85,7 @@ def compare(mysql_server, tessera_server, case):
     if ENDLESS_EVENT in mysql:  # MySQL's scheduler occasionally misses an event, which leaves nothing to compare with.
         mysql = mysql_server.play(case)
     if LOST in mysql:
-        raise RuntimeError(f"MySQL was lost in this case:\n{case.text()}")
+        raise MySQLLost(f"MySQL was lost in this case:\n{case.text()}")
     tessera = tessera_server.play(case)
     verdict = judge(case, mysql, tessera, functools.partial(experiments.retries, mysql_server))
     if LOST in tessera[verdict.compared_count:]:

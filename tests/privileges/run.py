@@ -7,7 +7,7 @@ import sys
 import time
 
 from case import parse
-from compare import compare, report
+from compare import MySQLLost, compare, report
 from generate import generate
 from player import MySQL, Server
 from shared import DEPLOYMENTS, launch
@@ -41,9 +41,9 @@ def cases_for(options, seeds, seconds):
         yield generate(seed)
 
 
-def run_deployment(options, mysql, tessera, cases):
-    """Returns the counts of passed cases, failed cases, compared steps and uses of each rule. Stops early if a daemon dies."""
-    tally, kinds = collections.Counter(), set()
+def run_cases(options, mysql, tessera, cases, tally):
+    """Counts passed cases, failed cases, compared steps and uses of each rule in `tally`. Stops early if a daemon dies."""
+    kinds = set()
     for case in cases:
         if options.only and options.only not in case.text():
             continue
@@ -56,19 +56,30 @@ def run_deployment(options, mysql, tessera, cases):
                 print(report(fault if is_final else shrink(fault, lambda smaller: compare(mysql, tessera, smaller))), flush=True)
         if verdict.is_server_lost or len(kinds) >= options.differences:
             break
-    return tally
+
+
+def run_deployment(options, tessera, cases):
+    """Returns the tally. Some cases crash MySQL 8.4.2, and the run then continues with the next case on a new MySQL server."""
+    tally = collections.Counter()
+    while True:
+        try:
+            with launch.mysql(MySQL, options.mysql_port) as mysql:
+                run_cases(options, mysql, tessera, cases, tally)
+            return tally
+        except MySQLLost as error:
+            print("# " + " ".join(str(error).splitlines()[:2]), flush=True)
+            tally["lost MySQL"] += 1
 
 
 def main():
     options = arguments()
     deployments, total, seeds = options.tessera or DEPLOYMENTS, collections.Counter(), itertools.count(options.seed)
     print(f"# from seed {options.seed}", flush=True)
-    with launch.mysql(MySQL, options.mysql_port) as mysql:
-        for deployment in deployments:
-            with launch.tessera(Server, deployment) as tessera:
-                tally = run_deployment(options, mysql, tessera, cases_for(options, seeds, options.seconds / len(deployments)))
-            print(f"# {deployment}: " + ", ".join(f"{count} {name}" for name, count in tally.most_common()), flush=True)
-            total += tally
+    for deployment in deployments:
+        with launch.tessera(Server, deployment) as tessera:
+            tally = run_deployment(options, tessera, cases_for(options, seeds, options.seconds / len(deployments)))
+        print(f"# {deployment}: " + ", ".join(f"{count} {name}" for name, count in tally.most_common()), flush=True)
+        total += tally
     print(f"{total['passed']} passed, {total['failed']} failed")
     sys.exit(1 if total["failed"] else 0)
 
