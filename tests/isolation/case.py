@@ -105,6 +105,8 @@ class Trace:
     events: list = dataclasses.field(default_factory=list)
     final_rows: dict = dataclasses.field(default_factory=dict)
     has_small_batches: bool = False  # The server treats a few rows as it otherwise treats thousands.
+    # The server's own outcomes of the steps whose events have MySQL's instead, because of the rule ddl-row-count.
+    replaced_outcomes: dict = dataclasses.field(default_factory=dict)
 
     @property
     def outcomes(self):

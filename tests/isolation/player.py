@@ -102,7 +102,10 @@ class Player:
         """Returns MySQL's outcome of the step if it differs only by the rule ddl-row-count. That difference changes nothing
         for later steps, so the comparison can continue."""
         expected = self.expected.outcomes.get(number) if self.expected is not None else None
-        return expected if differs_in_row_count(self.case.steps[number], outcome, expected) else outcome
+        if not differs_in_row_count(self.case.steps[number], outcome, expected):
+            return outcome
+        self.trace.replaced_outcomes[number] = outcome
+        return expected
 
     def abandon(self, name):
         """Rolls back the transaction of a deadlock victim, and drops its remaining steps."""

@@ -42,7 +42,7 @@ def is_ordered_by_locks(case, number):
 
 
 def mismatch_in_order(reference, case, trace, numbers):
-    outcomes = trace.outcomes
+    outcomes = trace.outcomes | trace.replaced_outcomes
     steps = []
     for number in numbers:
         step = case.steps[number]
