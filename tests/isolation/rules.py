@@ -272,7 +272,18 @@ def rejected_key_rows(divergence):
         return False
     if divergence.skips_fewer_rows:
         return any(map(may_keep, divergence.sent_by_others))
+    if divergence.steps == divergence.late == {divergence.mysql.events[divergence.at].step}:
+        # A statement that waits for such a row on MySQL has gone further on Tessera, and has locked what this step needs.
+        keepers = [step for wait in divergence.waits for step in divergence.sent_by(wait.holder) if may_keep(step)]
+        return bool(keepers) and blocks_on_mysql_without(divergence, keepers)
     return any(may_keep(step) for wait in divergence.waits if wait.step in divergence.early for step in divergence.sent_by(wait.holder))
+
+
+def blocks_on_mysql_without(divergence, left_out):
+    """Returns whether the step of the divergence blocks on MySQL too, if the steps `left_out` are not sent before it."""
+    sent = (divergence.case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1])
+    kept = [step for step in sent if step not in left_out]
+    return len(kept) - 1 in divergence.play_on_mysql(ending_after(divergence, kept)).blocked_after(len(kept))
 
 
 def no_deleted_row_locks(divergence):
