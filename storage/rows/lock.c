@@ -335,11 +335,12 @@ static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock
     CHECK(granted->owner == wanted->owner);
     if (granted->origin == HOLDING_NEW) granted->origin = HOLDING_REQUESTED;
     if (granted->origin == HOLDING_UNCLAIMED) granted->origin = HOLDING_NEW;
+    granted->is_just_upgraded = false;
     if (granted->mode == LOCK_EXCLUSIVE || wanted->mode == LOCK_SHARED) return LOCK_GRANTED;
     if (!granted->is_inline && lock_at(table, lock)->granted_count > 1)
         return acquire_wait(table, lock, held, wanted);
     granted->mode = LOCK_EXCLUSIVE;
-    granted->was_shared = true;
+    granted->was_shared = granted->is_just_upgraded = true;
     holding_note_upgrade(table, held);
     return LOCK_GRANTED;
 }
@@ -457,6 +458,19 @@ void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint
     if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
     if (held != MEMORY_NONE && holding_at(table, held)->origin == HOLDING_NEW)
         release_held(table, held);
+}
+
+void lock_release_rejected(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held == MEMORY_NONE) return;
+    struct lock_holding *holding = holding_at(table, held);
+    if (holding->origin == HOLDING_NEW) {
+        release_held(table, held);
+    } else if (holding->is_just_upgraded && !holding->is_written) {
+        holding->mode = LOCK_SHARED;
+        if (!holding->is_inline) lock_advance(table, lock);
+    }
 }
 
 void lock_forget_wait(struct lock_table *table, struct lock_name name, uint32_t owner) {

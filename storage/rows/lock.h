@@ -116,6 +116,9 @@ MUST_USE enum status lock_release_one(struct lock_table *table, struct lock_name
  * transaction has requested more than once, because an earlier request may rely on it. The
  * transaction must not be waiting. */
 void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner);
+/* Like lock_release_unneeded, for a row that a scan has locked and does not return. If the scan has
+ * upgraded a shared lock, that lock becomes shared again, as in InnoDB. */
+void lock_release_rejected(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* A request that waited for a lock runs again from its start, and so asks for the lock a second
  * time. lock_release_unneeded releases only locks that were requested once, so lock_forget_wait
  * makes that second request count as the first. If the resumed request never asks for the lock

@@ -29,8 +29,9 @@ struct lock_holding {
     /* A hash of the lock round (a retractable attempt to lock a batch of rows) that acquired the
      * lock, or 0 if there was none. */
     uint8_t round_tag : 6;
-    uint8_t is_written : 1; /* the owner has written the locked row */
-    uint8_t was_shared : 1; /* the lock became exclusive by an upgrade */
+    uint8_t is_written : 1;       /* the owner has written the locked row */
+    uint8_t was_shared : 1;       /* the lock became exclusive by an upgrade */
+    uint8_t is_just_upgraded : 1; /* the owner's last request was an upgrade without a wait */
     uint8_t is_inline;
 };
 

@@ -248,7 +248,7 @@ struct run_end participant_on_unlock(struct run *run) {
     struct reader hashes = reader_of(unlock->key_hashes);
     while (unlock->table_id != 0 && reader_left(&hashes) >= sizeof(uint64_t)) {
         const struct lock_name name = {unlock->table_id, reader_u64(&hashes)};
-        lock_release_unneeded(locks, name, run->txn->slot);
+        lock_release_rejected(locks, name, run->txn->slot);
         *left -= MIN(*left, 1u);
     }
     return run_done();

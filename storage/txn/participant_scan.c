@@ -313,7 +313,7 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     bool is_unneeded =
         stop == SCAN_STOP_FULL || (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
     if (is_unneeded && !scan_is_probe(scan) && !scan->covers_rows)
-        lock_release_unneeded(scan->run->shard->locks, name, scan->run->txn->slot);
+        lock_release_rejected(scan->run->shard->locks, name, scan->run->txn->slot);
     return stop;
 }
 

@@ -573,6 +573,25 @@ Test(lock, an_unneeded_lock_is_released_only_if_it_was_asked_for_once) {
     locks_close(&locks);
 }
 
+Test(lock, a_rejected_row_loses_only_the_upgrade_of_its_last_request) {
+    struct locks locks;
+    locks_open(&locks);
+    for (uint64_t key = 1; key <= 3; key++) {
+        take(&locks, 0, key, LOCK_SHARED);
+        take(&locks, 0, key, LOCK_EXCLUSIVE);
+    }
+    take(&locks, 0, 2, LOCK_EXCLUSIVE);
+    lock_note_written(locks.table, (struct lock_name){7, (uint64_t)3 << 32}, 0);
+    cr_assert_eq(acquire(&locks, 1, 1, LOCK_SHARED), LOCK_QUEUED);
+    for (uint64_t key = 1; key <= 3; key++)
+        lock_release_rejected(locks.table, (struct lock_name){7, key << 32}, 0);
+    cr_assert_eq(held(&locks, 0, 1), LOCK_SHARED);
+    cr_assert_eq(granted(&locks), 1);
+    cr_assert_eq(held(&locks, 0, 2), LOCK_EXCLUSIVE, "an earlier request relies on it");
+    cr_assert_eq(held(&locks, 0, 3), LOCK_EXCLUSIVE, "the row is written");
+    locks_close(&locks);
+}
+
 Test(lock, a_release_within_a_round_does_not_change_what_is_tentative) {
     struct locks locks;
     locks_open(&locks);
