@@ -460,6 +460,17 @@ def escalated_queue(divergence):
         wait.mode[0] == "S" and wait.holder in waiting for wait in waits)
 
 
+def failed_partition_scan(divergence):
+    """MySQL starts an ordered scan of a partitioned table in its first partition. If NOWAIT fails there, the statement has locked
+    nothing in the others, while Tessera has locked the range up to the locked row. As proof, MySQL must block too without partitions."""
+    case, events = divergence.case, divergence.mysql.events
+    has_failed = any(outcome == NOWAIT for event in events[:divergence.at] for outcome in event.outcomes.values())
+    if not has_failed or " PARTITION BY " not in case.schema[0] or divergence.steps != {events[divergence.at].step} or not divergence.late:
+        return False
+    plain = dataclasses.replace(case, schema=(case.schema[0].partition(" PARTITION BY ")[0], *case.schema[1:]))
+    return blocks_on_mysql_without(dataclasses.replace(divergence, case=plain), ())
+
+
 def ddl_snapshot(divergence):
     """After DDL has rebuilt a table, MySQL fails every use of the table by a transaction with an older snapshot,
     with ER_TABLE_DEF_CHANGED (1412). Tessera fails only the statements that would read from that snapshot."""
@@ -524,6 +535,7 @@ RULES = {
     "upsert-free-key": upsert_free_key,
     "unwritten-child": unwritten_child,
     "rejected-key-rows": rejected_key_rows,
+    "failed-partition-scan": failed_partition_scan,
     "ddl-without-effect": ddl_without_effect,
     "ddl-waits-first": ddl_waits_first,
     "ddl-related-tables": ddl_related_tables,
