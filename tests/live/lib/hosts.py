@@ -1,0 +1,250 @@
+"""Several hosts on one machine, for tests of power failures and network faults. It needs root.
+
+A host has its own network, PID, mount and IPC namespaces, so all links between hosts are TCP. The
+hosts are joined by a router, which is one more namespace and drops packets on request:
+
+    host1 (10.0.1.1) ---+
+    host2 (10.0.2.1) ---+--- router
+    host3 (10.0.3.1) ---+
+
+The namespaces have no names and no connection to the machine's network, so tests can run in
+parallel with the same addresses and ports. Their first process reads a pipe from the test, so they
+disappear even if the test is killed. A power failure keeps the page cache, and thus tests the
+network and not the disk.
+"""
+import contextlib
+import ctypes
+import glob
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+
+import pymysql
+import pytest
+
+from live import BUILD, Cluster, output_of, wait_until
+
+SQL_PORT = 3306
+DISK = "/srv"  # Each host sees its own directory at this path.
+CLONE_NEWNET = 0x40000000
+SMALL_MTU_TABLE = "100"
+# For each kind of daemon: the program, the first node number, and the port for other daemons.
+DAEMONS = {"meta": ("tessera-metad", 1, 7000), "store": ("tessera-stored", 11, 7100), "sql": ("tessera-sqld", 201, 7200)}
+
+
+def has_namespaces():
+    command = ["unshare", "--net", "--pid", "--mount", "--fork", "ip", "link", "add", "type", "veth"]
+    return os.geteuid() == 0 and subprocess.run(command, capture_output=True).returncode == 0
+
+
+needs_hosts = pytest.mark.skipif(not has_namespaces(), reason="test hosts need root and network namespaces")
+
+
+def children_of(parent):
+    found = []
+    for path in glob.glob("/proc/[0-9]*/stat"):
+        with contextlib.suppress(OSError), open(path) as stat:
+            if int(stat.read().rsplit(")", 1)[1].split()[1]) == parent:
+                found.append(int(path.split("/")[2]))
+    return found
+
+
+class Namespaces:
+    """A set of namespaces, in which the shell command `setup` has run."""
+
+    def __init__(self, setup):
+        self.holder = subprocess.Popen(
+            ["unshare", "--net", "--pid", "--mount", "--ipc", "--uts", "--fork", "--kill-child", "--mount-proc", "bash", "-ec",
+             f"ip link set lo up; {setup}; echo ready; read"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        if self.holder.stdout.readline() != "ready\n":
+            raise RuntimeError(f"cannot set up a namespace with: {setup}")
+        [self.pid] = children_of(self.holder.pid)
+
+    def command(self, *arguments):
+        return ["nsenter", "--target", str(self.pid), "--net", "--pid", "--mount", "--ipc", "--uts", *arguments]
+
+    def ip(self, *commands):
+        subprocess.run(["nsenter", "--target", str(self.pid), "--net", "ip", "-batch", "-"], input="\n".join(commands),
+                       text=True, check=True)
+
+    def close(self):
+        """Kills all processes, which the kernel does when the first one of a PID namespace ends."""
+        self.holder.communicate()
+
+
+class Host:
+    def __init__(self, hosts, number):
+        self.hosts, self.number, self.name, self.address = hosts, number, f"host{number}", f"10.0.{number}.1"
+        self.directory = os.path.join(hosts.directory, self.name)  # The host's disk, as the test sees it.
+        self.daemons = {}  # The command line of each daemon that starts with the host.
+        self.namespaces = None
+        os.mkdir(self.directory)
+
+    def power_on(self):
+        self.namespaces = Namespaces(f"hostname {self.name}; mount --bind {self.directory} {DISK}; "
+                                     "mount -t tmpfs none /dev/shm; mount -t tmpfs none /run")
+        gateway = f"10.0.{self.number}.254"
+        self.hosts.router.ip(f"link add {self.name} type veth peer name eth0 netns {self.namespaces.pid}",
+                             f"address add {gateway}/24 dev {self.name}", f"link set {self.name} up",
+                             f"route add {self.address} dev {self.name} mtu lock 1000 table {SMALL_MTU_TABLE}")
+        self.namespaces.ip(f"address add {self.address}/24 dev eth0", "link set eth0 up", f"route add default via {gateway}")
+        for name in self.daemons:
+            self.start(name)
+
+    def power_off(self):
+        """Ends the host without a FIN or RST. Its next kernel knows none of the old connections."""
+        self.hosts.router.ip(f"link delete {self.name}")
+        self.namespaces.close()
+        self.namespaces = None
+
+    def run(self, *command):
+        """Runs a program on the host, and returns its output."""
+        return output_of(self.namespaces.command(*command))
+
+    def add(self, name, *options):
+        """Starts a daemon such as "store2", now and at each power_on. `options` override the defaults."""
+        kind = name.rstrip("0123456789")
+        program, first_node, first_port = DAEMONS[kind]
+        index = int(name[len(kind):]) - 1
+        os.makedirs(os.path.join(self.directory, name), mode=0o700, exist_ok=True)
+        command = [os.path.join(BUILD, "server", program), "--data", f"{DISK}/{name}", "--name", name, "--host", self.name,
+                   "--node", str(first_node + index), "--listen", f"{self.address}:{first_port + index}",
+                   "--secret-file", f"{DISK}/secret"]
+        if kind != "meta":
+            command += ["--meta", f"{self.hosts[1].address}:{DAEMONS['meta'][2]}"]
+        if kind == "store":
+            command += ["--memory", "128M"]
+        if kind == "sql":
+            command += ["--bind-address", "0.0.0.0", "--port", str(SQL_PORT)]
+        self.daemons[name] = [*command, *options]
+        self.start(name)
+
+    def start(self, name):
+        with open(os.path.join(self.directory, name, "tessera.log"), "a") as log:
+            subprocess.run(self.namespaces.command("setsid", "--fork", *self.daemons[name]), stdin=subprocess.DEVNULL,
+                           stdout=log, stderr=log, check=True)
+
+    def pid(self, name):
+        """Returns the daemon's process id as the test sees it, or None if it does not run."""
+        for pid in children_of(self.namespaces.pid):
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline") as file:
+                if f"{DISK}/{name}" in file.read().split("\0"):
+                    return pid
+        return None
+
+    def kill(self, name):
+        os.kill(self.pid(name), signal.SIGKILL)
+        assert wait_until(lambda: self.pid(name) is None)
+
+    def log(self, name):
+        with open(os.path.join(self.directory, name, "tessera.log"), errors="replace") as file:
+            return file.read()
+
+    @contextlib.contextmanager
+    def network(self):
+        """Puts this thread on the host's network. Sockets and threads that it creates meanwhile stay there."""
+        def enter(file):
+            if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), CLONE_NEWNET) != 0:
+                raise OSError(ctypes.get_errno(), "setns")
+
+        with open("/proc/thread-self/ns/net") as own, open(f"/proc/{self.namespaces.pid}/ns/net") as other:
+            enter(other)
+            try:
+                yield
+            finally:
+                enter(own)
+
+    def connect(self, user="root", host="127.0.0.1", **options):
+        """Connects a client on this host, by default to the host's own SQL daemon."""
+        with self.network():
+            return pymysql.connect(host=host, port=SQL_PORT, user=user, autocommit=True, connect_timeout=10, read_timeout=60,
+                                   **options)
+
+    def query(self, sql):
+        with self.connect() as connection, connection.cursor() as cursor:
+            cursor.execute(sql)
+            return cursor.fetchall()
+
+
+class Hosts:
+    """`with Hosts(3) as hosts:` gives hosts[1] to hosts[3], which run no daemons yet."""
+
+    def __init__(self, count):
+        self.count, self.all, self.rules, self.router = count, [], [], None
+        self.data = self.directory = tempfile.mkdtemp(prefix="tessera-hosts-")
+
+    def __getitem__(self, number):
+        return self.all[number - 1]
+
+    def __iter__(self):
+        return iter(self.all)
+
+    def __enter__(self):
+        Cluster.running.append(self)
+        try:
+            self.router = Namespaces("echo 1 > /proc/sys/net/ipv4/ip_forward")
+            self.router.ip("rule add iif lo ipproto icmp blackhole")  # The router never reports a drop.
+            secret = os.urandom(32).hex()
+            for number in range(1, self.count + 1):
+                self.all.append(Host(self, number))
+                with open(os.path.join(self[number].directory, "secret"), "w") as file:
+                    os.fchmod(file.fileno(), 0o600)
+                    file.write(secret)
+                self[number].power_on()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        Cluster.running.remove(self)
+        for namespaces in filter(None, [*(host.namespaces for host in self), self.router]):
+            namespaces.close()
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    # ---- the cluster ----
+
+    def start_cluster(self, stores, sql, replicas=None):
+        """Starts the controller on host 1, and storeN and sqlN on the Nth host number of `stores` and `sql`.
+        Returns when the SQL daemons serve."""
+        self[1].add("meta1", "--storage", str(len(stores)), "--replicas", str(replicas or len(stores)))
+        for kind, numbers in (("store", stores), ("sql", sql)):
+            for index, number in enumerate(numbers):
+                self[number].add(f"{kind}{index + 1}")
+        for index, number in enumerate(sql):
+            assert wait_until(lambda: "ready to serve" in self[number].log(f"sql{index + 1}"), 60), self.log_tails()
+
+    def shards(self):
+        """Returns {shard: (term, primary, in-sync replicas)} according to the controller's log."""
+        found = re.findall(r"shard (\d+), term (\d+): the primary is (\w+), in sync: (.*)", self[1].log("meta1"))
+        return {int(shard): (int(term), primary, sorted(in_sync.split())) for shard, term, primary, in_sync in found}
+
+    def log_tails(self, lines=25):
+        return "".join(f"{host.name}: {line}" for host in self for name in host.daemons
+                       for line in host.log(name).splitlines(True)[-lines:])
+
+    # ---- network faults, which last until heal() ----
+
+    def add_rule(self, sender, receiver, action):
+        self.rules.append(f"from {self[sender].address} to {self[receiver].address} {action}")
+        self.router.ip(f"rule add {self.rules[-1]}")
+
+    def drop(self, sender, receiver):
+        """Drops the packets of one direction between two host numbers."""
+        self.add_rule(sender, receiver, "blackhole")
+
+    def drop_large(self, sender, receiver):
+        """Drops only the packets of more than 1,000 bytes, like a path with a wrong MTU."""
+        self.add_rule(sender, receiver, f"table {SMALL_MTU_TABLE}")
+
+    def cut(self, one, *others):
+        for other in others:
+            self.drop(one, other)
+            self.drop(other, one)
+
+    def heal(self):
+        self.router.ip(*(f"rule delete {rule}" for rule in self.rules))
+        self.rules = []
