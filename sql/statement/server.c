@@ -229,5 +229,9 @@ enum status sql_account_find(struct sql_server *server, struct waiter *waiter, s
 }
 
 bool sql_server_is_open_to_all(const struct sql_server *server) {
+    /* The first password may have been set through another SQL daemon. */
+    struct schema *schema = schema_hold(server->options.cluster);
+    account_list_renew(server->accounts, schema);
+    schema_release(server->options.cluster, schema);
     return !account_list_has_password(server->accounts);
 }
