@@ -28,6 +28,7 @@ server_sources = files(
     'process/process.c',
     'process/secret.c',
     'process/setting.c',
+    'process/suggestion.c',
     'tool/status_request.c',
     'tool/supervisor.c',
     'tool/node.c',

@@ -2,6 +2,8 @@
  *
  *   (SETTING-1) An option that is not in the table is an error, in the file as on the command line.
  *   (SETTING-2) The file is read first, so that the command line overrides it.
+ *   (SETTING-3) A program that starts daemons does not ignore the daemons' groups of the file. It
+ *       takes each option there as its own, or refuses it.
  */
 #include "server/process/setting.h"
 
@@ -12,26 +14,38 @@
 
 #include "base/limits.h"
 #include "base/version.h"
+#include "server/process/suggestion.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 20)
 
 enum { HELP_INDENT = 36, HELP_WIDTH = 100 };
 
+/* Parses a suffix such as G, GB or GiB, which all mean 2^30. Returns 0 if it is not valid. */
+static uint64_t unit_parse(const char *text) {
+    static const char letters[] = "KMGT";
+    if (text[0] == '\0' || strcasecmp(text, "B") == 0) return 1;
+    const char *letter = strchr(letters, toupper((unsigned char)text[0]));
+    bool ends =
+        text[1] == '\0' || strcasecmp(text + 1, "B") == 0 || strcasecmp(text + 1, "iB") == 0;
+    return letter != NULL && ends ? KIB << (10 * (letter - letters)) : 0;
+}
+
 enum status setting_parse_size(const char *text, uint64_t *size_out) {
     char *end;
+    double fraction = 0, weight = 1;
+    if (!isdigit((unsigned char)text[0])) return STATUS_INVALID;
     errno = 0;
-    uint64_t number = strtoull(text, &end, 10);
-    if (end == text || text[0] == '-' || errno != 0) return STATUS_INVALID;
-    uint64_t unit = 1;
-    switch (toupper((unsigned char)*end)) {
-    case 'K': unit = KIB; break;
-    case 'M': unit = MIB; break;
-    case 'G': unit = GIB; break;
-    case 'T': unit = 1024 * GIB; break;
-    }
-    if (unit > 1) end++;
-    if (*end != '\0') return STATUS_INVALID;
-    return __builtin_mul_overflow(number, unit, size_out) ? STATUS_OUT_OF_RANGE : STATUS_OK;
+    uint64_t whole = strtoull(text, &end, 10);
+    if (errno != 0) return STATUS_OUT_OF_RANGE;
+    bool has_fraction = end[0] == '.' && isdigit((unsigned char)end[1]);
+    if (has_fraction)
+        for (end++; isdigit((unsigned char)*end); end++) fraction += (*end - '0') * (weight /= 10);
+    uint64_t unit = unit_parse(end + (*end == ' '));
+    if (unit == 0 || (has_fraction && unit == 1)) return STATUS_INVALID;
+    bool overflows =
+        __builtin_mul_overflow(whole, unit, size_out) ||
+        __builtin_add_overflow(*size_out, (uint64_t)(fraction * (double)unit), size_out);
+    return overflows ? STATUS_OUT_OF_RANGE : STATUS_OK;
 }
 
 /* Compares an option's name with a given one, in which "_" may stand for "-". */
@@ -83,10 +97,19 @@ static bool flag_set(const struct setting *setting, const char *text) {
     return false;
 }
 
+static bool word_set(const struct setting *setting, const char *text) {
+    if (strlen(text) > setting->greatest || text[0] == '#') return false;
+    for (const char *at = text; *at != '\0'; at++)
+        if ((unsigned char)*at <= ' ') return false;
+    memcpy(setting->value, text, strlen(text) + 1);
+    return true;
+}
+
 static bool setting_set(const struct setting *setting, char *text) {
     bool is_right = true;
     switch (setting->kind) {
     case SETTING_TEXT: *(char **)setting->value = text; break;
+    case SETTING_WORD: is_right = word_set(setting, text); break;
     case SETTING_NUMBER:
     case SETTING_SIZE: is_right = number_set(setting, text); break;
     case SETTING_FLAG: is_right = flag_set(setting, text); break;
@@ -102,6 +125,23 @@ static enum setting_outcome refuse(const struct program_options *program, const 
     return SETTING_REFUSED;
 }
 
+/* Refuses an option that is not in the table, and names the most similar one. `dashes` is what
+ * comes before the name of an option at this place. */
+static enum setting_outcome refuse_unknown(const struct program_options *program, const char *where,
+                                           const char *dashes, struct slice name) {
+    struct suggestion suggestion = suggestion_open(name);
+    for (uint32_t i = 0; i < program->setting_count; i++)
+        if (program->settings[i].help != NULL)
+            suggestion_offer(&suggestion, program->settings[i].name);
+    if (suggestion.best != NULL)
+        log_error("%sunknown option %s%.*s. Did you mean %s%s?", where, dashes, (int)name.size,
+                  (const char *)name.data, dashes, suggestion.best);
+    else
+        log_error("%sunknown option %s%.*s. See `%s --help`.", where, dashes, (int)name.size,
+                  (const char *)name.data, program->name);
+    return SETTING_REFUSED;
+}
+
 enum { SIZE_TEXT_BYTES_MAX = 24 };
 
 /* Writes a size with the largest suffix that represents it exactly. */
@@ -112,26 +152,32 @@ static void size_format(uint64_t size, char text_out[SIZE_TEXT_BYTES_MAX]) {
     snprintf(text_out, SIZE_TEXT_BYTES_MAX, "%lu%s", (unsigned long)size, suffixes[i]);
 }
 
-static void refuse_size(const struct setting *setting, const char *given) {
+static void refuse_size(const struct setting *setting, const char *prefix, const char *given) {
     char least[SIZE_TEXT_BYTES_MAX], greatest[SIZE_TEXT_BYTES_MAX];
     bool has_greatest = setting->greatest != UINT64_MAX;
     size_format(setting->least, least);
     size_format(setting->greatest, greatest);
-    log_error("--%s must be at least %s%s%s, not \"%s\". Write a whole number with an optional "
-              "suffix K, M, G or T.",
-              setting->name, least, has_greatest ? " and at most " : "",
+    log_error("%s%s must be a size of at least %s%s%s, not \"%s\". Write a number with a suffix K, "
+              "M, G or T, such as 512M, 1.5G or 2GB.",
+              prefix, setting->name, least, has_greatest ? " and at most " : "",
               has_greatest ? greatest : "", given);
 }
 
-static enum setting_outcome refuse_value(const struct setting *setting, const char *given) {
+/* `prefix` comes before the option's name. It is "--", or the place in a file. */
+static enum setting_outcome refuse_value(const struct setting *setting, const char *prefix,
+                                         const char *given) {
+    const char *name = setting->name;
     if (setting->kind == SETTING_CHOICE)
-        log_error("--%s must be one of %s, not \"%s\"", setting->name, setting->choices, given);
+        log_error("%s%s must be one of %s, not \"%s\"", prefix, name, setting->choices, given);
     else if (setting->kind == SETTING_FLAG)
-        log_error("--%s must be on or off, not \"%s\"", setting->name, given);
+        log_error("%s%s must be on or off, not \"%s\"", prefix, name, given);
+    else if (setting->kind == SETTING_WORD)
+        log_error("%s%s must have at most %lu characters and no spaces, unlike \"%s\"", prefix,
+                  name, (unsigned long)setting->greatest, given);
     else if (setting->kind == SETTING_SIZE)
-        refuse_size(setting, given);
+        refuse_size(setting, prefix, given);
     else
-        log_error("--%s must be a number from %lu to %lu, not \"%s\"", setting->name,
+        log_error("%s%s must be a number from %lu to %lu, not \"%s\"", prefix, name,
                   (unsigned long)setting->least, (unsigned long)setting->greatest, given);
     return SETTING_REFUSED;
 }
@@ -184,40 +230,79 @@ static char *trimmed(char *text) {
     return text;
 }
 
-static enum setting_outcome line_read(const struct program_options *program, const char *where,
-                                      char *line) {
+/* The place in a file that is being read. */
+struct file_place {
+    char where[300];   /* The prefix of an error message, such as "my.cnf:12: ". */
+    const char *group; /* The name of the current group, or NULL before the first. */
+};
+
+static bool group_is_of_daemon(const char *group) {
+    uint64_t place;
+    return choice_find("sqld|stored|metad", group, &place);
+}
+
+static enum setting_outcome option_read(const struct program_options *program,
+                                        const struct file_place *place, char *line) {
+    bool is_ours =
+        strcmp(place->group, "tessera") == 0 || strcmp(place->group, program->group) == 0;
+    if (!is_ours && !(program->starts_daemons && group_is_of_daemon(place->group)))
+        return SETTING_RUN;
     char *equals = strchr(line, '=');
     char *value = equals == NULL ? line + strlen(line) : equals + 1;
     if (equals != NULL) *equals = '\0';
     char *name = trimmed(line);
     const struct setting *setting = setting_find(program, name, strlen(name));
-    if (setting == NULL) return refuse(program, where, "unknown option ", name);
+    if (!is_ours && (setting == NULL || setting->daemon_group == NULL ||
+                     strcmp(setting->daemon_group, place->group) != 0)) {
+        log_error("%s`%s` cannot pass %s in [%s] on to the daemons. Remove the line, or see `%s "
+                  "--help` for the options of [%s].",
+                  place->where, program->name, name, place->group, program->name, program->group);
+        return SETTING_REFUSED;
+    }
+    if (setting == NULL) return refuse_unknown(program, place->where, "", slice_of_text(name));
     value = trimmed(value);
-    return setting_set(setting, value) ? SETTING_RUN : refuse_value(setting, value);
+    return setting_set(setting, value) ? SETTING_RUN : refuse_value(setting, place->where, value);
+}
+
+/* Cuts off a comment, which begins with a '#' that is first on the line or follows white space. */
+static char *without_comment(char *line) {
+    for (char *at = line; *at != '\0'; at++)
+        if (*at == '#' && (at == line || isspace((unsigned char)at[-1]))) *at = '\0';
+    return line;
+}
+
+static enum setting_outcome line_read(const struct program_options *program,
+                                      struct file_place *place, char *line) {
+    line = trimmed(without_comment(line));
+    size_t size = strlen(line);
+    if (size == 0 || line[0] == ';') return SETTING_RUN;
+    if (line[0] != '[' && place->group != NULL) return option_read(program, place, line);
+    if (line[0] != '[' || line[size - 1] != ']') {
+        log_error("%sexpected the name of a group, such as [%s], but found \"%s\"", place->where,
+                  program->group, line);
+        return SETTING_REFUSED;
+    }
+    line[size - 1] = '\0';
+    place->group = trimmed(line + 1);
+    return SETTING_RUN;
 }
 
 enum setting_outcome setting_read_file(struct program_options *program, const char *path) {
     struct slice bytes;
-    char where[300], ours[64];
-    bool is_ours = false;
+    struct file_place place = {0};
     enum setting_outcome outcome = SETTING_RUN;
     enum status status = file_read(path, FILE_BYTES_MAX, &bytes);
     if (status != STATUS_OK) {
         log_error("cannot read %s: %s", path, file_status_text(status));
         return SETTING_REFUSED;
     }
-    snprintf(ours, sizeof ours, "[%s]", program->group);
-    snprintf(where, sizeof where, "%.200s: ", path);
     setting_close(program);
     program->file_text = (char *)(uintptr_t)bytes.data;
     char *rest = program->file_text, *line;
-    while (outcome == SETTING_RUN && (line = strsep(&rest, "\n")) != NULL) {
-        line = trimmed(line);
-        if (line[0] == '\0' || line[0] == '#' || line[0] == ';') continue;
-        if (line[0] == '[')
-            is_ours = strcmp(line, "[tessera]") == 0 || strcmp(line, ours) == 0;
-        else if (is_ours)
-            outcome = line_read(program, where, line);
+    for (uint32_t number = 1; outcome == SETTING_RUN && (line = strsep(&rest, "\n")) != NULL;
+         number++) {
+        snprintf(place.where, sizeof place.where, "%.200s:%u: ", path, number);
+        outcome = line_read(program, &place, line);
     }
     return outcome;
 }
@@ -234,14 +319,16 @@ static enum setting_outcome argument_read(const struct program_options *program,
     size_t size = strcspn(name, "=");
     const struct setting *setting = setting_find(program, name, size);
     *used_out = false;
-    if (setting == NULL) return refuse(program, "", "unknown option ", argument);
+    if (setting == NULL && name_is("defaults-file", name, size))
+        return refuse(program, "", "--defaults-file=FILE must be the first option", "");
+    if (setting == NULL) return refuse_unknown(program, "", "--", slice_of(name, size));
     char *value = name[size] == '=' ? name + size + 1 : name + strlen(name);
     if (name[size] != '=' && setting->kind != SETTING_FLAG) {
         if (next == NULL) return refuse(program, "", "a value is missing after ", argument);
         value = next;
         *used_out = true;
     }
-    return setting_set(setting, value) ? SETTING_RUN : refuse_value(setting, value);
+    return setting_set(setting, value) ? SETTING_RUN : refuse_value(setting, "--", value);
 }
 
 enum setting_outcome setting_read(struct program_options *program, int argument_count,

@@ -12,7 +12,10 @@
 #include "io/io.h"
 
 enum setting_kind {
-    SETTING_TEXT,   /* `value` is a char **. */
+    SETTING_TEXT, /* `value` is a char **. */
+    /* `value` is an array of `greatest` + 1 chars, which gets a copy of the text. The text must be
+     * one that an options file can hold, so it has no white space. */
+    SETTING_WORD,
     SETTING_NUMBER, /* `value` is a uint64_t *. */
     SETTING_SIZE,   /* `value` is a uint64_t * for a size in bytes, given as in "512M". */
     SETTING_FLAG,   /* `value` is a bool *. */
@@ -28,13 +31,16 @@ struct setting {
     const char *what;    /* The placeholder for the value in --help, such as "NUMBER", or NULL. */
     const char *help;
     bool *was_given; /* Set to true if the option occurs. It may be NULL. */
+    /* The daemon's group in which a file may also give this option, such as "sqld" (SETTING-3). */
+    const char *daemon_group;
 };
 
 struct program_options {
     const char *name; /* The program's name, such as "tessera-sqld". */
     /* The section of the file that is read in addition to [tessera], such as "sqld". */
     const char *group;
-    const char *usage; /* The text that --help prints before the options. */
+    bool starts_daemons; /* The program also reads the groups of the daemons (SETTING-3). */
+    const char *usage;   /* The text that --help prints before the options. */
     const struct setting *settings;
     uint32_t setting_count;
     /* Receives the positional arguments, of which at most word_count_max are allowed. */
@@ -63,8 +69,8 @@ bool setting_is_help(const char *argument);
 /* Prints the answer to --version, such as "tessera-sqld 1.2.3". */
 void setting_print_version(const char *program_name);
 
-/* Parses a size such as "512M" into bytes. Returns STATUS_INVALID or STATUS_OUT_OF_RANGE on
- * failure. */
+/* Parses a size such as "512M", "1.5G" or "2GB" into bytes. Returns STATUS_INVALID or
+ * STATUS_OUT_OF_RANGE on failure. */
 MUST_USE enum status setting_parse_size(const char *text, uint64_t *size_out);
 
 #endif

@@ -115,3 +115,36 @@ Test(setting, a_missing_file_is_refused, .init = cr_redirect_stderr) {
     struct options options = {0};
     cr_assert_eq(READ(&options, "--defaults-file=/nowhere/at/all"), SETTING_REFUSED);
 }
+
+Test(setting, a_size_may_have_a_fraction_and_the_usual_suffixes) {
+    const struct {
+        const char *text;
+        uint64_t size;
+    } sizes[] = {{"1GB", GIB},      {"1GiB", GIB}, {"1.5G", 3 * GIB / 2}, {"0.25m", MIB / 4},
+                 {"2 mb", 2 * MIB}, {"100B", 100}, {"3T", 3072 * GIB}};
+    for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
+        uint64_t size = 0;
+        cr_expect_eq(setting_parse_size(sizes[i].text, &size), STATUS_OK, "%s", sizes[i].text);
+        cr_expect_eq(size, sizes[i].size, "%s", sizes[i].text);
+    }
+}
+
+Test(setting, a_malformed_or_huge_size_is_refused) {
+    const char *const texts[] = {"",     "G",   "1.5", "1.G", ".5G",       "1,5G",
+                                 "1GHz", "-1G", " -1", "1e3", "16777216T", "99999999999999999999"};
+    uint64_t size;
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
+        cr_expect_neq(setting_parse_size(texts[i], &size), STATUS_OK, "%s", texts[i]);
+}
+
+Test(setting, a_comment_may_follow_a_value_or_a_group) {
+    struct options options = {0};
+    cr_assert_eq(read_file(&options, "[test] # ours\nport-number = 7 # lucky\n"), SETTING_RUN);
+    cr_assert_eq(options.port, 7);
+}
+
+Test(setting, a_line_outside_any_group_is_refused, .init = cr_redirect_stderr) {
+    struct options options = {0};
+    cr_expect_eq(read_file(&options, "port-number = 7\n[test]\n"), SETTING_REFUSED);
+    cr_expect_eq(read_file(&options, "[test\nport-number = 7\n"), SETTING_REFUSED);
+}
