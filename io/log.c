@@ -3,6 +3,9 @@
  * A daemon, its threads and its supervisor all append to one file. Each line is written with one
  * system call, so that their lines do not mix. Nothing here allocates memory, because the message
  * may be that there is none.
+ *
+ * Under systemd, stderr or stdout may be a stream to the journal. The daemons of `tessera up` have
+ * their log file as stderr and the journal as stdout, and each line goes to both.
  */
 #include "io/log.h"
 
@@ -16,6 +19,8 @@
 
 #include "base/utf8.h"
 #include "base/version.h"
+#include "io/log_file.h"
+#include "io/service.h"
 
 enum { NAME_BYTES_MAX = 64, MESSAGE_BYTES_MAX = 2048, LINE_BYTES_MAX = 4096 };
 
@@ -55,6 +60,33 @@ static bool is_control(uint32_t code) {
            (code >= 0x2066 && code <= 0x2069);
 }
 
+/* A failure is ignored, because there is no place left to report it. */
+static void write_once(int fd, const char *bytes, size_t size) {
+    while (write(fd, bytes, size) < 0 && errno == EINTR) continue;
+}
+
+/* The journal records the time itself, and takes the level from a prefix such as <4>, which is a
+ * priority of syslog(3). The prefix overwrites the bytes of `line` before `name`. */
+static void journal_write(int fd, enum log_level level, char *name, const char *end) {
+    static const char *const prefixes[] = {[LOG_LEVEL_INFO] = "<6>",
+                                           [LOG_LEVEL_WARNING] = "<4>",
+                                           [LOG_LEVEL_ERROR] = "<3>",
+                                           [LOG_LEVEL_FATAL] = "<2>"};
+    char *start = memcpy(name - 3, prefixes[level], 3);
+    write_once(fd, start, (size_t)(end - start));
+}
+
+static void line_send(enum log_level level, char *line, size_t size) {
+    char *name = strchr(strchr(line, ' ') + 1, ' ') + 1;
+    if (service_is_journal(STDERR_FILENO)) {
+        journal_write(STDERR_FILENO, level, name, line + size);
+        return;
+    }
+    log_file_rotate_if_full();
+    write_once(STDERR_FILENO, line, size);
+    if (service_is_journal(STDOUT_FILENO)) journal_write(STDOUT_FILENO, level, name, line + size);
+}
+
 static void line_write(enum log_level level, const char *message) {
     char line[LINE_BYTES_MAX];
     size_t size = prefix_format(level, line);
@@ -75,8 +107,7 @@ static void line_write(enum log_level level, const char *message) {
         }
     }
     line[size++] = '\n';
-    /* Any other failure is ignored, because there is no place left to report it. */
-    while (write(STDERR_FILENO, line, size) < 0 && errno == EINTR) continue;
+    line_send(level, line, size);
 }
 
 void log_print(enum log_level level, const char *format, ...) {

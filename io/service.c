@@ -1,0 +1,37 @@
+/* service.c: readiness notifications as in sd_notify(3), and the variable JOURNAL_STREAM of
+ * systemd.exec(5). Both protocols are stable and a few lines long, so libsystemd is not needed. */
+#include "io/service.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "io/log.h"
+
+void service_notify(const char *assignments) {
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    const char *path = getenv(SERVICE_NOTIFY_VARIABLE);
+    if (path == NULL || path[0] == '\0' || strlen(path) >= sizeof address.sun_path) return;
+    memcpy(address.sun_path, path, strlen(path));
+    if (path[0] == '@') address.sun_path[0] = '\0'; /* The name is in the abstract namespace. */
+    socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path));
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || sendto(fd, assignments, strlen(assignments), MSG_NOSIGNAL,
+                         (const struct sockaddr *)(const void *)&address, size) < 0)
+        log_warning("cannot notify the service manager at %s: %s", path, strerror(errno));
+    if (fd >= 0) close(fd);
+}
+
+bool service_is_journal(int fd) {
+    const char *stream = getenv("JOURNAL_STREAM"); /* Its form is DEVICE:INODE. */
+    struct stat facts;
+    char *colon;
+    if (stream == NULL || fstat(fd, &facts) != 0) return false;
+    return strtoull(stream, &colon, 10) == facts.st_dev && *colon == ':' &&
+           strtoull(colon + 1, NULL, 10) == facts.st_ino;
+}
