@@ -16,9 +16,11 @@
 #include "io/memory.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <malloc.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/limits.h"
 #include "io/file.h"
@@ -171,4 +173,14 @@ void stack_give(struct stack_pool *pool, void *stack) {
     *stack_link(stack) = pool->free;
     pool->free = stack;
     pool->free_count++;
+}
+
+uint64_t memory_resident_bytes(void) {
+    char text[128] = "", *resident;
+    int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return 0;
+    bool was_read = read(fd, text, sizeof text - 1) > 0;
+    close(fd);
+    resident = was_read ? strchr(text, ' ') : NULL; /* It is the second number, in pages. */
+    return resident == NULL ? 0 : strtoull(resident, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
 }

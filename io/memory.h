@@ -24,6 +24,8 @@ void heap_close(struct heap *heap);
  * MEMORY_ALIGNMENT_BYTES, and the result has that alignment. The process exits on failure. */
 uint8_t *memory_reserve(size_t size);
 void memory_release(uint8_t *memory, size_t size);
+/* Returns the resident memory of this process, or 0 if it is unknown. */
+uint64_t memory_resident_bytes(void);
 
 /* A single-threaded pool of fiber stacks of FIBER_STACK_BYTES, each with a guard region below it.
  */

@@ -17,6 +17,7 @@
 #include "storage/store_private.h"
 
 #include "row/json/json_build.h"
+#include "row/table/dictionary_table.h"
 #include "storage/log/recovery.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/leader_check.h"
@@ -432,6 +433,27 @@ void store_step(struct store *store, const struct event *event, struct effects *
 
 /* ---- status ---- */
 
+/* Partitions are hidden tables too, so only the name that table_of_unique_index gives tells. */
+static bool is_index_table(struct slice definition) {
+    const struct slice prefix = SLICE_LITERAL("$unique_");
+    struct table_head head;
+    return table_read_head(definition, &head) == STATUS_OK && (head.options & TABLE_HIDDEN) != 0 &&
+           head.name.size > prefix.size && memcmp(head.name.data, prefix.data, prefix.size) == 0;
+}
+
+/* Returns the number of rows in the shard's tables, without the dictionary and the index tables. It
+ * reads one counter for each table. */
+static uint64_t shard_row_count(const struct shard *shard) {
+    uint64_t count = 0, cursor = 0;
+    const struct shard_table *table;
+    while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
+        if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
+        if (!is_index_table(schema_definition_of(&shard->schema, table)))
+            count += fragment_row_count(table->fragment);
+    }
+    return count;
+}
+
 static void shard_describe(const struct shard *shard, struct json_builder *shards) {
     const struct shard_log *log = &shard->log;
     struct json_builder json = json_build_object(shards->arena);
@@ -443,6 +465,7 @@ static void shard_describe(const struct shard *shard, struct json_builder *shard
     json_add_number(&json, "term", shard->term);
     json_add_number(&json, "version", shard->version);
     json_add_number(&json, "primary", shard->configured.primary);
+    json_add_number(&json, "rows", shard_row_count(shard));
     json_add_number(&json, "appended", log->appended);
     json_add_number(&json, "persisted", log->kept);
     json_add_number(&json, "synced", log->synced);
@@ -473,6 +496,11 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_number(json, "revision", store->agent.revision);
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
     json_add_number(json, "memory_bytes", store->common.options.memory_bytes);
+    if (store->recovery != NULL) {
+        struct recovery_totals totals = recovery_totals(store->recovery);
+        json_add_number(json, "recovery_read_bytes", totals.read_bytes);
+        json_add_number(json, "recovery_file_bytes", totals.file_bytes);
+    }
     redo_describe(store->common.redo, json);
     checkpoint_describe(store->common.checkpoint, json);
     json_add(json, "shards", &shards.value);

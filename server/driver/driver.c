@@ -457,18 +457,31 @@ static void describe_shard(const struct cluster_configuration *configuration,
     json_add(shards, NULL, &json.value);
 }
 
+static void describe_node(const struct configuration_node *node, struct json_builder *nodes) {
+    struct json_builder json = json_build_object(nodes->arena);
+    json_add_number(&json, "node", node->node);
+    json_add_number(&json, "role", node->role);
+    json_add_slice(&json, "name", node->name);
+    json_add_slice(&json, "address", node->address);
+    json_add(nodes, NULL, &json.value);
+}
+
 static void describe_configuration(const struct cluster_configuration *configuration,
                                    struct json_builder *json) {
     if (configuration == NULL) return;
     struct json_builder shards = json_build_array(json->arena);
     struct json_builder live = json_build_array(json->arena);
+    struct json_builder nodes = json_build_array(json->arena);
     for (uint32_t i = 0; i < configuration->shard_count; i++)
         describe_shard(configuration, &configuration->shards[i], &shards);
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->is_live) json_add_number(&live, NULL, node->node);
+        describe_node(node, &nodes);
     }
     json_add_number(json, "revision", configuration->revision);
+    json_add_number(json, "replicas", configuration->replicas_wanted);
+    json_add(json, "nodes", &nodes.value);
     json_add(json, "shards", &shards.value);
     json_add(json, "live", &live.value);
 }
@@ -479,6 +492,8 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
     json_add_number(json, "shared_memory_peers", peers.by_rings);
     json_add_number(json, "busy_percent", loop_busy_percent(driver->options.loop));
     json_add_number(json, "published_term_reads", driver->published_count);
+    if (driver->options.describe_process != NULL)
+        driver->options.describe_process(driver->options.process, json);
     describe_configuration(driver->configuration, json);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *driven = &driver->machines[i];

@@ -31,6 +31,9 @@ struct driver_options {
     /* Whether the driver tells its state machines when a storage daemon of this host dies. The
      * controller's process sets this. */
     bool watches_liveness;
+    /* Adds facts about the process, such as its uptime, to a status reply. It may be NULL. */
+    void (*describe_process)(void *process, struct json_builder *json);
+    void *process;
 };
 
 struct driver *driver_open(const struct driver_options *options);

@@ -18,9 +18,11 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/version.h"
+#include "row/json/json_build.h"
 #include "server/process/secret.h"
 
 enum { SPARE_DESCRIPTORS = 1024 };
@@ -158,8 +160,22 @@ static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daem
     return liveness_hold(path);
 }
 
+static void daemon_describe(void *process, struct json_builder *json) {
+    const struct daemon *daemon = process;
+    struct statvfs disk;
+    json_add_text(json, "version", TESSERA_VERSION);
+    json_add_number(json, "pid", (uint64_t)getpid());
+    json_add_bool(json, "ready", daemon->is_ready);
+    json_add_number(json, "uptime_seconds", (clock_monotonic_us() - daemon->started_us) / 1000000);
+    json_add_number(json, "resident_bytes", memory_resident_bytes());
+    if (fstatvfs(daemon->lock_fd, &disk) == 0)
+        json_add_number(json, "disk_free_bytes", (uint64_t)disk.f_bavail * disk.f_frsize);
+    if (daemon->client_address != NULL)
+        json_add_text(json, "client_address", daemon->client_address);
+}
+
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
-    *daemon = (struct daemon){.options = *options};
+    *daemon = (struct daemon){.options = *options, .started_us = clock_monotonic_us()};
     log_set_name(options->name);
     log_info("%s " TESSERA_VERSION " is starting in %s (pid %d)", program_invocation_short_name,
              options->data, (int)getpid());
@@ -170,6 +186,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
     descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS);
     daemon_claim_directory(daemon);
     daemon_lock(daemon);
+    log_file_rotate_in(options->data);
     daemon->loop = loop_open();
     loop_catch_signals(daemon->loop);
     heap_open(&daemon->heap);
@@ -182,7 +199,9 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
                                  .role = role,
                                  .secret = secret,
                                  .liveness_page = daemon_hold_liveness_page(daemon, role),
-                                 .watches_liveness = role == ROLE_META});
+                                 .watches_liveness = role == ROLE_META,
+                                 .describe_process = daemon_describe,
+                                 .process = daemon});
     secret_free(secret);
     daemon_listen(daemon);
 }
@@ -200,6 +219,7 @@ static void daemon_tell_ready(struct daemon *daemon) {
     daemon->is_ready = true;
     file_lock_set_status(daemon->lock_fd, DAEMON_SERVES);
     log_info("ready to serve");
+    service_notify("READY=1");
 }
 
 /* Pins the event loop's thread if --processors is given (DAEMON-3). */

@@ -36,6 +36,8 @@ struct daemon {
     struct heap heap;
     struct driver *driver;
     char listen_address[SOCKET_ADDRESS_BYTES_MAX];
+    const char *client_address; /* The TCP address of a SQL daemon for clients, or NULL. */
+    uint64_t started_us;
     int lock_fd;
     bool is_ready;
 };

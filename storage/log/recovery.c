@@ -137,6 +137,7 @@ static void on_listed(struct recovery *recovery, const struct disk_done *done,
         const struct disk_listed *listed = &done->listed[i];
         recovery->files[recovery->file_count++] =
             (struct found_file){.file = listed->file, .bytes = listed->size};
+        recovery->totals.file_bytes += listed->size;
     }
     recovery->place = (struct recovery_place){0};
     machine_move(&recovery->machine, RECOVERY_PROBING);

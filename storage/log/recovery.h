@@ -75,6 +75,7 @@ struct recovery_totals {
     /* The bytes that were read, and an upper bound on the bytes that were discarded as an
      * incomplete write at the end of the log. */
     uint64_t read_bytes, cut_bytes;
+    uint64_t file_bytes; /* the size of all checkpoints and log files that were found */
     uint32_t checkpoints_damaged;
 };
 struct recovery_totals recovery_totals(const struct recovery *recovery);

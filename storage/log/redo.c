@@ -728,6 +728,10 @@ void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out) {
 }
 
 void redo_describe(const struct redo *redo, struct json_builder *json) {
+    uint64_t file_bytes = 0;
+    for (uint32_t i = 0; i < redo->map.segment_count; i++)
+        file_bytes += redo->map.segments[i].file_bytes;
+    json_add_number(json, "redo_bytes", file_bytes);
     json_add_text(json, "redo_state", machine_state_name(&redo->writer));
     json_add_number(json, "redo_epoch", redo->epoch);
     json_add_number(json, "redo_appended_lsn", redo->append_lsn);

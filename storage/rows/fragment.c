@@ -84,6 +84,8 @@ bool fragments_have_room(const struct fragments *fragments, enum memory_need nee
     return memory_has_pages(fragments->memory, page_count, need);
 }
 
+uint64_t fragment_row_count(const struct fragment *fragment) { return fragment->row_count; }
+
 uint64_t fragments_garbage_bytes(const struct fragments *fragments) {
     return fragments->garbage.bytes;
 }

@@ -368,6 +368,8 @@ struct fragment_statistics {
 };
 void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out);
+/* Returns the row_count of the statistics, without the cost of the estimates. */
+uint64_t fragment_row_count(const struct fragment *fragment);
 /* Appends evenly spaced sample keys of each index, in the format of STATISTICS_REPLY. */
 void fragment_sample(const struct fragment *fragment, struct buffer *out);
 /* Appends a sample of rows, which may include uncommitted ones, in the format of STATISTICS_REPLY.
