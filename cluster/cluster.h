@@ -89,6 +89,11 @@ bool cluster_is_ready(const struct cluster *cluster);
 /* Suspends the fiber until cluster_is_ready holds. Returns UNAVAILABLE after timeout_us. */
 MUST_USE enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
                                         uint64_t timeout_us);
+/* Checks that statements could run now, by a request to the primary of every shard. It suspends the
+ * fiber for at most timeout_ms. Returns OK, or UNAVAILABLE with the first shard that failed, which
+ * is 0 if the daemon has no configuration or dictionary yet. */
+MUST_USE enum status cluster_probe(struct cluster *cluster, struct waiter *waiter,
+                                   uint32_t timeout_ms, uint16_t *shard_out);
 /* Suspends the fiber until the dictionary, the configuration or a connection changes, or until
  * `deadline_us`. Returns OK in all these cases, or CANCELLED. */
 MUST_USE enum status cluster_wait_change(struct cluster *cluster, struct waiter *waiter,

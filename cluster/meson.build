@@ -25,6 +25,7 @@ cluster_sources = files(
     'txn/named_lock.c',
     'scan/overflow.c',
     'scan/positions.c',
+    'rpc/probe.c',
     'rpc/refusal.c',
     'rpc/route.c',
     'scan/scan.c',

@@ -14,6 +14,7 @@
 #include "io/distrust.h"
 #include "io/entropy.h"
 #include "io/file.h"
+#include "io/http.h"
 #include "io/liveness.h"
 #include "io/log.h"
 #include "io/log_file.h"

@@ -249,6 +249,9 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
 }
 
 uint8_t loop_busy_percent(const struct loop *loop) { return loop->busy_percent; }
+struct event_base *loop_event_base(struct loop *loop) {
+    return loop->base;
+}
 void loop_allow_spinning(struct loop *loop) { loop->may_spin = true; }
 
 /* ---- descriptors ---- */

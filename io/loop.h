@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "io/ring.h"
 
+struct event_base;
 struct loop;
 
 enum loop_interest { LOOP_NOTHING = 0, LOOP_READ = 1, LOOP_WRITE = 2 };
@@ -54,6 +55,9 @@ uint8_t loop_busy_percent(const struct loop *loop);
 /* Lets the loop spin before it sleeps (io/spin.h). Call it only if the thread has a processor to
  * itself. */
 void loop_allow_spinning(struct loop *loop);
+
+/* Returns libevent's event_base, for the code in io/ that uses other parts of that library. */
+struct event_base *loop_event_base(struct loop *loop);
 
 /* Initializes a watch, with no events selected. `ready` may close any watch, including its own. */
 void loop_watch_open(struct loop_watch *watch, struct loop *loop, int fd,

@@ -6,6 +6,7 @@ io_sources = files(
     'distrust.c',
     'entropy.c',
     'file.c',
+    'http.c',
     'liveness.c',
     'log.c',
     'log_file.c',
@@ -25,6 +26,7 @@ io_sources = files(
 io_below = [
     base_dep,
     dependency('libevent_core'),
+    dependency('libevent_extra'),
     dependency('openssl'),
     dependency('sqlite3'),
     dependency('hwloc'),

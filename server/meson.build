@@ -17,6 +17,7 @@ server_sources = files(
     'front/shared_listener.c',
     'front/events.c',
     'front/front.c',
+    'front/readiness.c',
     'front/result.c',
     'front/side.c',
     'front/spill.c',

@@ -24,7 +24,7 @@ struct sqld {
     struct daemon_options options;
     char *bind_address, *socket, *tls_directory, *shared_socket;
     uint64_t port, port_fd, shared_port, shared_port_fd, connections_max, connect_timeout_s,
-        durability, event_scheduler, statement_bytes;
+        durability, event_scheduler, statement_bytes, http_port;
     bool is_embedded, is_ready, skip_networking, is_safe_mode;
     struct daemon daemon;
     struct shared_listener *shared_listener; /* NULL if this daemon shares no port with others. */
@@ -33,6 +33,16 @@ struct sqld {
     char tcp_address[SOCKET_ADDRESS_BYTES_MAX], host_name[256];
     char port_text[24], connections_text[24], timeout_text[24];
 };
+
+static struct setting sqld_http_setting(struct sqld *sqld) {
+    return (struct setting){.name = "http-port",
+                            .kind = SETTING_NUMBER,
+                            .value = &sqld->http_port,
+                            .greatest = 65535,
+                            .what = "NUMBER",
+                            .help = "Answer GET /ready on this port of --bind-address, for load "
+                                    "balancers. Default: 0, which opens no port."};
+}
 
 static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
     const struct setting rows[OWN_SETTING_COUNT] = {
@@ -158,6 +168,7 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
     const char *colon = strrchr(sqld->tcp_address, ':');
     snprintf(sqld->port_text, sizeof sqld->port_text, "%s", colon + 1);
     log_info("listening for clients on %s", sqld->tcp_address);
+    sqld->daemon.client_address = sqld->tcp_address;
 }
 
 /* Joins the shared listener (the port and Unix socket that all SQL daemons of a host share), if one
@@ -240,6 +251,15 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
     if (sqld->shared_listener != NULL) front_share(sqld->front, sqld->shared_listener);
 }
 
+static void sqld_open_http(struct sqld *sqld) {
+    char address[SOCKET_ADDRESS_BYTES_MAX];
+    if (sqld->http_port == 0) return;
+    snprintf(address, sizeof address, "%.60s:%lu", sqld->bind_address,
+             (unsigned long)sqld->http_port);
+    front_listen_http(sqld->front, socket_must_listen(address, SOCKET_EVERYBODY));
+    log_info("answering GET /ready on %s", address);
+}
+
 static void sqld_check(struct sqld *sqld) {
     const struct daemon_options *options = &sqld->options;
     if (options->data == NULL) die("--data DIR is required. See --help.");
@@ -272,6 +292,7 @@ static int sqld_serve(struct sqld *sqld) {
         log_warning("starting in safe mode, which runs no events and ignores persisted variables");
     sqld_open_machines(sqld);
     sqld_open_front(sqld, fds);
+    sqld_open_http(sqld);
     int exit_status = daemon_run(&sqld->daemon, sqld_is_ready, sqld);
     front_stop(sqld->front);
     return exit_status;
@@ -286,10 +307,11 @@ int main(int argument_count, char **arguments) {
         .connections_max = 10000,
         .connect_timeout_s = 10,
     };
-    struct setting settings[OWN_SETTING_COUNT + SHARED_SETTING_COUNT + DAEMON_SETTING_COUNT];
+    struct setting settings[OWN_SETTING_COUNT + SHARED_SETTING_COUNT + DAEMON_SETTING_COUNT + 1];
     sqld_settings(&sqld, settings);
     sqld_shared_settings(&sqld, settings + OWN_SETTING_COUNT);
     daemon_settings(&sqld.options, settings + OWN_SETTING_COUNT + SHARED_SETTING_COUNT);
+    settings[ARRAY_COUNT(settings) - 1] = sqld_http_setting(&sqld);
     struct program_options program = {.name = "tessera-sqld",
                                       .group = "sqld",
                                       .usage = usage,

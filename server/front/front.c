@@ -19,6 +19,7 @@
 #include "row/json/json_build.h"
 #include "server/front/connection.h"
 #include "server/front/events.h"
+#include "server/front/readiness.h"
 #include "server/front/shared_listener.h"
 #include "server/front/side.h"
 #include "server/front/spill.h"
@@ -226,6 +227,10 @@ static struct listener *listener_open(struct front *front, int listening_fd) {
 
 void front_listen(struct front *front, int listening_fd) { listener_open(front, listening_fd); }
 
+void front_listen_http(struct front *front, int listening_fd) {
+    front->readiness = readiness_open(front, listening_fd);
+}
+
 void front_share(struct front *front, struct shared_listener *shared_listener) {
     front->shared_listener = shared_listener;
     for (enum shared_listener_socket i = 0; i < SHARED_LISTENER_SOCKETS; i++)
@@ -279,8 +284,17 @@ static uint64_t front_deadline_us(void *context) {
     return MIN(deadline_us, front->recheck_us);
 }
 
+/* Returns whether any user of this host can log in as root, as in a new cluster. */
+static bool front_root_is_open(const struct front *front) {
+    struct sql_account root;
+    return sql_account_find(front->server, NULL, SLICE_LITERAL("root"), SLICE_LITERAL("localhost"),
+                            &root) == STATUS_OK &&
+           root.stored.size == 0 && !root.is_locked;
+}
+
 static void front_describe(void *context, struct json_builder *json) {
     const struct front *front = context;
+    json_add_bool(json, "root_is_open", front->is_ready && front_root_is_open(front));
     json_add_number(json, "clients", front->connection_count);
     json_add_text(json, "state", front->is_ready ? "serving" : "starting");
 }
@@ -393,6 +407,7 @@ void front_close(struct front *front) {
     task_abandon(&front->tasks, &front->starter);
     if (front->is_ready) task_abandon(&front->tasks, &front->sql_peers);
     if (front->events != NULL) front_events_close(front->events);
+    if (front->readiness != NULL) readiness_close(front->readiness);
     worker_close(front->worker);
     side_close(front->tasks.queue.side);
     tasks_close(&front->tasks);

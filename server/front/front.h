@@ -44,6 +44,8 @@ void front_stop(struct front *front);
 void front_close(struct front *front);
 /* Takes ownership of a listening socket, and accepts clients on it once the daemon is ready. */
 void front_listen(struct front *front, int listening_fd);
+/* Takes ownership of a listening socket, and answers GET /ready on it from now on. */
+void front_listen_http(struct front *front, int listening_fd);
 /* Takes ownership of the listening sockets that all SQL daemons of this host share, and accepts
  * this daemon's share of their clients. */
 void front_share(struct front *front, struct shared_listener *shared_listener);

@@ -24,3 +24,9 @@ enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
     (void)timeout_us;
     return waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
+
+enum status cluster_probe(struct cluster *cluster, struct waiter *waiter, uint32_t timeout_ms,
+                          uint16_t *shard_out) {
+    *shard_out = 0;
+    return cluster_wait_ready(cluster, waiter, timeout_ms);
+}
