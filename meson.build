@@ -78,3 +78,5 @@ install_data('README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 
     install_dir: doc_dir)
 install_data('etc/tessera.cnf', 'etc/sample.sql', install_dir: doc_dir / 'etc')
 install_subdir('docs', install_dir: doc_dir)
+install_data('etc/tessera.bash', install_dir: get_option('datadir') / 'bash-completion' / 'completions',
+    rename: 'tessera')

@@ -115,7 +115,7 @@ class Tessera:
 
     def tool(self, *arguments, **options):
         return subprocess.run([os.path.join(self.build, "server", "tessera"), *arguments, "--data", self.data],
-                              check=True, **options)
+                              **{"check": True, **options})
 
     def start(self):
         self.tool("up", "--port", "0", "--background", *self.options, stdout=subprocess.DEVNULL)
@@ -124,7 +124,8 @@ class Tessera:
         return self
 
     def status(self):
-        return json.loads(self.tool("status", "--json", stdout=subprocess.PIPE).stdout)
+        # The exit status only tells the cluster's health, which the document tells too.
+        return json.loads(self.tool("status", "--json", check=False, stdout=subprocess.PIPE).stdout)
 
     def pids(self):
         return {node["name"]: int(node["pid"]) for node in self.status()["nodes"] if node.get("pid")}

@@ -325,3 +325,9 @@ bool ownership_adopt(const char *directory) {
         (unsigned)geteuid(), directory);
     return false;
 }
+
+void ownership_adopt_file(const char *path) {
+    struct stat facts;
+    if (geteuid() == 0 && lstat(path, &facts) == 0 && S_ISREG(facts.st_mode) && facts.st_uid != 0)
+        process_become_owner(path, &facts);
+}

@@ -16,6 +16,9 @@
  * afterwards are private. Returns false if the directory is refused. A missing directory is
  * accepted if it would be safe to create it. */
 bool ownership_adopt(const char *directory);
+/* Makes root become the owner of a regular file in the same way, so that it may then open the file
+ * with ownership_open. For any other user, and for any other path, it does nothing. */
+void ownership_adopt_file(const char *path);
 
 enum directory_creation { DIRECTORY_MUST_EXIST, DIRECTORY_MAY_BE_CREATED };
 /* Returns an O_PATH descriptor of a safe directory, which is one that no other user can change or

@@ -32,12 +32,20 @@ server_sources = files(
     'process/suggestion.c',
     'tool/status_request.c',
     'tool/supervisor.c',
+    'tool/foreground.c',
+    'tool/logs.c',
     'tool/node.c',
+    'tool/root_password.c',
+    'tool/sql.c',
     'tool/plan_machine.c',
     'tool/start.c',
     'tool/start_nodes.c',
     'tool/status.c',
+    'tool/status_print.c',
+    'tool/status_survey.c',
+    'tool/status_verdict.c',
     'tool/up.c',
+    'tool/up_clients.c',
 )
 
 server_below = [

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/process/suggestion.h"
 #include "server/tool/tool.h"
 
 static const char usage[] =
@@ -12,7 +13,10 @@ static const char usage[] =
     "  up          Create a cluster, or restart one from its data directory.\n"
     "  plan        Show which daemons `up` would start, and why.\n"
     "  down        Stop all daemons.\n"
-    "  status      Show the state of each daemon.\n"
+    "  status      Say whether the cluster is healthy, and show the state of each daemon.\n"
+    "  sql         Run the MySQL command-line client on the cluster.\n"
+    "  logs        Print the daemons' logs, merged by time.\n"
+    "  restart     Stop one daemon or all of them, and start them again.\n"
     "  start       Start one daemon, or all that are down, and wait until they serve.\n"
     "  stop        Stop a daemon. It stays down until you start it.\n"
     "  kill        Stop a daemon with SIGKILL. It stays down until you start it.\n"
@@ -29,11 +33,33 @@ static const struct {
     const char *name;
     int (*run)(int argument_count, char **arguments);
 } commands[] = {
-    {"up", tool_up},         {"plan", tool_plan},           {"down", tool_down},
-    {"status", tool_status}, {"start", tool_start},         {"stop", tool_node},
-    {"kill", tool_node},     {"pause", tool_node},          {"resume", tool_node},
-    {"pid", tool_node},      {"supervise", tool_supervise}, {"reset-root", tool_reset_root},
+    {"up", tool_up},
+    {"plan", tool_plan},
+    {"down", tool_down},
+    {"status", tool_status},
+    {"sql", tool_sql},
+    {"logs", tool_logs},
+    {"restart", tool_restart},
+    {"start", tool_start},
+    {"stop", tool_node},
+    {"kill", tool_node},
+    {"pause", tool_node},
+    {"resume", tool_node},
+    {"pid", tool_node},
+    {"reset-root", tool_reset_root},
+    {"supervise", tool_supervise},
 };
+
+static int refuse_command(const char *name) {
+    struct suggestion suggestion = suggestion_open(slice_of_text(name));
+    for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
+        suggestion_offer(&suggestion, commands[i].name);
+    if (suggestion.best != NULL)
+        log_error("unknown command %s. Did you mean `tessera %s`?", name, suggestion.best);
+    else
+        log_error("unknown command %s. See `tessera --help`.", name);
+    return 1;
+}
 
 int main(int argument_count, char **arguments) {
     if (argument_count < 2) {
@@ -51,6 +77,5 @@ int main(int argument_count, char **arguments) {
     for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
         if (strcmp(arguments[1], commands[i].name) == 0)
             return commands[i].run(argument_count - 1, arguments + 1);
-    log_error("unknown command %s. See `tessera --help`.", arguments[1]);
-    return 1;
+    return refuse_command(arguments[1]);
 }

@@ -106,6 +106,31 @@ void deployment_socket(const struct deployment *deployment, const struct deploym
              node == NULL ? "all" : node->name, file);
 }
 
+void deployment_client_socket(const struct deployment *deployment,
+                              const struct deployment_node *node,
+                              char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
+    bool is_main = node == NULL || (deployment->port == 0 && node->node == NODE_SQL_FIRST);
+    if (is_main && deployment->clients.socket[0] != '\0')
+        snprintf(path_out, DEPLOYMENT_PATH_BYTES_MAX, "%s", deployment->clients.socket);
+    else
+        deployment_socket(deployment, node, "mysql.sock", path_out);
+}
+
+void deployment_listen_address(const struct deployment *deployment, uint64_t port,
+                               char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    const char *host = deployment->clients.bind_address;
+    snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX,
+             strchr(host, ':') != NULL ? "[%s]:%lu" : "%s:%lu",
+             host[0] == '\0' ? "127.0.0.1" : host, (unsigned long)port);
+}
+
+void deployment_client_host(const struct deployment *deployment,
+                            char host_out[SOCKET_HOST_BYTES_MAX]) {
+    const char *host = deployment->clients.bind_address;
+    if (host[0] == '\0' || strcmp(host, "0.0.0.0") == 0) host = "127.0.0.1";
+    snprintf(host_out, SOCKET_HOST_BYTES_MAX, "%s", strcmp(host, "::") == 0 ? "::1" : host);
+}
+
 int deployment_node_pid(const struct deployment *deployment, const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, node, "pid", path);
@@ -181,6 +206,63 @@ static void deployment_settings(struct deployment *deployment, char **ports,
     memcpy(rows_out, rows, sizeof rows);
 }
 
+void deployment_client_settings(struct client_options *clients,
+                                struct setting rows_out[CLIENT_SETTING_COUNT]) {
+    const struct setting rows[CLIENT_SETTING_COUNT] = {
+        {.name = "bind-address",
+         .kind = SETTING_WORD,
+         .value = clients->bind_address,
+         .greatest = sizeof clients->bind_address - 1,
+         .what = "HOST",
+         .help = "The address on which to accept TCP clients, or 0.0.0.0 for all. Default: "
+                 "127.0.0.1."},
+        {.name = "socket",
+         .kind = SETTING_WORD,
+         .value = clients->socket,
+         .greatest = sizeof clients->socket - 1,
+         .what = "PATH",
+         .help = "The Unix socket for clients, such as /run/tessera/mysql.sock. Default: a socket "
+                 "in DIR, which only the owner of DIR can reach."},
+        {.name = "http-port",
+         .kind = SETTING_NUMBER,
+         .value = &clients->http_port,
+         .greatest = UINT16_MAX + 1 - DEPLOYMENT_SQL_MAX,
+         .what = "N",
+         .help = "Answer GET /ready on this port, for load balancers. Further SQL daemons get the "
+                 "following ports. Default: 0, which opens no port."},
+        {.name = "max-connections",
+         .kind = SETTING_NUMBER,
+         .value = &clients->connections_max,
+         .least = 1,
+         .greatest = CONNECTIONS_MAX,
+         .what = "N",
+         .help = "Further clients get ER_CON_COUNT_ERROR (1040). Default: 10000."},
+        {.name = "connect-timeout",
+         .kind = SETTING_NUMBER,
+         .value = &clients->connect_timeout_s,
+         .least = 2,
+         .greatest = 31536000,
+         .what = "SECONDS",
+         .help = "The time that a client has to log in. Default: 10."},
+    };
+    memcpy(rows_out, rows, sizeof rows);
+    for (size_t i = 0; i < CLIENT_SETTING_COUNT; i++) rows_out[i].daemon_group = "sqld";
+}
+
+/* Appends a line for each client option that does not have its default. */
+static void clients_write(struct client_options clients, char *text, size_t capacity) {
+    struct setting rows[CLIENT_SETTING_COUNT];
+    deployment_client_settings(&clients, rows);
+    for (const struct setting *row = rows; row < rows + CLIENT_SETTING_COUNT; row++) {
+        size_t size = strlen(text);
+        if (row->kind == SETTING_WORD && *(char *)row->value != '\0')
+            snprintf(text + size, capacity - size, "%s = %s\n", row->name, (char *)row->value);
+        if (row->kind == SETTING_NUMBER && *(uint64_t *)row->value != 0)
+            snprintf(text + size, capacity - size, "%s = %lu\n", row->name,
+                     (unsigned long)*(uint64_t *)row->value);
+    }
+}
+
 static bool ports_parse(struct deployment *deployment, const char *text) {
     for (uint64_t i = 0; i < deployment->sql; i++) {
         char *end;
@@ -225,7 +307,7 @@ bool deployment_check_for_start(const struct deployment *deployment) {
 
 enum status deployment_read(const char *directory, struct deployment *deployment_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], *ports = NULL;
-    struct setting settings[DEPLOYMENT_SETTING_COUNT];
+    struct setting settings[DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT];
     *deployment_out = (struct deployment){0};
     if (deployment_set_directory(deployment_out, directory) != STATUS_OK) return STATUS_NOT_FOUND;
     deployment_path(deployment_out, NULL, "cluster.conf", path);
@@ -238,10 +320,11 @@ enum status deployment_read(const char *directory, struct deployment *deployment
         return STATUS_DENIED;
     }
     deployment_settings(deployment_out, &ports, settings);
+    deployment_client_settings(&deployment_out->clients, settings + DEPLOYMENT_SETTING_COUNT);
     struct program_options program = {.name = "tessera",
                                       .group = "cluster",
                                       .settings = settings,
-                                      .setting_count = DEPLOYMENT_SETTING_COUNT};
+                                      .setting_count = ARRAY_COUNT(settings)};
     bool is_right = setting_read_file(&program, path) == SETTING_RUN && deployment_out->sql > 0 &&
                     deployment_out->storage > 0 && ports != NULL &&
                     ports_parse(deployment_out, ports);
@@ -253,7 +336,7 @@ enum status deployment_read(const char *directory, struct deployment *deployment
 }
 
 enum status deployment_write(const struct deployment *deployment) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], ports[PORTS_TEXT_MAX] = "", text[1024];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], ports[PORTS_TEXT_MAX] = "", text[2048];
     for (uint64_t i = 0; i < deployment->sql; i++) {
         size_t size = strlen(ports);
         snprintf(ports + size, sizeof ports - size, "%s%lu", i == 0 ? "" : ",",
@@ -275,6 +358,7 @@ enum status deployment_write(const struct deployment *deployment) {
         snprintf(text + size, sizeof text - size, "batch-rows = %lu\n",
                  (unsigned long)deployment->batch_rows);
     }
+    clients_write(deployment->clients, text, sizeof text);
     deployment_path(deployment, NULL, "cluster.conf", path);
     return file_write(path, slice_of_text(text));
 }

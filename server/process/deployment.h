@@ -9,11 +9,21 @@
 
 #include "base/limits.h"
 #include "io/io.h"
+#include "server/process/setting.h"
 #include "wire/member.h"
 
 #define DEPLOYMENT_PATH_BYTES_MAX 512
 #define DEPLOYMENT_SQL_MAX        64
 #define DEPLOYMENT_NODES_MAX      (NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX)
+
+/* The options that `tessera up` passes on to the SQL daemons. An empty text or 0 means the daemon's
+ * default. */
+struct client_options {
+    char bind_address[61];
+    char socket[93];    /* The Unix socket for clients, if it is not in the cluster's directory. */
+    uint64_t http_port; /* The HTTP port of sql1. Further SQL daemons get the following ones. */
+    uint64_t connections_max, connect_timeout_s;
+};
 
 struct deployment {
     char directory[DEPLOYMENT_PATH_BYTES_MAX]; /* The absolute path of the cluster's directory. */
@@ -29,7 +39,16 @@ struct deployment {
     uint64_t batch_rows;
     uint64_t port; /* The port that all SQL daemons share, or 0 if there is only one daemon. */
     uint64_t ports[DEPLOYMENT_SQL_MAX]; /* Each SQL daemon's own port. */
+    struct client_options clients;
+    /* How long a command waits for daemons that make no progress, or 0 for the default. This is not
+     * stored in cluster.conf. */
+    uint64_t start_timeout_s;
 };
+
+enum { CLIENT_SETTING_COUNT = 5 };
+/* Writes the definitions of the options in struct client_options, in the order of its fields. */
+void deployment_client_settings(struct client_options *clients,
+                                struct setting rows_out[CLIENT_SETTING_COUNT]);
 
 struct deployment_node {
     char name[16]; /* A name such as meta1, store1 or sql1. */
@@ -66,6 +85,17 @@ void deployment_path(const struct deployment *deployment, const struct deploymen
  * directory is not safe. */
 void deployment_socket(const struct deployment *deployment, const struct deployment_node *node,
                        const char *file, char path_out[DEPLOYMENT_PATH_BYTES_MAX]);
+/* Builds the path of the Unix socket at which a SQL daemon accepts clients, or of the one that all
+ * SQL daemons share if `node` is NULL. */
+void deployment_client_socket(const struct deployment *deployment,
+                              const struct deployment_node *node,
+                              char path_out[DEPLOYMENT_PATH_BYTES_MAX]);
+/* Builds the address HOST:PORT on which the SQL daemons listen. */
+void deployment_listen_address(const struct deployment *deployment, uint64_t port,
+                               char address_out[SOCKET_ADDRESS_BYTES_MAX]);
+/* Gets the host at which a client on this machine reaches the SQL daemons. */
+void deployment_client_host(const struct deployment *deployment,
+                            char host_out[SOCKET_HOST_BYTES_MAX]);
 /* Returns the process id of a node's daemon, or 0 if it is not running. */
 int deployment_node_pid(const struct deployment *deployment, const struct deployment_node *node);
 /* Returns whether a node's daemon is running and has reported that it is ready. */

@@ -22,7 +22,7 @@
 
 #define SAFE_MODE_OPTION "--safe-mode"
 
-enum { ARGUMENTS_MAX = 24, ARGUMENT_BYTES_MAX = 600, LOG_TAIL_BYTES = 2000 };
+enum { ARGUMENTS_MAX = 32, ARGUMENT_BYTES_MAX = 600, LOG_TAIL_BYTES = 2000 };
 
 struct arguments {
     char texts[ARGUMENTS_MAX][ARGUMENT_BYTES_MAX];
@@ -77,16 +77,30 @@ static void arguments_of_layout(const struct deployment *deployment,
     argument_add(arguments, "--processors=%s", processors);
 }
 
+static void arguments_of_clients(const struct client_options *clients,
+                                 const struct deployment_node *node, struct arguments *arguments) {
+    if (clients->bind_address[0] != '\0')
+        argument_add(arguments, "--bind-address=%s", clients->bind_address);
+    if (clients->http_port != 0)
+        argument_add(arguments, "--http-port=%lu",
+                     (unsigned long)(clients->http_port + node->node - NODE_SQL_FIRST));
+    if (clients->connections_max != 0)
+        argument_add(arguments, "--max-connections=%lu", (unsigned long)clients->connections_max);
+    if (clients->connect_timeout_s != 0)
+        argument_add(arguments, "--connect-timeout=%lu", (unsigned long)clients->connect_timeout_s);
+}
+
 static void arguments_of_sql(const struct deployment *deployment,
                              const struct deployment_node *node, struct arguments *arguments) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_socket(deployment, node, "mysql.sock", path);
+    arguments_of_clients(&deployment->clients, node, arguments);
+    deployment_client_socket(deployment, node, path);
     argument_add(arguments, "--socket=%s", path);
     deployment_path(deployment, NULL, "tls", path);
     argument_add(arguments, "--tls-directory=%s", path);
     argument_add(arguments, "--port=%lu", (unsigned long)node->port);
     if (deployment->port != 0) {
-        deployment_socket(deployment, NULL, "mysql.sock", path);
+        deployment_client_socket(deployment, NULL, path);
         argument_add(arguments, "--shared-socket=%s", path);
         argument_add(arguments, "--shared-port=%lu", (unsigned long)deployment->port);
     }
@@ -147,8 +161,10 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
     int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
     const int outputs[] = {
         [PROCESS_LOGS] = log, [PROCESS_INHERITS_STDOUT] = 1, [PROCESS_SILENT] = nothing};
-    if (log < 0 || nothing < 0 || dup2(nothing, 0) < 0 || dup2(outputs[inherited->output], 1) < 0 ||
-        dup2(log, 2) < 0)
+    /* Under systemd, every process keeps the journal as its stdout, and copies its log there. */
+    int output = service_is_journal(1) ? 1 : outputs[inherited->output];
+    (void)unsetenv(SERVICE_NOTIFY_VARIABLE);
+    if (log < 0 || nothing < 0 || dup2(nothing, 0) < 0 || dup2(output, 1) < 0 || dup2(log, 2) < 0)
         die_errno("cannot open %s", log_path);
     /* Root may have started the tool, and the child must not get root's open files. */
     (void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
@@ -162,7 +178,7 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
 static int child_start(const struct deployment *deployment, const struct deployment_node *node,
                        const struct arguments *arguments, const struct inherited *inherited) {
     char log_path[DEPLOYMENT_PATH_BYTES_MAX], directory[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, node, PROCESS_LOG_FILE, log_path);
+    deployment_path(deployment, node, LOG_FILE_NAME, log_path);
     fflush(stdout); /* Otherwise the child would inherit the buffered output. */
     int pid = fork();
     if (pid != 0) return pid;
@@ -191,7 +207,7 @@ static void log_rename_old(const struct deployment *deployment,
                            const struct deployment_node *node) {
     char old_path[DEPLOYMENT_PATH_BYTES_MAX], new_path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, node, "log", old_path);
-    deployment_path(deployment, node, PROCESS_LOG_FILE, new_path);
+    deployment_path(deployment, node, LOG_FILE_NAME, new_path);
     (void)renameat2(AT_FDCWD, old_path, AT_FDCWD, new_path, RENAME_NOREPLACE);
 }
 
@@ -293,7 +309,7 @@ bool process_is_ending(int pid) {
 
 void process_show_log(const struct deployment *deployment, const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], text[LOG_TAIL_BYTES];
-    deployment_path(deployment, node, PROCESS_LOG_FILE, path);
+    deployment_path(deployment, node, LOG_FILE_NAME, path);
     int fd = ownership_open(path, O_RDONLY);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
     if (file != NULL) {

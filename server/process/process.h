@@ -4,9 +4,6 @@
 
 #include "server/process/deployment.h"
 
-/* The text log in each node's directory. */
-#define PROCESS_LOG_FILE "tessera.log"
-
 /* The destination of a child's stdout: the node's log, the parent's stdout, or /dev/null. Its
  * stderr always goes to the node's log. */
 enum process_output { PROCESS_LOGS, PROCESS_INHERITS_STDOUT, PROCESS_SILENT };

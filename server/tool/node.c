@@ -3,11 +3,45 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "server/process/suggestion.h"
+#include "server/tool/foreground.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
 /* ---- the options ---- */
+
+#define DATA_DEFAULT "tessera-data"
+/* The data directory of the Debian package's service. */
+#define DATA_OF_SERVICE "/var/lib/tessera"
+
+struct setting tool_data_setting(char **value) {
+    return (struct setting){
+        .name = "data",
+        .kind = SETTING_TEXT,
+        .value = value,
+        .what = "DIR",
+        .help = "The cluster's data directory. Default: $TESSERA_DATA, or else " DATA_DEFAULT "."};
+}
+
+const char *tool_data_directory(const char *given) {
+    if (given != NULL) return given;
+    const char *variable = getenv("TESSERA_DATA");
+    return variable != NULL && variable[0] != '\0' ? variable : DATA_DEFAULT;
+}
+
+void tool_data_option(const char *given, char option_out[TOOL_DATA_OPTION_BYTES_MAX]) {
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+";
+    option_out[0] = '\0';
+    if (given == NULL) return;
+    const char *quote = given[strspn(given, plain)] == '\0' ? "" : "'";
+    char *end = stpcpy(stpcpy(option_out, " --data "), quote);
+    for (size_t i = 0; given[i] != '\0' && i < DEPLOYMENT_PATH_BYTES_MAX; i++)
+        end = given[i] == '\'' ? stpcpy(end, "'\\''") : mempcpy(end, &given[i], 1);
+    (void)stpcpy(end, quote);
+}
 
 static bool call_fail(struct node_call *call) {
     call->exit_status = 1;
@@ -20,8 +54,12 @@ static bool call_read_deployment(struct node_call *call, const char *directory) 
     case STATUS_OK: return true;
     case STATUS_DENIED: return call_fail(call);
     case STATUS_NOT_FOUND:
-        log_error("there is no cluster in %s. Check --data, or create one with `tessera up`.",
-                  directory);
+        /* The service's directory is only suggested, so that a command in the wrong working
+         * directory cannot stop the machine's database. */
+        log_error("there is no cluster in %s. %s", directory,
+                  call->directory == NULL && file_exists(DATA_OF_SERVICE)
+                      ? "For the system's service, add --data " DATA_OF_SERVICE "."
+                      : "Check --data or TESSERA_DATA, or create one with `tessera up`.");
         return call_fail(call);
     }
     log_error("the file cluster.conf in %s is damaged. Correct it, or restore it from a backup.",
@@ -29,15 +67,8 @@ static bool call_read_deployment(struct node_call *call, const char *directory) 
     return call_fail(call);
 }
 
-bool tool_read_call(struct node_call *call, int argument_count, char **arguments) {
-    char *directory = NULL;
-    const char *words[1] = {NULL};
-    struct setting settings[1 + CALL_OWN_MAX] = {
-        {.name = "data",
-         .kind = SETTING_TEXT,
-         .value = &directory,
-         .what = "DIR",
-         .help = "The cluster's data directory. Default: " TOOL_DATA_DEFAULT "."}};
+bool tool_read_options(struct node_call *call, int argument_count, char **arguments) {
+    struct setting settings[1 + CALL_OWN_MAX] = {tool_data_setting(&call->directory)};
     uint32_t count = 1;
     for (uint32_t i = 0; i < CALL_OWN_MAX && call->own[i].name != NULL; i++)
         settings[count++] = call->own[i];
@@ -46,24 +77,38 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
                                       .usage = call->usage,
                                       .settings = settings,
                                       .setting_count = count,
-                                      .words = words,
+                                      .words = &call->node_name,
                                       .word_count_max = call->takes == CALL_WITHOUT_NODE ? 0 : 1};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     call->exit_status = outcome == SETTING_SHOWN ? 0 : 1;
-    if (outcome != SETTING_RUN) return false;
-    if (!call_read_deployment(call, directory == NULL ? TOOL_DATA_DEFAULT : directory))
-        return false;
-    call->has_node = words[0] != NULL;
+    return outcome == SETTING_RUN;
+}
+
+static bool call_refuse_node(struct node_call *call) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    struct suggestion suggestion = suggestion_open(slice_of_text(call->node_name));
+    uint32_t count = deployment_nodes(&call->deployment, nodes);
+    for (uint32_t i = 0; i < count; i++) suggestion_offer(&suggestion, nodes[i].name);
+    log_error("there is no node %s in %s. %s%s%s`tessera status` lists the nodes.", call->node_name,
+              call->deployment.directory, suggestion.best == NULL ? "" : "Did you mean ",
+              suggestion.best == NULL ? "" : suggestion.best, suggestion.best == NULL ? "" : "? ");
+    return call_fail(call);
+}
+
+bool tool_read_cluster(struct node_call *call) {
+    if (!call_read_deployment(call, tool_data_directory(call->directory))) return false;
+    call->has_node = call->node_name != NULL;
     if (call->takes == CALL_WITH_NODE && !call->has_node) {
         log_error("the name of a node is missing. See `%s --help`.", call->name);
         return call_fail(call);
     }
-    if (call->has_node && !deployment_find(&call->deployment, words[0], &call->node)) {
-        log_error("there is no node %s in %s. `tessera status` lists the nodes.", words[0],
-                  call->deployment.directory);
-        return call_fail(call);
-    }
+    if (call->has_node && !deployment_find(&call->deployment, call->node_name, &call->node))
+        return call_refuse_node(call);
     return true;
+}
+
+bool tool_read_call(struct node_call *call, int argument_count, char **arguments) {
+    return tool_read_options(call, argument_count, arguments) && tool_read_cluster(call);
 }
 
 /* ---- all nodes ---- */
@@ -107,6 +152,7 @@ int tool_down(int argument_count, char **arguments) {
         log_error("some daemons did not stop. `tessera status` shows which.");
         return 1;
     }
+    foreground_end(&call.deployment);
     printf("the cluster in %s is down\n", call.deployment.directory);
     return 0;
 }

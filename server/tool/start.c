@@ -8,6 +8,8 @@
  *   (START-3) With --safe-mode, a SQL daemon that runs normally is restarted, because it may be the
  *       one that the administrator cannot log in to. The mode is only an argument of the supervisor
  *       and the daemon, so it ends with them.
+ *   (START-4) A command waits as long as a node makes progress with recovering or copying its rows,
+ *       because the size of the data has no bound. The timeout counts from the last progress.
  */
 #include "server/tool/start.h"
 
@@ -17,6 +19,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "server/tool/foreground.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
@@ -24,6 +27,17 @@
 #define LOOK_NS    10000000
 /* The interval at which a waiting command prints the reasons for the wait. */
 #define QUIET_US 2000000
+
+struct setting tool_timeout_setting(uint64_t *value) {
+    return (struct setting){.name = "timeout",
+                            .kind = SETTING_NUMBER,
+                            .value = value,
+                            .least = 1,
+                            .greatest = 86400,
+                            .what = "SECONDS",
+                            .help = "Stop waiting when the daemons have made no progress for this "
+                                    "long. Default: 60."};
+}
 
 /* ---- safe mode (START-3) ---- */
 
@@ -82,7 +96,9 @@ bool start_begin(const struct deployment *deployment, struct start *start, enum 
                  const struct inherited *inherited) {
     start->was_running = need == START_SUPERVISOR;
     if (need == START_NOTHING) return true;
-    int pid = process_start_supervisor(deployment, &start->node, inherited);
+    int pid = foreground_pid(deployment) != 0
+                  ? foreground_start_supervisor(deployment, &start->node)
+                  : process_start_supervisor(deployment, &start->node, inherited);
     start->supervisor_pid = MAX(pid, 0);
     return pid >= 0;
 }
@@ -99,12 +115,20 @@ void starts_hold_signals(void) {
     sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
+/* Returns whether the supervisor that start_begin has started still runs. It is a child of either
+ * this process or a `tessera up` in the foreground. */
+static bool start_has_supervisor(const struct start *start) {
+    if (start->supervisor_pid == 0) return false;
+    int reaped = waitpid(start->supervisor_pid, NULL, WNOHANG);
+    return reaped == 0 || (reaped < 0 && kill(start->supervisor_pid, 0) == 0);
+}
+
 /* Checks the progress of one node's start. START_LATE means that it is still in progress. */
 static enum start_outcome start_look(const struct deployment *deployment, struct start *start) {
     struct supervisor_view supervisor;
     start->serves = start->serves || deployment_node_serves(deployment, &start->node);
     if (start->serves) return START_SERVES;
-    bool is_ours = start->supervisor_pid != 0 && waitpid(start->supervisor_pid, NULL, WNOHANG) == 0;
+    bool is_ours = start_has_supervisor(start);
     /* This command's supervisor exits if another one already holds the node's lock. The wait then
      * continues for the other supervisor's daemon (START-1). */
     if (!is_ours) start->supervisor_pid = 0;
@@ -130,19 +154,33 @@ static enum start_outcome starts_look(const struct deployment *deployment, struc
     return outcome;
 }
 
+/* Prints the progress, and returns whether there was any since the last call. */
+static bool starts_have_advanced(const struct deployment *deployment,
+                                 struct tool_progress *progress) {
+    uint64_t count_before = progress->advance_count;
+    tool_print_reasons(deployment, progress);
+    if (progress->advance_count == count_before) return false;
+    service_notify("EXTEND_TIMEOUT_USEC=90000000"); /* systemd must not give up either. */
+    return true;
+}
+
 enum start_outcome starts_await(const struct deployment *deployment, struct start *starts,
                                 uint32_t count, const struct start **failed_out) {
     const struct timespec pause = {.tv_nsec = LOOK_NS};
-    uint64_t began_us = clock_monotonic_us(), say_at_us = began_us + QUIET_US, said = 0;
+    uint64_t timeout_us =
+        deployment->start_timeout_s != 0 ? deployment->start_timeout_s * 1000000 : TIMEOUT_US;
+    uint64_t advanced_us = clock_monotonic_us(), say_at_us = advanced_us + QUIET_US;
+    struct tool_progress progress = {0};
     sigset_t set;
     stop_signals(&set);
     for (;;) {
         enum start_outcome outcome = starts_look(deployment, starts, count, failed_out);
         uint64_t now_us = clock_monotonic_us();
-        if (outcome != START_LATE || now_us >= began_us + TIMEOUT_US) return outcome;
-        if (now_us >= say_at_us) {
-            tool_print_reasons(deployment, &said);
-            say_at_us = now_us + QUIET_US;
+        if (outcome != START_LATE) return outcome;
+        if (now_us >= MIN(say_at_us, advanced_us + timeout_us)) {
+            if (starts_have_advanced(deployment, &progress)) advanced_us = clock_monotonic_us();
+            if (now_us >= advanced_us + timeout_us) return START_LATE; /* START-4 */
+            say_at_us = clock_monotonic_us() + QUIET_US;
         }
         if (sigtimedwait(&set, NULL, &pause) > 0) return START_INTERRUPTED;
     }

@@ -32,8 +32,8 @@ enum start_outcome {
     START_LATE,        /* The node *failed_out is running but was not ready in time. */
     START_INTERRUPTED, /* SIGINT or SIGTERM has arrived. */
 };
-/* Waits until all nodes serve, one fails, or a minute has passed. Meanwhile it prints what the
- * nodes are waiting for. */
+/* Waits until all nodes serve, one fails, or none has made progress for the deployment's
+ * start_timeout_s. Meanwhile it prints what the nodes are waiting for. */
 enum start_outcome starts_await(const struct deployment *deployment, struct start *starts,
                                 uint32_t count, const struct start **failed_out);
 /* Kills the nodes that start_begin has started. Daemons that were already running are left alone.

@@ -1,4 +1,4 @@
-/* tool/start_nodes.c: the commands `tessera start` and `tessera reset-root`.
+/* tool/start_nodes.c: the commands `tessera start`, `restart` and `reset-root`.
  *
  * `tessera start` starts each node independently. A node that exits at once stays down, and the
  * others still start. `tessera reset-root` leaves a new password for the first SQL daemon, stops
@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/process/secret.h"
+#include "server/tool/root_password.h"
 #include "server/tool/start.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
@@ -88,19 +89,54 @@ static int start_nodes(const struct deployment *deployment, const struct deploym
     return exit_status;
 }
 
-int tool_start(int argument_count, char **arguments) {
+/* Reads the arguments of `start` or `restart`, like tool_read_call. */
+static bool start_read_call(struct node_call *call, int argument_count, char **arguments) {
     bool is_safe_mode = false;
+    uint64_t timeout_s = 0;
+    call->takes = CALL_WITH_ANY_NODE;
+    call->own[0] = tool_safe_mode_setting(&is_safe_mode);
+    call->own[1] = tool_timeout_setting(&timeout_s);
+    bool is_valid = tool_read_call(call, argument_count, arguments) &&
+                    deployment_check_for_start(&call->deployment);
+    memset(call->own, 0, sizeof call->own); /* The definitions point to local variables. */
+    call->deployment.is_safe_mode = is_safe_mode;
+    call->deployment.start_timeout_s = timeout_s;
+    return is_valid;
+}
+
+int tool_start(int argument_count, char **arguments) {
     struct node_call call = {
         .name = "tessera start",
         .usage =
             "tessera start [NODE] [--data DIR]\n\n"
             "Starts one daemon, or all that are down, and waits until they serve. A daemon that\n"
-            "exits is restarted, unless `tessera stop`, `kill` or `down` has stopped it.",
-        .takes = CALL_WITH_ANY_NODE,
-        .own = {tool_safe_mode_setting(&is_safe_mode)}};
-    if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!deployment_check_for_start(&call.deployment)) return 1;
-    call.deployment.is_safe_mode = is_safe_mode;
+            "exits is restarted, unless `tessera stop`, `kill` or `down` has stopped it."};
+    if (!start_read_call(&call, argument_count, arguments)) return call.exit_status;
+    return start_nodes(&call.deployment, call.has_node ? &call.node : NULL);
+}
+
+int tool_restart(int argument_count, char **arguments) {
+    char secret_path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct node_call call = {
+        .name = "tessera restart",
+        .usage =
+            "tessera restart [NODE] [--data DIR]\n\n"
+            "Stops one daemon, or all of them, starts them again, and waits until they serve.\n"
+            "Without NODE, all clients lose their connections until the rows are recovered."};
+    if (!start_read_call(&call, argument_count, arguments)) return call.exit_status;
+    deployment_path(&call.deployment, NULL, "secret", secret_path);
+    if (!file_exists(secret_path)) {
+        /* Daemons that start side by side would each generate a secret of their own. */
+        log_error("%s is missing. Restore it, or run `tessera down` and `tessera up`.",
+                  secret_path);
+        return 1;
+    }
+    if (call.has_node) printf("  stopping %s\n", call.node.name);
+    if (call.has_node ? !supervisor_end(&call.deployment, &call.node, SUPERVISOR_END_NODE)
+                      : !tool_end_all(&call.deployment)) {
+        log_error("a daemon did not stop, so nothing was started. `tessera status` shows which.");
+        return 1;
+    }
     return start_nodes(&call.deployment, call.has_node ? &call.node : NULL);
 }
 
@@ -125,7 +161,8 @@ static int reset_root(const struct deployment *deployment, const struct deployme
         log_error("the reset did not finish. Run it again when the cluster serves.");
         exit_status = 1;
     } else {
-        deployment_socket(deployment, node, "mysql.sock", socket_path);
+        if (!root_password_renew(deployment, password)) exit_status = 1;
+        deployment_client_socket(deployment, node, socket_path);
         printf("the new password of root@localhost is %.*s\n"
                "log in with: mysql --socket=%s --user=root --password\n",
                (int)password.size, (const char *)password.data, socket_path);

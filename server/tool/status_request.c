@@ -11,6 +11,8 @@
 #include "server/process/secret.h"
 
 #define ANSWER_BYTES_MAX ((size_t)16 * MIB)
+/* A daemon on a busy machine may need a while, and a missing reply counts against its health. */
+#define TIMEOUT_US 3000000
 
 struct request {
     struct arena *arena; /* Receives the parsed reply. */
@@ -110,30 +112,29 @@ static enum status request_send_query(struct request *request, const struct json
     return STATUS_OK;
 }
 
-static enum status request_on_socket(const struct deployment *deployment, uint16_t node,
-                                     struct request *request, const struct json **json_out) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, NULL, "secret", path);
-    if (!file_exists(path)) return STATUS_NOT_FOUND;
-    struct slice secret = secret_read(path);
-    enum status status = request_wait(request, POLLOUT);
-    if (status == STATUS_OK) status = socket_error(request->fd);
-    if (status == STATUS_OK) status = request_authenticate(request, node, secret);
-    secret_free(secret);
-    return status == STATUS_OK ? request_send_query(request, json_out) : status;
+enum status request_status(const struct status_target *target, struct arena *arena,
+                           const struct json **json_out) {
+    struct request request = {.arena = arena, .until_us = clock_monotonic_us() + TIMEOUT_US};
+    if (socket_connect_daemon(target->address, &request.fd) != STATUS_OK) return STATUS_UNAVAILABLE;
+    enum status status = request_wait(&request, POLLOUT);
+    if (status == STATUS_OK) status = socket_error(request.fd);
+    if (status == STATUS_OK && target->secret.size == 0) status = STATUS_NOT_FOUND;
+    if (status == STATUS_OK) status = request_authenticate(&request, target->node, target->secret);
+    if (status == STATUS_OK) status = request_send_query(&request, json_out);
+    socket_close(request.fd);
+    free(request.bytes);
+    return status;
 }
 
 enum status request_state(const struct deployment *deployment, const struct deployment_node *node,
-                          uint32_t timeout_ms, struct arena *arena, const struct json **json_out) {
+                          struct arena *arena, const struct json **json_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], address[DEPLOYMENT_PATH_BYTES_MAX + 8];
-    struct request request = {.arena = arena,
-                              .until_us = clock_monotonic_us() + (uint64_t)timeout_ms * 1000};
     deployment_socket(deployment, node, "peer.sock", path);
     snprintf(address, sizeof address, "unix:%s", path);
-    enum status status = socket_connect_daemon(address, &request.fd);
-    if (status != STATUS_OK) return STATUS_UNAVAILABLE;
-    status = request_on_socket(deployment, node->node, &request, json_out);
-    socket_close(request.fd);
-    free(request.bytes);
+    deployment_path(deployment, NULL, "secret", path);
+    struct status_target target = {address, node->node, SLICE_EMPTY};
+    if (file_exists(path)) target.secret = secret_read(path);
+    enum status status = request_status(&target, arena, json_out);
+    if (target.secret.size > 0) secret_free(target.secret);
     return status;
 }

@@ -85,6 +85,7 @@ static void supervisor_tell(const struct supervisor *supervisor, enum log_level 
                             const char *text) {
     file_lock_set_status(supervisor->lock_fd, text);
     log_print(level, "%s %s", supervisor->node.name, text);
+    if (service_is_journal(STDOUT_FILENO)) return; /* The journal already has the log's line. */
     printf("%s %s\n", supervisor->node.name, text);
     fflush(stdout);
 }
@@ -196,7 +197,7 @@ static bool supervisor_lock(struct supervisor *supervisor) {
 }
 
 int tool_supervise(int argument_count, char **arguments) {
-    char name[64];
+    char name[64], directory[DEPLOYMENT_PATH_BYTES_MAX];
     uint64_t own = 0, shared = 0;
     bool is_safe_mode = false;
     struct node_call call = {
@@ -217,6 +218,8 @@ int tool_supervise(int argument_count, char **arguments) {
     snprintf(name, sizeof name, "%s-supervisor", call.node.name);
     log_set_name(name);
     if (!supervisor_lock(&supervisor)) return 1;
+    deployment_path(&call.deployment, &call.node, "", directory);
+    log_file_rotate_in(directory);
     supervisor.signal_fd = supervisor_signals();
     log_info("tessera " TESSERA_VERSION " is starting as the supervisor of %s (pid %d)",
              call.node.name, (int)getpid());

@@ -12,13 +12,22 @@ int tool_plan(int argument_count, char **arguments);
 int tool_down(int argument_count, char **arguments);
 int tool_status(int argument_count, char **arguments);
 int tool_start(int argument_count, char **arguments);
+int tool_restart(int argument_count, char **arguments);
+int tool_sql(int argument_count, char **arguments);
+int tool_logs(int argument_count, char **arguments);
 int tool_reset_root(int argument_count, char **arguments);
 /* Runs stop, kill, pause, resume or pid, as named by arguments[0]. */
 int tool_node(int argument_count, char **arguments);
 int tool_supervise(int argument_count, char **arguments);
 
-/* The data directory that commands use without --data. */
-#define TOOL_DATA_DEFAULT "tessera-data"
+/* Returns the definition of the option --data. */
+struct setting tool_data_setting(char **value);
+/* Returns the data directory: `given` unless it is NULL, or else $TESSERA_DATA or the default. */
+const char *tool_data_directory(const char *given);
+enum { TOOL_DATA_OPTION_BYTES_MAX = 4 * DEPLOYMENT_PATH_BYTES_MAX + 16 };
+/* Writes the end of a suggested command: " --data DIR" quoted for a shell, or nothing if `given` is
+ * NULL. */
+void tool_data_option(const char *given, char option_out[TOOL_DATA_OPTION_BYTES_MAX]);
 
 #define TOOL_CONTROLLER_NOTE                                                                       \
     "note: the controller (meta1) has no replica. Failover, DDL and LOCK TABLES need it.\n"
@@ -31,6 +40,8 @@ struct node_call {
     enum { CALL_WITHOUT_NODE, CALL_WITH_ANY_NODE, CALL_WITH_NODE } takes;
     struct setting own[CALL_OWN_MAX]; /* The command's own options. Unused entries have no name. */
     /* tool_read_call fills in the remaining fields. */
+    char *directory;       /* The value of --data, or NULL. */
+    const char *node_name; /* The argument NODE, or NULL. */
     struct deployment deployment;
     struct deployment_node node;
     bool has_node;
@@ -39,6 +50,9 @@ struct node_call {
 /* Parses the arguments and reads cluster.conf. Returns false after printing help or an error, and
  * the command must then return call->exit_status. */
 bool tool_read_call(struct node_call *call, int argument_count, char **arguments);
+/* These are the two halves of tool_read_call. */
+bool tool_read_options(struct node_call *call, int argument_count, char **arguments);
+bool tool_read_cluster(struct node_call *call);
 
 /* Computes the layout for a machine. Returns false after printing a message if the options cannot
  * be satisfied. */
@@ -47,14 +61,25 @@ bool tool_make_layout(const struct topology *topology, const struct layout_optio
 
 /* Returns the definition of the option --safe-mode. */
 struct setting tool_safe_mode_setting(bool *value);
+/* Returns the definition of the option --timeout, for deployment.start_timeout_s. */
+struct setting tool_timeout_setting(uint64_t *value);
 /* Prints which SQL daemons run in safe mode, if any do, and how to leave it. */
 void tool_print_safe_mode(const struct deployment *deployment);
 
 /* Stops all running nodes, the SQL daemons first, and prints the progress. Returns whether all have
  * stopped. */
 bool tool_end_all(const struct deployment *deployment);
-/* Prints why nodes do not serve yet, unless the text is the same as in the previous call.
- * *printed_hash_io holds a hash of that text, and must start at 0. */
-void tool_print_reasons(const struct deployment *deployment, uint64_t *printed_hash_io);
+
+/* The progress of the nodes that do not serve yet. It must start zeroed. */
+struct tool_progress {
+    /* Rises whenever a node has recovered or copied more than ever before. A node that crashes and
+     * starts over thus makes no progress. */
+    uint64_t advance_count;
+    uint64_t read_bytes_max[DEPLOYMENT_NODES_MAX], row_count_max[DEPLOYMENT_NODES_MAX];
+    uint64_t printed_hash;
+};
+/* Updates `progress`, and prints why nodes do not serve yet, unless the text is the same as in the
+ * previous call. */
+void tool_print_reasons(const struct deployment *deployment, struct tool_progress *progress);
 
 #endif

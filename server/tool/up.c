@@ -12,11 +12,9 @@
  *   (TOOL-UP-4) The command holds DIR/up.lock until the nodes serve, so only one `up` runs at a
  *       time.
  *
- * The supervisors (supervisor.c) restart daemons that exit. Without --background, this command
- * therefore only waits for Ctrl-C once the cluster serves.
+ * Without --background, the command continues in foreground.c once the cluster serves.
  */
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -24,9 +22,11 @@
 
 #include "server/process/daemon.h"
 #include "server/process/secret.h"
+#include "server/tool/foreground.h"
+#include "server/tool/root_password.h"
 #include "server/tool/start.h"
-#include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
+#include "server/tool/up_clients.h"
 
 static const char usage[] =
     "tessera up [options]\n"
@@ -38,15 +38,20 @@ static const char usage[] =
 
 #define UP_LOCK "up.lock"
 
-enum { OWN_SETTING_COUNT = 4, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
+enum { OWN_SETTING_COUNT = 6, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
 enum { PORT_DEFAULT = 3306 };
-enum { UP_SETTING_COUNT = OWN_SETTING_COUNT + COUNT_SETTING_COUNT + DEPLOYMENT_SETTING_COUNT };
+enum {
+    UP_SETTING_COUNT =
+        OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT + DEPLOYMENT_SETTING_COUNT
+};
 
 struct up {
     struct deployment deployment;
-    char *directory;
+    char *given_directory; /* The value of --data, or NULL. */
+    const char *directory;
     uint64_t port;
-    bool is_in_background, is_new, is_directory_new;
+    struct up_clients clients;
+    bool is_in_background, is_new, is_directory_new, generates_root_password;
     bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
         gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
     int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;
@@ -59,11 +64,7 @@ struct up {
 
 static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_COUNT]) {
     const struct setting rows[OWN_SETTING_COUNT] = {
-        {.name = "data",
-         .kind = SETTING_TEXT,
-         .value = &up->directory,
-         .what = "DIR",
-         .help = "The cluster's data directory. Default: " TOOL_DATA_DEFAULT "."},
+        tool_data_setting(&up->given_directory),
         {.name = "port",
          .kind = SETTING_NUMBER,
          .value = &up->port,
@@ -71,12 +72,19 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
          .what = "N",
          .help = "The TCP port for clients. Several SQL daemons share it, and each also gets one "
                  "of the following ports. 0 picks free ports. Default: 3306.",
-         .was_given = &up->gave_port},
+         .was_given = &up->gave_port,
+         .daemon_group = "sqld"},
         {.name = "background",
          .kind = SETTING_FLAG,
          .value = &up->is_in_background,
          .help = "Return as soon as the cluster serves, and leave it running."},
+        tool_timeout_setting(&up->deployment.start_timeout_s),
         tool_safe_mode_setting(&up->deployment.is_safe_mode),
+        {.name = "generate-root-password",
+         .kind = SETTING_FLAG,
+         .value = &up->generates_root_password,
+         .help = "Give root a random password if the cluster is new. It is kept in "
+                 "DIR/" ROOT_PASSWORD_FILE ", where `tessera sql` finds it."},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -91,7 +99,8 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .greatest = NODES_MAX,
          .what = "N",
          .help = "The number of storage daemons. Default: see `tessera plan`.",
-         .was_given = &up->gave_storage},
+         .was_given = &up->gave_storage,
+         .daemon_group = "metad"},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
          .value = &deployment->replicas,
@@ -99,7 +108,8 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .greatest = REPLICAS_MAX,
          .what = "N",
          .help = "The number of copies of each row. Default: 2, or 1 if --storage is odd.",
-         .was_given = &up->gave_replicas},
+         .was_given = &up->gave_replicas,
+         .daemon_group = "metad"},
         {.name = "shards",
          .kind = SETTING_NUMBER,
          .value = &deployment->shards,
@@ -108,7 +118,8 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .what = "N",
          .help = "The number of shards in each node group, which is a set of storage daemons that "
                  "hold the same rows. Default: see `tessera plan`.",
-         .was_given = &up->gave_shards},
+         .was_given = &up->gave_shards,
+         .daemon_group = "metad"},
         {.name = "meta",
          .kind = SETTING_NUMBER,
          .value = &deployment->meta,
@@ -144,13 +155,15 @@ static void up_deployment_settings(struct up *up,
          .kind = SETTING_FLAG,
          .value = &deployment->is_embedded,
          .help = "Run everything in one process, without replicas.",
-         .was_given = &up->gave_embedded},
+         .was_given = &up->gave_embedded,
+         .daemon_group = "sqld"},
         {.name = "durability",
          .kind = SETTING_CHOICE,
          .value = &deployment->durability,
          .choices = "sync|replicated",
          .help = DAEMON_DURABILITY_HELP,
-         .was_given = &up->gave_durability},
+         .was_given = &up->gave_durability,
+         .daemon_group = "metad"},
         {.name = "memory",
          .kind = SETTING_SIZE,
          .value = &deployment->memory_bytes,
@@ -164,7 +177,7 @@ static void up_deployment_settings(struct up *up,
          .kind = SETTING_FLAG,
          .value = &deployment->is_bound,
          .help = "Pin each storage and SQL daemon to its own core. Default: on with 8 or more "
-                 "cores, unless --storage or --sql is given.",
+                 "cores, unless --storage or --sql is given. For the network, see --bind-address.",
          .was_given = &up->gave_bind},
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
@@ -262,14 +275,14 @@ static int up_compare(const struct up *up, const struct deployment *kept) {
 
 /* ---- ports (TOOL-UP-1) ---- */
 
-static int port_bind(uint64_t *port) {
+static int port_bind(const struct deployment *deployment, uint64_t *port) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     int fd;
-    snprintf(address, sizeof address, "127.0.0.1:%lu", (unsigned long)*port);
+    deployment_listen_address(deployment, *port, address);
     enum status status = socket_listen(address, SOCKET_EVERYBODY, &fd);
     if (status != STATUS_OK) {
-        log_error("cannot listen on port %lu: %s --port 0 picks a free port.", (unsigned long)*port,
-                  socket_listen_status_text(status));
+        log_error("cannot listen on %s: %s%s", address, socket_listen_status_text(status),
+                  status == STATUS_BUSY ? " --port 0 picks a free port." : "");
         return -1;
     }
     socket_bound_address(fd, address);
@@ -303,13 +316,13 @@ static bool up_bind_ports(struct up *up) {
     for (uint64_t i = 0; i < up->deployment.sql; i++) up->port_fds[i] = -1;
     up->shared_port_fd = -1;
     if (is_shared && up_starts_all_sql(up)) {
-        up->shared_port_fd = port_bind(&up->deployment.port);
+        up->shared_port_fd = port_bind(&up->deployment, &up->deployment.port);
         if (up->shared_port_fd < 0) return false;
     }
     for (uint64_t i = 0; i < up->deployment.sql; i++) {
         /* A SQL daemon that is already running has its port open, so skip it. */
         if (up->needs[first_sql + i] != START_NODE) continue;
-        up->port_fds[i] = port_bind(&up->deployment.ports[i]);
+        up->port_fds[i] = port_bind(&up->deployment, &up->deployment.ports[i]);
         if (up->port_fds[i] < 0) return false;
     }
     /* List the nodes again, because the kernel may have picked their ports. */
@@ -317,9 +330,21 @@ static bool up_bind_ports(struct up *up) {
     return true;
 }
 
+/* A `tessera up` in the foreground cannot pass on this command's sockets, so the daemons that it
+ * starts bind the ports themselves. */
+static void up_release_ports(struct up *up) {
+    for (uint64_t i = 0; i < up->deployment.sql; i++) {
+        if (up->port_fds[i] >= 0) close(up->port_fds[i]);
+        up->port_fds[i] = -1;
+    }
+    if (up->shared_port_fd >= 0) close(up->shared_port_fd);
+    up->shared_port_fd = -1;
+}
+
 /* ---- files in the directory ---- */
 
-static const char *const up_files[] = {"cluster.conf", "secret", "tls", UP_LOCK};
+static const char *const up_files[] = {"cluster.conf", "secret", "tls", ROOT_PASSWORD_FILE,
+                                       UP_LOCK};
 
 /* Builds the path of the i-th entry that a first `up` creates. The entries are up_files, followed
  * by the nodes' directories. */
@@ -403,48 +428,6 @@ static void up_undo(struct up *up) {
     if (up->is_directory_new) (void)rmdir(up->deployment.directory);
 }
 
-static void up_print(const struct up *up) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
-    const struct deployment *deployment = &up->deployment;
-    if (deployment->port != 0) {
-        deployment_socket(deployment, NULL, "mysql.sock", path);
-        printf("the least busy SQL daemon accepts MySQL clients at 127.0.0.1:%lu and %s\n",
-               (unsigned long)deployment->port, path);
-    }
-    for (uint32_t i = 0; i < up->node_count; i++) {
-        const struct deployment_node *node = &up->nodes[i];
-        if (node->role != ROLE_SQL) continue;
-        deployment_socket(deployment, node, "mysql.sock", path);
-        printf("%s serves MySQL clients at 127.0.0.1:%lu and %s\n", node->name,
-               (unsigned long)node->port, path);
-    }
-    if (!deployment->is_embedded) printf(TOOL_CONTROLLER_NOTE);
-    tool_print_safe_mode(deployment);
-    fflush(stdout);
-}
-
-/* Stays in the foreground until all supervisors have exited, or stops the cluster on Ctrl-C.
- * Returns the exit status. */
-static int up_stay(const struct up *up) {
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGINT);
-    sigaddset(&set, SIGTERM);
-    sigaddset(&set, SIGCHLD);
-    sigprocmask(SIG_BLOCK, &set, NULL);
-    for (;;) {
-        bool is_any_supervised = false;
-        while (waitpid(-1, NULL, WNOHANG) > 0) continue;
-        for (uint32_t i = 0; i < up->node_count; i++) {
-            struct supervisor_view supervisor;
-            supervisor_inspect(&up->deployment, &up->nodes[i], &supervisor);
-            is_any_supervised |= supervisor.pid != 0;
-        }
-        if (!is_any_supervised) return 0;
-        if (sigwaitinfo(&set, NULL) != SIGCHLD) return tool_end_all(&up->deployment) ? 0 : 1;
-    }
-}
-
 static int up_fail(struct up *up, const char *text) {
     up_undo(up);
     return refuse(text);
@@ -468,8 +451,9 @@ static int up_report_late(struct up *up, const struct start *failed) {
     snprintf(text, sizeof text, "%s is running but is not ready yet. `tessera status` shows why.",
              failed->node.name);
     int outcome = refuse(text);
+    if (!up->is_in_background && !foreground_claim(&up->deployment)) return outcome;
     file_unlock(up->lock_fd);
-    return up->is_in_background ? outcome : up_stay(up);
+    return up->is_in_background ? outcome : foreground_run(&up->deployment);
 }
 
 static int up_run(struct up *up) {
@@ -477,6 +461,8 @@ static int up_run(struct up *up) {
     starts_hold_signals();
     enum status status = deployment_write(&up->deployment);
     if (status == STATUS_OK) status = up_make_secret(&up->deployment);
+    if (status == STATUS_OK && up->is_new && up->generates_root_password)
+        status = root_password_generate(&up->deployment);
     if (status != STATUS_OK) {
         log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));
         return up_fail(up, "nothing was started");
@@ -484,9 +470,11 @@ static int up_run(struct up *up) {
     if (!up_start_all(up)) return up_fail(up, "nothing was started");
     switch (starts_await(&up->deployment, up->starts, up->node_count, &failed)) {
     case START_SERVES:
-        up_print(up);
+        if (!up->is_in_background && !foreground_claim(&up->deployment))
+            return up_fail(up, "the start was undone");
+        up_clients_print(&up->deployment, up->given_directory);
         file_unlock(up->lock_fd);
-        return up->is_in_background ? 0 : up_stay(up);
+        return up->is_in_background ? 0 : foreground_run(&up->deployment);
     case START_ENDED: return up_report_end(up, failed);
     case START_LATE: return up_report_late(up, failed);
     case START_INTERRUPTED: return up_fail(up, "interrupted, so the start was undone");
@@ -527,13 +515,16 @@ static int up_again(struct up *up, struct deployment *kept) {
     if (up->gave_memory) kept->memory_bytes = up->deployment.memory_bytes;
     if (up->gave_bind) kept->is_bound = up->deployment.is_bound;
     kept->is_safe_mode = up->deployment.is_safe_mode;
+    kept->start_timeout_s = up->deployment.start_timeout_s;
     up->deployment = *kept;
     if (up->gave_bind && !up_choose_layout(up)) return 1;
     up->node_count = deployment_nodes(&up->deployment, up->nodes);
     if (up_check_memory(up) != 0 || !deployment_check_for_start(&up->deployment) || !up_lock(up))
         return 1;
     if (!up_check_secret(up)) return 1;
-    if (up_all_run(up)) {
+    bool all_run = up_all_run(up);
+    if (!up_clients_apply(&up->clients, &up->deployment)) return 1;
+    if (all_run) {
         printf("the cluster in %s is already running\n", kept->directory);
         if (up->gave_memory || up->gave_bind)
             printf("note: --memory and --bind apply to each daemon at its next start\n");
@@ -543,7 +534,12 @@ static int up_again(struct up *up, struct deployment *kept) {
     } else {
         printf("restarting the cluster in %s\n", kept->directory);
     }
-    return up_bind_ports(up) ? up_run(up) : 1;
+    if (!up_bind_ports(up)) return 1;
+    if (foreground_pid(&up->deployment) != 0) {
+        up_release_ports(up);
+        up->is_in_background = true;
+    }
+    return up_run(up);
 }
 
 static int up_first(struct up *up) {
@@ -551,6 +547,7 @@ static int up_first(struct up *up) {
     if (outcome == 0) outcome = up_check_memory(up);
     if (outcome != 0) return outcome;
     up->is_new = true;
+    up->deployment.clients = up->clients.options;
     up->node_count = deployment_nodes(&up->deployment, up->nodes);
     for (uint32_t i = 0; i < up->node_count; i++) up->needs[i] = START_NODE;
     if (!up_bind_ports(up)) return 1;
@@ -590,20 +587,24 @@ int tool_up(int argument_count, char **arguments) {
     up->deployment = (struct deployment){.meta = 1, .hosts = 1};
     up->port = PORT_DEFAULT;
     up_own_settings(up, settings);
-    up_count_settings(up, settings + OWN_SETTING_COUNT);
-    up_deployment_settings(up, settings + OWN_SETTING_COUNT + COUNT_SETTING_COUNT);
+    struct setting *next = settings + OWN_SETTING_COUNT;
+    up_clients_settings(&up->clients, next);
+    up_count_settings(up, next + CLIENT_SETTING_COUNT);
+    up_deployment_settings(up, next + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT);
     struct program_options program = {.name = "tessera up",
                                       .group = "up",
+                                      .starts_daemons = true,
                                       .usage = usage,
                                       .settings = settings,
                                       .setting_count = UP_SETTING_COUNT};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     int result = outcome == SETTING_SHOWN ? 0 : 1;
-    if (outcome == SETTING_RUN) {
-        char data_default[] = TOOL_DATA_DEFAULT;
-        if (up->directory == NULL) up->directory = data_default;
+    up->clients.is_complete = program.file_text != NULL;
+    if (outcome == SETTING_RUN && up_clients_check(&up->clients)) {
+        up->directory = tool_data_directory(up->given_directory);
         result = up_in_directory(up);
     }
+    setting_close(&program);
     free(up);
     return result;
 }

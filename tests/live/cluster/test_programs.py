@@ -90,7 +90,7 @@ def test_status_is_valid_json_whatever_the_path_contains(tmp_path_factory):
     data = tmp_path_factory.mktemp("json") / 'a"b\\c\td'
     succeeds(TOOL, "up", "--background", "--embedded", "--port", "0", "--data", data)
     try:
-        status = json.loads(succeeds(TOOL, "status", "--json", "--data", data))
+        status = json.loads(attempt(TOOL, "status", "--json", "--data", data).stdout)
         assert status["data"] == str(data) and status["nodes"][0]["detail"]["state"] == "serving"
     finally:
         succeeds(TOOL, "down", "--data", data)
@@ -105,7 +105,7 @@ def test_an_installed_tessera_starts_the_installed_daemons(tmp_path_factory):
         assert (tool.parent.parent / "share/doc/tessera" / name).is_file()
     succeeds(tool, "up", "--background", "--port", "0", "--memory", "512M", "--storage", "2", "--sql", "1", "--data", data)
     try:
-        status = json.loads(succeeds(tool, "status", "--json", "--data", data))
+        status = json.loads(attempt(tool, "status", "--json", "--data", data).stdout)
         assert {pathlib.Path(f"/proc/{node['pid']}/exe").resolve().parent for node in status["nodes"]} == {tool.parent}
         assert sql(status["clients"].rsplit(":", 1)[1], "SELECT 1") == "1"
     finally:

@@ -30,7 +30,7 @@ class Directory:
         return succeeds(TOOL, *arguments, "--data", self.path, saying=saying)
 
     def node(self, name):
-        return next(node for node in json.loads(self.tool("status", "--json"))["nodes"] if node["name"] == name)
+        return next(node for node in json.loads(attempt(TOOL, "status", "--json", "--data", self.path).stdout)["nodes"] if node["name"] == name)
 
     def state(self, name):
         return self.node(name)["state"]
@@ -134,7 +134,7 @@ def test_too_much_memory_is_refused_and_leaves_no_directory(tmp_path):
 
 
 def test_a_malformed_size_is_explained(tmp_path):
-    fails(TOOL, "up", "--data", tmp_path / "data", "--memory", "2GB", saying='at least 128M, not "2GB".*suffix K, M, G or T')
+    fails(TOOL, "up", "--data", tmp_path / "data", "--memory", "2GHz", saying='at least 128M, not "2GHz".*suffix K, M, G or T')
 
 
 def test_a_directory_below_a_file_is_refused(tmp_path):
@@ -261,6 +261,6 @@ def test_a_new_daemon_stops_cleanly_while_it_generates_its_keys(tmp_path_factory
         assert daemon.returncode == 0, said
 
 
-@pytest.mark.parametrize("command", "up plan down status start stop kill pause resume pid supervise reset-root".split())
+@pytest.mark.parametrize("command", "up plan down status sql logs restart start stop kill pause resume pid supervise reset-root demo".split())
 def test_command_has_a_help_text(command):
     succeeds(TOOL, command, "--help", saying=f"tessera {command}")

@@ -176,7 +176,7 @@ class Reader:
                              cwd=self.cluster.directory, env=self.environment, text=True,
                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                              stderr=subprocess.STDOUT, timeout=TIMEOUT_SECONDS)
-        if check and run.returncode != 0:
+        if check and run.returncode not in (live.VERDICTS if "tessera status" in script else [0]):
             raise Mismatch(f"{script}\nexited with {run.returncode}:\n{run.stdout}")
         return run.stdout
 

@@ -24,6 +24,9 @@ BUILD = os.path.join(ROOT, os.environ.get("BUILD", "build"))
 PROGRAMS = os.path.join(ROOT, "tests", "live", "programs")
 TOOL = os.path.join(BUILD, "server", "tessera")
 
+# The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster.
+HEALTHY, DEGRADED, UNAVAILABLE = VERDICTS = (0, 5, 6)
+
 EMBEDDED = ("--embedded",)
 REPLICATED = ("--storage", "2", "--replicas", "2")
 
@@ -65,10 +68,13 @@ class Cluster:
         self.build = build or BUILD
 
     def tool(self, *arguments, check=True, timeout=120):
-        """Runs a `tessera` command on this cluster and returns its output."""
+        """Runs a `tessera` command on this cluster and returns its output. No verdict of `status` is a failure."""
         command = [os.path.join(self.build, "server", "tessera"), *arguments, "--data", self.data]
-        return subprocess.run(command, check=check, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              timeout=timeout, stdin=subprocess.DEVNULL).stdout
+        run = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                             timeout=timeout, stdin=subprocess.DEVNULL)
+        if check and not (arguments[0] == "status" and run.returncode in VERDICTS):
+            run.check_returncode()
+        return run.stdout
 
     def up(self):
         self.tool("up", "--background", *(() if os.path.exists(self.data) else ("--port", str(self.port))),

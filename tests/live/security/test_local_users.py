@@ -17,11 +17,11 @@ import threading
 
 import pytest
 
-from live import BUILD, ROOT, wait_until
+from live import BUILD, ROOT, VERDICTS, wait_until
 
 OWNER, STRANGER = 65534, 65533
 DAEMONS = ("tessera-sqld", "tessera-stored", "tessera-metad")
-COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("supervise", "sql1"),
+COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("supervise", "sql1"), ("restart",), ("sql",), ("logs",),
             *((name, "sql1") for name in ("stop", "kill", "pause", "resume", "pid")))
 UP_EMBEDDED = ("up", "--background", "--port", "0", "--embedded", "--memory", "256M")
 
@@ -58,7 +58,7 @@ class Machine:
 
     def tool(self, data, *arguments, **options):
         run = self.run("tessera", data, *arguments, **options)
-        assert run.returncode == 0, f"{arguments} failed: {run.stdout}"
+        assert run.returncode in (VERDICTS if arguments[0] == "status" else [0]), f"{arguments} failed: {run.stdout}"
         return run.stdout
 
     def refuses(self, words, data, *arguments, program="tessera", **options):

@@ -1,0 +1,272 @@
+/* tool/status_print.c: prints the report of `tessera status`, as tables or as JSON. */
+#include <stdio.h>
+
+#include "server/tool/status_report.h"
+#include "server/tool/tool.h"
+
+static bool is_primary_of(const struct json *shard, uint16_t node) {
+    return json_as_number(json_get(shard, "primary")) == node;
+}
+
+static bool is_replica_of(const struct json *shard, uint16_t node) {
+    return is_primary_of(shard, node) || list_has(json_get(shard, "in_sync"), node);
+}
+
+/* Returns whether both nodes are in sync for the same shard. */
+static bool are_in_sync(const struct status_report *report, uint16_t node, uint16_t other) {
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        const struct json *in_sync = json_get(&report->shards->items[i], "in_sync");
+        if (list_has(in_sync, node) && list_has(in_sync, other)) return true;
+    }
+    return false;
+}
+
+/* Returns the node's shards in the form "1* 2", where a star marks a primary. */
+static const char *shards_text(struct status_report *report, uint16_t node) {
+    struct buffer text = buffer_of(&report->arena);
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        const struct json *shard = &report->shards->items[i];
+        if (!is_replica_of(shard, node)) continue;
+        buffer_printf(&text, "%s%lu%s", text.size == 0 ? "" : " ",
+                      (unsigned long)json_as_number(json_get(shard, "shard")),
+                      is_primary_of(shard, node) ? "*" : "");
+    }
+    return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
+}
+
+/* Returns the names of the storage nodes that are in sync for a shard of this node. */
+static const char *replicas_text(struct status_report *report, uint16_t node) {
+    struct buffer text = buffer_of(&report->arena);
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct deployment_node *other = &report->nodes[i].node;
+        if (are_in_sync(report, node, storing_node(report, other)))
+            buffer_printf(&text, "%s%s", text.size == 0 ? "" : " ", report->nodes[i].name);
+    }
+    return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
+}
+
+/* Prints the in-doubt transactions of a shard. Their rows stay locked until another node group
+ * reports whether they committed. */
+static void in_doubt_print(const struct json *shard) {
+    unsigned long id = (unsigned long)json_as_number(json_get(shard, "id"));
+    unsigned long count = (unsigned long)json_as_number(json_get(shard, "in_doubt"));
+    const struct json *waits_for = json_get(shard, "waits_for");
+    if (json_is_text(json_get(shard, "role"), "restoring"))
+        printf("\nnote: shard %lu is freeing memory to restore its in-doubt transactions\n", id);
+    if (count == 0) return;
+    printf("\nnote: shard %lu has %lu in-doubt transactions that wait for shard ", id, count);
+    for (uint32_t i = 0; i < json_array_length(waits_for); i++)
+        printf("%s%lu", i == 0 ? "" : ", ", (unsigned long)json_as_number(&waits_for->items[i]));
+    printf(". Their rows are locked, and all other rows are available.\n");
+}
+
+/* ---- tables ---- */
+
+enum { CELLS_MAX = 8 };
+
+struct text_table {
+    const char *cells[1 + REPORT_NODES_MAX][CELLS_MAX];
+    uint32_t row_count;
+};
+
+/* Appends a row of at most CELLS_MAX cells, which ends with NULL if it has fewer. */
+static void table_add(struct text_table *table, const char *const cells[CELLS_MAX]) {
+    memcpy(table->cells[table->row_count++], cells, sizeof table->cells[0]);
+}
+
+static void table_print(const struct text_table *table) {
+    int widths[CELLS_MAX] = {0};
+    for (uint32_t i = 0; i < table->row_count; i++)
+        for (uint32_t k = 0; k < CELLS_MAX && table->cells[i][k] != NULL; k++)
+            widths[k] = MAX(widths[k], (int)strlen(table->cells[i][k]));
+    putchar('\n');
+    for (uint32_t i = 0; i < table->row_count; i++) {
+        for (uint32_t k = 0; k < CELLS_MAX && table->cells[i][k] != NULL; k++) {
+            bool is_last = k + 1 == CELLS_MAX || table->cells[i][k + 1] == NULL;
+            printf("%-*s", is_last ? 0 : widths[k] + 2, table->cells[i][k]);
+        }
+        putchar('\n');
+    }
+}
+
+static const char *number_text(struct arena *arena, uint64_t number) {
+    return arena_printf(arena, "%lu", (unsigned long)number);
+}
+
+const char *size_text(struct arena *arena, uint64_t bytes) {
+    static const char suffixes[] = "KMGTPE";
+    double size = (double)bytes / KIB;
+    const char *suffix = suffixes;
+    for (; size >= 1000; suffix++) size /= 1024;
+    return arena_printf(arena, "%.*f%c", size > 0 && size < 9.95 ? 1 : 0, size, *suffix);
+}
+
+static const char *duration_text(struct arena *arena, unsigned long seconds) {
+    unsigned long minutes = seconds / 60, hours = minutes / 60;
+    if (minutes == 0) return arena_printf(arena, "%lus", seconds);
+    if (hours == 0) return arena_printf(arena, "%lum%02lus", minutes, seconds % 60);
+    if (hours < 24) return arena_printf(arena, "%luh%02lum", hours, minutes % 60);
+    return arena_printf(arena, "%lud%02luh", hours / 24, hours % 24);
+}
+
+/* The path of a Unix socket is long and of no use to the reader, so only --json has it. */
+static const char *address_text(struct arena *arena, const struct node_state *node) {
+    const char *address = strncmp(node->address, "unix:", 5) == 0 ? "unix socket" : node->address;
+    return node->host[0] == '\0' ? address : arena_printf(arena, "%s on %s", address, node->host);
+}
+
+static void states_print(struct status_report *report) {
+    struct arena *arena = &report->arena;
+    struct text_table *table = arena_new(arena, struct text_table);
+    table_add(table, (const char *[CELLS_MAX]){"NODE", "ROLE", "PID", "STATE", "SHARDS", "IN SYNC",
+                                               "ADDRESS"});
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct node_state *node = &report->nodes[i];
+        uint16_t number = storing_node(report, &node->node);
+        table_add(table, (const char *[CELLS_MAX]){
+                             node->name, deployment_role_name(&report->deployment, &node->node),
+                             node->pid == 0 ? "-" : number_text(arena, (uint64_t)node->pid),
+                             node->state, shards_text(report, number),
+                             replicas_text(report, number), address_text(arena, node)});
+    }
+    table_print(table);
+}
+
+/* Returns how many log records the node's replicas lack, compared with their primaries. The daemons
+ * reply at slightly different times, so a few records of lag are normal under load. Returns false
+ * if the lag is unknown, because a primary has not replied. */
+static bool node_lag(const struct status_report *report, const struct node_state *node,
+                     uint64_t *lag_out) {
+    *lag_out = 0;
+    if (json_get(node->reply, "store") == NULL) return false;
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        const struct json *shard = &report->shards->items[i];
+        if (!list_has(json_get(shard, "nodes"), storing_node(report, &node->node))) continue;
+        const struct json *primary =
+            node_replica(report_find(report, json_as_number(json_get(shard, "primary"))), shard);
+        if (primary == NULL) return false;
+        uint64_t newest = json_as_number(json_get(primary, "appended"));
+        *lag_out +=
+            newest - MIN(newest, json_as_number(json_get(node_replica(node, shard), "appended")));
+    }
+    return true;
+}
+
+static void usage_add(struct status_report *report, const struct node_state *node,
+                      struct text_table *table) {
+    struct arena *arena = &report->arena;
+    const char *cells[CELLS_MAX] = {node->name, "-", "-", "-", "-", "-", "-", "-"};
+    const char *free_text = size_text(arena, node_number(node, "disk_free_bytes"));
+    uint64_t lag;
+    if (node_lag(report, node, &lag)) cells[2] = number_text(arena, lag);
+    cells[4] = size_text(arena, node_number(node, "resident_bytes"));
+    cells[5] = arena_printf(arena, "%s free", free_text);
+    cells[6] = duration_text(arena, node_number(node, "uptime_seconds"));
+    cells[7] = report_text(report, json_get(node->reply, "version"));
+    if (json_get(node->reply, "store") != NULL) {
+        uint64_t disk_bytes =
+            node_store_number(node, "redo_bytes") + node_store_number(node, "checkpoint_bytes");
+        cells[1] = number_text(arena, node_row_count(node));
+        cells[3] = arena_printf(arena, "%s of %s",
+                                size_text(arena, node_store_number(node, "memory_used")),
+                                size_text(arena, node_store_number(node, "memory_bytes")));
+        cells[5] = arena_printf(arena, "%s, %s free", size_text(arena, disk_bytes), free_text);
+    }
+    table_add(table, cells);
+}
+
+static void usage_print(struct status_report *report) {
+    struct text_table *table = arena_new(&report->arena, struct text_table);
+    table_add(table, (const char *[CELLS_MAX]){"NODE", "ROWS", "LAG", "ROW MEMORY", "RESIDENT",
+                                               "DISK", "UPTIME", "VERSION"});
+    for (uint32_t i = 0; i < report->count; i++)
+        if (report->nodes[i].reply != NULL) usage_add(report, &report->nodes[i], table);
+    if (table->row_count > 1) table_print(table);
+}
+
+const char *report_notes_text(struct status_report *report) {
+    struct buffer text = buffer_of(&report->arena);
+    for (uint32_t i = 0; i < report->count; i++)
+        if (report->nodes[i].note[0] != '\0')
+            buffer_printf(&text, "%s %s\n", report->nodes[i].name, report->nodes[i].note);
+    if (!report->is_remote && file_disk_is_full(report->deployment.directory))
+        buffer_printf(&text, "the disk of %s is full\n", report->deployment.directory);
+    return arena_text(&report->arena, buffer_slice(&text));
+}
+
+void report_print(struct status_report *report, const struct verdict *verdict) {
+    char address[SOCKET_ADDRESS_BYTES_MAX];
+    const char *notes = report_notes_text(report);
+    printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
+           verdict->next);
+    states_print(report);
+    usage_print(report);
+    if (report->deployment.port != 0) {
+        deployment_listen_address(&report->deployment, report->deployment.port, address);
+        printf("\nshared port of all SQL daemons: %s\n", address);
+    }
+    if (notes[0] != '\0') printf("\n%s", notes);
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
+        for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);
+    }
+    if (!report->deployment.is_embedded) printf("\n" TOOL_CONTROLLER_NOTE);
+    if (!report->is_remote) tool_print_safe_mode(&report->deployment);
+}
+
+/* ---- JSON ---- */
+
+static void node_describe(const struct status_report *report, const struct node_state *node,
+                          struct json_builder *nodes) {
+    uint16_t number = storing_node(report, &node->node);
+    struct json_builder json = json_build_object(nodes->arena);
+    struct json_builder shards = json_build_array(nodes->arena);
+    struct json_builder in_sync = json_build_array(nodes->arena);
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        const struct json *shard = &report->shards->items[i];
+        if (is_replica_of(shard, number))
+            json_add_number(&shards, NULL, json_as_number(json_get(shard, "shard")));
+    }
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct deployment_node *other = &report->nodes[i].node;
+        if (are_in_sync(report, number, storing_node(report, other)))
+            json_add_text(&in_sync, NULL, report->nodes[i].name);
+    }
+    json_add_text(&json, "name", node->name);
+    json_add_text(&json, "host", node->host);
+    json_add_text(&json, "role", deployment_role_name(&report->deployment, &node->node));
+    json_add_number(&json, "pid", (uint64_t)node->pid);
+    json_add_text(&json, "address", node->address);
+    json_add_text(&json, "state", node->state);
+    json_add(&json, "shards", &shards.value);
+    json_add(&json, "in_sync", &in_sync.value);
+    uint64_t lag;
+    if (json_get(node->reply, "store") != NULL)
+        json_add_number(&json, "rows", node_row_count(node));
+    if (node_lag(report, node, &lag)) json_add_number(&json, "lag", lag);
+    json_add_text(&json, "note", node->note);
+    json_add(&json, "detail",
+             node->reply != NULL ? node->reply : &(struct json){.kind = JSON_OBJECT});
+    json_add(nodes, NULL, &json.value);
+}
+
+void report_print_json(struct status_report *report, const struct verdict *verdict) {
+    char host[SOCKET_HOST_BYTES_MAX];
+    const struct deployment *deployment = &report->deployment;
+    uint64_t port = deployment->port != 0 ? deployment->port : deployment->ports[0];
+    struct json_builder json = json_build_object(&report->arena);
+    struct json_builder nodes = json_build_array(&report->arena);
+    for (uint32_t i = 0; i < report->count; i++) node_describe(report, &report->nodes[i], &nodes);
+    json_add_text(&json, "health", health_name(verdict->health));
+    json_add_text(&json, "reason", verdict->reason);
+    json_add_text(&json, "next", verdict->next);
+    if (!report->is_remote) {
+        deployment_client_host(deployment, host);
+        json_add_text(&json, "data", deployment->directory);
+        json_add_text(&json, "clients",
+                      arena_printf(&report->arena, "%s:%lu", host, (unsigned long)port));
+    }
+    json_add(&json, "nodes", &nodes.value);
+    struct slice text = json_build_text(&json);
+    printf("%.*s\n", (int)text.size, (const char *)text.data);
+}

@@ -1,0 +1,92 @@
+/* server/tool/status_report.h: the report that the files of `tessera status` share. */
+#ifndef SERVER_TOOL_STATUS_REPORT_H
+#define SERVER_TOOL_STATUS_REPORT_H
+
+#include "row/json/json_build.h"
+#include "server/tool/supervisor.h"
+
+enum { REPORT_NODES_MAX = META_NODES_MAX + NODES_MAX + SQL_NODES_MAX, NOTE_BYTES_MAX = 400 };
+
+struct node_state {
+    struct deployment_node node;
+    const char *name, *host; /* The host is empty if it is unknown. */
+    /* The address for clients of a SQL daemon, and the one for peers of any other daemon. */
+    const char *address;
+    int pid; /* 0 if it is unknown. */
+    bool is_running, is_paused;
+    bool serves; /* The daemon has reported that it is ready (DAEMON-1). */
+    /* The daemon listens on a Unix socket of another host, so only the controller knows of it. */
+    bool is_out_of_reach;
+    const struct json *reply; /* The daemon's status reply, or NULL if it sent none. */
+    const char *mismatch;     /* Why the daemon and this tool cannot talk, or NULL. */
+    struct supervisor_view supervisor;
+    /* Each daemon is asked by its own thread, so it needs its own memory for the reply. */
+    struct heap heap;
+    struct arena arena;
+    /* status.c derives these from the facts above. */
+    const char *state;
+    char note[NOTE_BYTES_MAX]; /* A hint for the operator about this node, or empty. */
+};
+
+struct status_report {
+    bool is_remote; /* The controller has named the nodes, and `deployment` is zeroed. */
+    struct deployment deployment;
+    struct node_state nodes[REPORT_NODES_MAX]; /* The controller comes first, if there is one. */
+    uint32_t count;
+    /* The reply with the newest configuration, and its shards. Both may be NULL. */
+    const struct json *newest, *shards;
+    struct heap heap;
+    struct arena arena;
+};
+
+/* ---- status_survey.c ---- */
+
+/* Collects the facts about a cluster on this machine. */
+struct status_report *report_survey_directory(const struct deployment *deployment);
+/* Collects the facts about the cluster whose controller listens at `address`. Returns NULL after
+ * printing a message if the controller does not answer. */
+struct status_report *report_survey_remote(const char *address, const char *secret_path);
+void report_free(struct status_report *report);
+
+bool list_has(const struct json *list, uint64_t number);
+/* Returns a copy of a JSON string, or "" for any other value. */
+const char *report_text(struct status_report *report, const struct json *value);
+/* Returns the node number under which a daemon stores rows. In an embedded process, the storage
+ * node has a different number than the SQL daemon. */
+uint16_t storing_node(const struct status_report *report, const struct deployment_node *node);
+/* Returns the daemon whose storing_node is `number`, or NULL. */
+const struct node_state *report_find(const struct status_report *report, uint64_t number);
+/* These return a number in the node's reply or in its member "store", or 0. */
+uint64_t node_number(const struct node_state *node, const char *key);
+uint64_t node_store_number(const struct node_state *node, const char *key);
+uint64_t node_row_count(const struct node_state *node);
+/* Returns the node's own description of its replica of a configured shard. The node may be NULL,
+ * and so may the result. */
+const struct json *node_replica(const struct node_state *node, const struct json *shard);
+
+/* ---- status_verdict.c ---- */
+
+enum health {
+    HEALTH_HEALTHY,
+    HEALTH_DEGRADED,    /* All rows can be read and written, but something needs attention. */
+    HEALTH_UNAVAILABLE, /* Clients cannot read or write at least some rows. */
+};
+struct verdict {
+    enum health health;
+    const char *reason; /* A clause such as "store1 is down". */
+    const char *next;   /* The command to type next, or an instruction if no command applies. */
+};
+/* `data_option` is appended to a suggested command (tool_data_option). */
+struct verdict verdict_of(struct status_report *report, const char *data_option);
+const char *health_name(enum health health);
+
+/* ---- status_print.c ---- */
+
+void report_print(struct status_report *report, const struct verdict *verdict);
+void report_print_json(struct status_report *report, const struct verdict *verdict);
+/* Returns the notes of all nodes, one on each line. */
+const char *report_notes_text(struct status_report *report);
+/* Formats a size with about three digits, such as 1.5G. */
+const char *size_text(struct arena *arena, uint64_t bytes);
+
+#endif
