@@ -25,6 +25,7 @@ static const char usage[] =
     "  pid         Print a daemon's process id.\n"
     "  reset-root  Give root@localhost a new password, and unlock or recreate the account.\n"
     "  supervise   Run one daemon, and restart it whenever it exits.\n"
+    "  demo        Kill a node of a temporary cluster under load, and check that nothing is lost.\n"
     "\n"
     "`tessera COMMAND --help` lists the options of a command.\n"
     "`tessera --version` prints the version.\n";
@@ -48,6 +49,7 @@ static const struct {
     {"pid", tool_node},
     {"reset-root", tool_reset_root},
     {"supervise", tool_supervise},
+    {"demo", tool_demo},
 };
 
 static int refuse_command(const char *name) {

@@ -9,6 +9,7 @@ live_tests = {
     'clients/sysbench': ['extended', 'alone'],
     'clients/websites': ['extended'],
     'cluster/backup_reads': ['alone'],
+    'cluster/demo': [],
     'cluster/deployment': [],
     'cluster/idle_cost': ['extended', 'alone'],
     'cluster/load_balancer': ['extended'],
