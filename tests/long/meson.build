@@ -16,6 +16,7 @@ foreach script : [
     'mediawiki.py',
     'memory.py',
     'online_alter.py',
+    'package.py',
     'plans.py',
     'privileges.sh',
     'schemas.py',
