@@ -49,7 +49,8 @@ enum { OPEN_FILES_MAX = 3 };
 
 /* A removed file is truncated by this much at a time, so that freeing it does not delay the syncs
  * of the redo log (IO-DISK-5). */
-#define REMOVE_BYTES ((off_t)4 << 20)
+#define REMOVE_BYTES       ((off_t)4 << 20)
+#define DESCRIPTOR_WAIT_US 20000
 /* Written data is dropped from the page cache in pieces of this size, and this much stays cached
  * before the write position (IO-DISK-6). */
 #define CACHED_BYTES ((uint64_t)2 << 20)
@@ -155,19 +156,41 @@ static struct open_file *disk_place(struct disk *disk) {
     return place;
 }
 
+/* Called on a disk thread after a failed open. If descriptors have run out, it waits a moment and
+ * returns true, because the event loop will close connections. *has_logged_io starts as false. */
+static bool disk_awaits_descriptor(const struct disk *disk, bool *has_logged_io) {
+    if (errno != EMFILE && errno != ENFILE) return false;
+    if (!*has_logged_io)
+        log_warning("waiting for a free file descriptor to open a file in %s. Raise the limit of "
+                    "open files (ulimit -n).",
+                    disk->directory);
+    *has_logged_io = true;
+    usleep(DESCRIPTOR_WAIT_US);
+    return true;
+}
+
 /* Syncs the directory or subdirectory that contains the file `name`. */
 static void disk_sync_directory(struct disk *disk, const char *name) {
     char copy[DISK_NAME_BYTES_MAX];
     snprintf(copy, sizeof copy, "%s", name);
     const char *parent = dirname(copy);
-    int fd = openat(disk->directory_fd, parent, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    bool has_logged = false;
+    int fd;
+    do {
+        fd = openat(disk->directory_fd, parent, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    } while (fd < 0 && disk_awaits_descriptor(disk, &has_logged));
     if (fd < 0 || fsync(fd) != 0)
         die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, parent);
     close(fd);
 }
 
 static int disk_open_name(const struct disk *disk, const char *name, int flags) {
-    return ownership_open_at(disk->directory_fd, disk->directory, name, flags);
+    bool has_logged = false;
+    int fd;
+    do {
+        fd = ownership_open_at(disk->directory_fd, disk->directory, name, flags);
+    } while (fd < 0 && disk_awaits_descriptor(disk, &has_logged));
+    return fd;
 }
 
 enum file_creation { FILE_MUST_EXIST, FILE_MAY_BE_CREATED };
@@ -325,7 +348,11 @@ static void disk_list_add(struct disk_job *job, const char *name, uint64_t size)
 static enum status disk_list_below(struct disk *disk, struct disk_job *job, const char *prefix) {
     char path[PATH_MAX + DISK_NAME_BYTES_MAX + 1];
     snprintf(path, sizeof path, "%s/%s", disk->directory, prefix);
-    DIR *directory = opendir(path);
+    bool has_logged = false;
+    DIR *directory;
+    do {
+        directory = opendir(path);
+    } while (directory == NULL && disk_awaits_descriptor(disk, &has_logged));
     if (directory == NULL) return STATUS_CORRUPT;
     struct dirent *entry;
     while ((entry = readdir(directory)) != NULL) {
@@ -420,7 +447,9 @@ bool disk_write_inline(struct disk *disk, const struct disk_job *job) {
         return false;
     uint64_t begin_us = clock_monotonic_us();
     if (begin_us < inline_writes->rest_until_us) return false;
-    if (inline_writes->fd < 0) inline_writes->fd = disk_open_name(disk, job->name, O_WRONLY);
+    if (inline_writes->fd < 0)
+        inline_writes->fd =
+            ownership_open_at(disk->directory_fd, disk->directory, job->name, O_WRONLY);
     if (inline_writes->fd < 0) return false;
     disk_write_bytes(disk, inline_writes->fd, job);
     inline_writes->writing_at = job->offset;
