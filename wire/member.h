@@ -21,6 +21,10 @@ enum node_role { ROLE_META = 1, ROLE_STORAGE = 2, ROLE_SQL = 3, ROLE_TOOL = 4 };
 #define HELLO_FIELDS(F)                                                                            \
     F(u16, node) F(u8, role) F(u32, incarnation) F(u8, wire_version) F(bytes, proof)
 
+/* KEEPALIVE: the heartbeat of a TCP connection, which no state machine sees. `padding` makes some
+ * of them fill a whole packet (server/driver/link_health.h). */
+#define KEEPALIVE_FIELDS(F) F(bytes, padding)
+
 enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 /* PEER: driver -> its own state machine. Reports that the connection to a node has opened or
  * closed, or that the node is dead. PEER_DEAD is certain, because a watcher on the node's host saw
@@ -52,12 +56,17 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 
 /* BEAT: a heartbeat between any two nodes. If `answer` is 0, the receiver must reply with a BEAT
  * that has the same `sequence` and `answer` 1. An unsolicited heartbeat has `answer` 1 and
- * `sequence` 0. */
+ * `sequence` 0. A storage node answers a SQL daemon that was declared dead with its CONFIGURATION
+ * instead (N5). */
 #define BEAT_FIELDS(F) F(u64, sequence) F(u8, answer)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */
 #define SUSPECT_FIELDS(F) F(u16, node) F(u32, suspect_incarnation) F(u8, proof)
+
+/* UNREACHED: node -> controller. `nodes` lists, each as a u16, the live storage nodes to which the
+ * sender has no connection. It replaces the sender's previous list (wire/unreached.h). */
+#define UNREACHED_FIELDS(F) F(bytes, nodes)
 
 /* PROPOSE: a shard's primary -> controller. It asks to add a replica to the in-sync set, to remove
  * one, or to change the shard's durability mode (R1, R2, R7). The reply is DECIDED. The controller
@@ -74,6 +83,7 @@ enum proposal_kind { PROPOSAL_ADD_IN_SYNC = 1, PROPOSAL_REMOVE_IN_SYNC = 2, PROP
 
 MESSAGE_STRUCT(challenge, CHALLENGE_FIELDS)
 MESSAGE_STRUCT(hello, HELLO_FIELDS)
+MESSAGE_STRUCT(keepalive, KEEPALIVE_FIELDS)
 MESSAGE_STRUCT(peer, PEER_FIELDS)
 /* The struct is not called `register`, because that is a keyword of C. */
 MESSAGE_STRUCT(register_node, REGISTER_FIELDS)
@@ -81,6 +91,7 @@ MESSAGE_STRUCT(registered, REGISTERED_FIELDS)
 MESSAGE_STRUCT(configuration, CONFIGURATION_FIELDS)
 MESSAGE_STRUCT(beat, BEAT_FIELDS)
 MESSAGE_STRUCT(suspect, SUSPECT_FIELDS)
+MESSAGE_STRUCT(unreached, UNREACHED_FIELDS)
 MESSAGE_STRUCT(propose, PROPOSE_FIELDS)
 MESSAGE_STRUCT(decided, DECIDED_FIELDS)
 MESSAGE_STRUCT(peer_query, PEER_QUERY_FIELDS)

@@ -4,6 +4,7 @@ wire_sources = files(
     'pack.c',
     'published_term.c',
     'step.c',
+    'unreached.c',
 )
 
 wire_below = [row_dep, base_dep]

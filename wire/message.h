@@ -22,7 +22,7 @@
 
 /* A node refuses every frame of another wire version. Raise it when the encoding of a message
  * changes. */
-#define WIRE_VERSION 6
+#define WIRE_VERSION 7
 
 /* Each entry is (number on the wire, NAME, name of the struct and of the union member, field list).
  * A number is never reused. The numbers 62, 63 and 85 are retired. */
@@ -90,6 +90,8 @@
     M(89, DECIDED, decided, DECIDED_FIELDS)                                                        \
     M(90, PEER_QUERY, peer_query, PEER_QUERY_FIELDS)                                               \
     M(91, PEER_ANSWER, peer_answer, PEER_ANSWER_FIELDS)                                            \
+    M(92, KEEPALIVE, keepalive, KEEPALIVE_FIELDS)                                                  \
+    M(93, UNREACHED, unreached, UNREACHED_FIELDS)                                                  \
     M(100, DDL, ddl, DDL_FIELDS)                                                                   \
     M(101, DDL_DONE, ddl_done, DDL_DONE_FIELDS)                                                    \
     M(107, DICTIONARY_USE, dictionary_use, DICTIONARY_USE_FIELDS)                                  \

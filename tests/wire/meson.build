@@ -3,6 +3,7 @@ wire_tests = [
     'configuration',
     'message',
     'pack',
+    'unreached',
 ]
 
 foreach name : wire_tests
