@@ -3,14 +3,17 @@
  * TCP sockets use TCP_NODELAY, because the callers already batch their output into one send for
  * each turn of the event loop. A Unix socket file without a listener is a leftover from a crash,
  * and is replaced.
+ *
+ * Accepted TCP sockets use keep-alive. A client whose host has lost power is noticed after a
+ * minute, and would otherwise keep its connection and its locks until wait_timeout.
  */
 #include "io/socket.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/tcp.h>
 #include <netdb.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +26,7 @@
 #include "io/ownership.h"
 
 enum { BACKLOG = 4096, PORT_BYTES_MAX = 6 };
+enum { KEEPALIVE_IDLE_S = 30, KEEPALIVE_INTERVAL_S = 5, KEEPALIVE_PROBES = 6 };
 
 struct socket_place {
     struct sockaddr_storage storage;
@@ -129,12 +133,23 @@ static enum status place_bind(int fd, const struct socket_place *place, const ch
     return bind(fd, place_address(place), place->size) == 0 ? STATUS_OK : socket_status(errno);
 }
 
+/* The sockets that a listening socket accepts inherit these options. */
+static void socket_keep_alive(int fd) {
+    const int one = 1, idle = KEEPALIVE_IDLE_S, interval = KEEPALIVE_INTERVAL_S,
+              probes = KEEPALIVE_PROBES;
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
+}
+
 enum status socket_listen(const char *address, enum socket_access access, int *fd_out) {
     struct socket_place place;
     enum status status = place_of_address(address, &place);
     if (status != STATUS_OK) return status;
     int fd = socket_open(&place);
     if (fd < 0) return socket_status(errno);
+    if (!address_is_unix(address)) socket_keep_alive(fd);
     status = place_bind(fd, &place, address);
     /* The mode is set first, because clients can connect as soon as the socket listens. */
     if (status == STATUS_OK && address_is_unix(address) &&
@@ -188,10 +203,25 @@ static uint16_t place_text(const struct socket_place *place, char *text, size_t 
     return 0;
 }
 
-void socket_bound_address(int fd, char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+static struct socket_place place_of_socket(int fd) {
     struct socket_place place = {.size = sizeof place.storage};
     if (getsockname(fd, (struct sockaddr *)(void *)&place.storage, &place.size) != 0)
         die_errno("cannot get the address of a socket");
+    return place;
+}
+
+static bool host_is_loopback(const char *host) {
+    return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+}
+
+static void address_join(const char *host, uint16_t port,
+                         char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    bool is_v6 = strchr(host, ':') != NULL;
+    snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX, is_v6 ? "[%s]:%u" : "%s:%u", host, port);
+}
+
+void socket_bound_address(int fd, char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    const struct socket_place place = place_of_socket(fd);
     if (place.storage.ss_family == AF_UNIX) {
         const struct sockaddr_un *address = (const void *)&place.storage;
         snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX, "%s%.108s", unix_prefix, address->sun_path);
@@ -199,8 +229,35 @@ void socket_bound_address(int fd, char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
     }
     char host[SOCKET_HOST_BYTES_MAX] = "";
     uint16_t port = place_text(&place, host, sizeof host);
-    bool is_v6 = strchr(host, ':') != NULL;
-    snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX, is_v6 ? "[%s]:%u" : "%s:%u", host, port);
+    address_join(host, port, address_out);
+}
+
+bool socket_is_wildcard(int fd) {
+    const struct socket_place place = place_of_socket(fd);
+    char host[SOCKET_HOST_BYTES_MAX] = "";
+    (void)place_text(&place, host, sizeof host);
+    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
+}
+
+enum status socket_address_towards(int listening_fd, const char *peer,
+                                   char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    const struct socket_place listening = place_of_socket(listening_fd);
+    struct socket_place place;
+    char host[SOCKET_HOST_BYTES_MAX] = "";
+    if (address_is_unix(peer) || place_of_address(peer, &place) != STATUS_OK) return STATUS_INVALID;
+    if (listening.storage.ss_family == AF_INET && place.storage.ss_family != AF_INET)
+        return STATUS_INVALID;
+    /* Connecting a UDP socket sends nothing, but makes the kernel choose the source address. */
+    int fd = socket(place.storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) return socket_status(errno);
+    bool has_route = connect(fd, place_address(&place), place.size) == 0;
+    place = place_of_socket(fd);
+    close(fd);
+    uint16_t port = place_text(&listening, host, sizeof host);
+    (void)place_text(&place, host, sizeof host);
+    if (!has_route || host_is_loopback(host)) return STATUS_INVALID;
+    address_join(host, port, address_out);
+    return STATUS_OK;
 }
 
 enum status socket_accept(int fd, int *fd_out, struct socket_peer *peer_out) {
@@ -215,9 +272,7 @@ enum status socket_accept(int fd, int *fd_out, struct socket_peer *peer_out) {
     }
     *peer_out = (struct socket_peer){0};
     peer_out->port = place_text(&place, peer_out->host, sizeof peer_out->host);
-    peer_out->is_local = place.storage.ss_family == AF_UNIX ||
-                         strncmp(peer_out->host, "127.", 4) == 0 ||
-                         strcmp(peer_out->host, "::1") == 0;
+    peer_out->is_local = place.storage.ss_family == AF_UNIX || host_is_loopback(peer_out->host);
     if (place.storage.ss_family != AF_UNIX)
         (void)setsockopt(accepted, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     *fd_out = accepted;
@@ -263,6 +318,18 @@ enum status socket_error(int fd) {
     return STATUS_OK;
 }
 
+struct socket_delivery socket_delivery(int fd) {
+    /* A kernel before 5.4 does not report the window, which then always counts as full. */
+    struct tcp_info info = {0};
+    socklen_t size = sizeof info;
+    (void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+    return (struct socket_delivery){.acknowledged_bytes = info.tcpi_bytes_acked,
+                                    .has_pending =
+                                        info.tcpi_unacked > 0 || info.tcpi_notsent_bytes > 0,
+                                    .is_window_full = info.tcpi_snd_wnd < info.tcpi_snd_mss,
+                                    .packet_bytes = info.tcpi_snd_mss};
+}
+
 enum status socket_receive(int fd, void *memory, size_t size, size_t *size_out) {
     ssize_t got;
     do {
@@ -286,6 +353,11 @@ enum status socket_send(int fd, struct slice bytes, size_t *size_out) {
 }
 
 void socket_close(int fd) { close(fd); }
+
+void socket_discard_on_close(int fd) {
+    const struct linger none = {.l_onoff = 1, .l_linger = 0};
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &none, sizeof none);
+}
 
 /* ---- passing file descriptors ---- */
 

@@ -45,6 +45,23 @@ MUST_USE enum status socket_connect_daemon(const char *address, int *fd_out);
 /* Returns the result of a non-blocking connect, which is STATUS_OK or STATUS_UNAVAILABLE. */
 MUST_USE enum status socket_error(int fd);
 
+/* Finds the address at which other hosts reach a listening socket that is bound to all interfaces:
+ * its port, on the interface that leads to `peer`. Returns STATUS_INVALID if there is no route to
+ * `peer`, or if that route stays within this host. */
+MUST_USE enum status socket_address_towards(int listening_fd, const char *peer,
+                                            char address_out[SOCKET_ADDRESS_BYTES_MAX]);
+/* Returns whether a socket is bound to all interfaces, as with 0.0.0.0 or [::]. */
+bool socket_is_wildcard(int fd);
+
+/* What has become of the bytes that were sent on a TCP socket. */
+struct socket_delivery {
+    uint64_t acknowledged_bytes; /* The total since the socket was opened. */
+    bool has_pending;            /* Some bytes are not acknowledged yet. */
+    bool is_window_full;         /* The peer's kernel has no room for another packet. */
+    uint32_t packet_bytes;       /* The payload of a full packet on this path. */
+};
+struct socket_delivery socket_delivery(int fd);
+
 /* Receives at least one byte. Returns STATUS_BUSY if none is available, and STATUS_END if the
  * connection is closed or broken. */
 MUST_USE enum status socket_receive(int fd, void *memory, size_t size, size_t *size_out);
@@ -53,6 +70,8 @@ MUST_USE enum status socket_receive(int fd, void *memory, size_t size, size_t *s
 MUST_USE enum status socket_send(int fd, struct slice bytes, size_t *size_out);
 /* Closes the socket. The peer can still read the bytes that were sent. */
 void socket_close(int fd);
+/* Makes the later close of a TCP socket discard the unsent bytes and send a reset. */
+void socket_discard_on_close(int fd);
 
 /* The most file descriptors that one message on a Unix socket can pass (SCM_RIGHTS). */
 #define SOCKET_FDS_MAX 4

@@ -5,6 +5,8 @@ server_sources = files(
     'machines.c',
     'driver/disk_files.c',
     'driver/driver.c',
+    'driver/link_health.c',
+    'driver/link_log.c',
     'driver/liveness_monitor.c',
     'driver/peer_auth.c',
     'driver/peers.c',

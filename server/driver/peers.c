@@ -4,11 +4,13 @@
  *
  *   connects:  CONNECTING --writable--> CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
  *   accepts:                            CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
+ *   over TCP:  GREETING --HELLO--> PROBING --KEEPALIVE--> CONFIRMING --KEEPALIVE--> OPEN
  *   any state --failure--> CLOSED
  *
- *   (PEERS-1) Until it is OPEN, a link accepts only the two short messages of the handshake, and it
- *       is closed after GREETING_US. At most PEERS_UNAUTHENTICATED_MAX accepted links are not OPEN.
- *       One more closes the oldest, so that idle connections cannot keep a real peer out.
+ *   (PEERS-1) Before the HELLO, a link accepts only the two short messages of the handshake. It is
+ *       closed unless it is OPEN after GREETING_US. Accepted links that belong to no node, which
+ *       includes those of tools, are strangers and get a small share of the file descriptors. One
+ *       more closes the oldest, so that idle connections cannot keep a real peer out.
  *   (PEERS-2) A second connection from a node replaces the first. The state machines see
  *       PEER_CLOSED and then PEER_OPEN.
  *   (PEERS-3) The state machines hear of a link when it becomes OPEN, and exactly once when it
@@ -23,16 +25,26 @@
  *       and stay sockets.
  *   (PEERS-7) Each link's messages get SLICE_US of a turn. The rest stays in its backlog, and the
  *       link receives nothing more until that is processed. So a burst of scans on one link does
- *       not hold up the replies or the other links. */
+ *       not hold up the replies or the other links.
+ *   (PEERS-8) A TCP link has heartbeats, and is closed when it falls silent (link_health.h). A Unix
+ *       socket needs none, because the kernel closes it when the other process ends.
+ *   (PEERS-9) A TCP link opens only after a full packet has passed in each direction. Each end
+ *       sends a large KEEPALIVE, and confirms the other's with a small one. A path that drops large
+ *       packets thus stays closed, instead of opening and failing again every second. */
 #include "server/driver/peers.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/list.h"
 #include "base/machine.h"
 #include "row/json/json_build.h"
+#include "server/driver/link_health.h"
+#include "server/driver/link_log.h"
 #include "server/driver/peer_auth.h"
 
+/* The kernel repeats a SYN at doubling intervals, so a new attempt finds a returned host first. */
+#define CONNECT_US       1000000
 #define GREETING_US      5000000
 #define SLICE_US         1000
 #define RETRY_US_MIN     5000
@@ -42,14 +54,18 @@
 #define KEPT_BYTES_MAX   (1 * MIB)
 #define UNSENT_BYTES_MAX (512 * MIB)
 
-enum { NODE_NUMBERS_MAX = 1024, REJECTIONS_BEFORE_LOG = 5 };
+enum { NODE_NUMBERS_MAX = 1024, JUMBO_PACKET_BYTES = 9000 };
+/* Strangers may have this fraction of the descriptors, but at least STRANGERS_MIN. */
+enum { STRANGERS_DIVISOR = 32, STRANGERS_MIN = 4 };
 
-enum { CONNECTING, CHALLENGING, GREETING, OPEN, CLOSED };
+enum { CONNECTING, CHALLENGING, GREETING, PROBING, CONFIRMING, OPEN, CLOSED };
 
 static const struct machine_state link_states[] = {
     [CONNECTING] = {"connecting", TO(CHALLENGING) | TO(CLOSED)},
     [CHALLENGING] = {"challenging", TO(GREETING) | TO(CLOSED)},
-    [GREETING] = {"greeting", TO(OPEN) | TO(CLOSED)},
+    [GREETING] = {"greeting", TO(PROBING) | TO(OPEN) | TO(CLOSED)},
+    [PROBING] = {"probing", TO(CONFIRMING) | TO(CLOSED)},
+    [CONFIRMING] = {"confirming", TO(OPEN) | TO(CLOSED)},
     [OPEN] = {"open", TO(CLOSED)},
     [CLOSED] = {"closed", 0},
 };
@@ -65,10 +81,14 @@ struct link {
     struct peers *peers;
     struct neighbour *peer; /* NULL for a tool, and for an accepted link before its HELLO. */
     struct channel channel;
-    struct list_link all, dirty, backlog, unauthenticated;
+    struct list_link all, dirty, backlog, stranger;
     struct peer_auth handshake;
     struct stream_bytes in, out;
     uint64_t greet_until_us;
+    bool is_tcp;
+    struct link_health health;
+    enum link_failure failure;        /* Why the link is about to be closed, for the log. */
+    char host[SOCKET_HOST_BYTES_MAX]; /* Where an accepted link comes from. */
     /* The peer's latest incarnation, a number that changes with each restart (PEERS-5). */
     uint32_t incarnation;
     uint8_t role;
@@ -83,9 +103,9 @@ struct neighbour {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     struct link *link;
     uint64_t retry_at_us, retry_us;
-    /* The number of consecutive handshakes that this node has broken off, as it does if it has
-     * another secret. */
-    uint64_t rejection_count;
+    bool is_declared_dead; /* The controller has logged that, so failures to connect are no news. */
+    char name[32];         /* The node's name in the configuration, or empty. */
+    struct link_log log;
 };
 
 struct peers {
@@ -94,8 +114,10 @@ struct peers {
      * (PEERS-5). */
     uint32_t incarnation;
     struct list listeners, links, dirty, backlogs;
-    struct list unauthenticated; /* The accepted links that are not OPEN, oldest first (PEERS-1). */
-    uint32_t unauthenticated_count;
+    struct list strangers; /* The accepted links that belong to no node, oldest first (PEERS-1). */
+    uint32_t stranger_count, stranger_count_max;
+    struct link_log stranger_log;
+    uint64_t tick_us; /* When to examine the TCP links next, or UINT64_MAX if there are none. */
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
@@ -168,6 +190,21 @@ static void link_greet_back(struct link *link, uint16_t to_node) {
         link->out.start = link->out.end;
 }
 
+static void link_keep_alive(struct link *link, size_t padding_bytes) {
+    static const uint8_t zeros[JUMBO_PACKET_BYTES];
+    struct message message = {.header = {.kind = MESSAGE_KEEPALIVE, .wire_version = WIRE_VERSION}};
+    message.keepalive.padding = slice_of(zeros, MIN(padding_bytes, sizeof zeros));
+    link_encode(link, &message);
+}
+
+/* Sends a KEEPALIVE that fills a packet. */
+static void link_probe(struct link *link) {
+    link_keep_alive(link, socket_delivery(link->channel.socket.fd).packet_bytes);
+}
+
+/* Ticks are aligned to the clock, so that the daemons of a host wake up together. */
+static uint64_t tick_after(uint64_t now_us) { return (now_us / LINK_TICK_US + 1) * LINK_TICK_US; }
+
 static void link_on_ready(struct channel *channel, enum loop_interest what);
 
 static struct link *link_open(struct peers *peers, int fd, uint8_t first_state) {
@@ -178,8 +215,11 @@ static struct link *link_open(struct peers *peers, int fd, uint8_t first_state) 
     peer_auth_open(&link->handshake,
                    first_state == CONNECTING ? PEER_AUTH_CONNECTOR : PEER_AUTH_ACCEPTOR,
                    peers->options.node, peers->options.secret);
-    link->greet_until_us = clock_monotonic_us() + GREETING_US;
-    peers->deadline_us = MIN(peers->deadline_us, link->greet_until_us);
+    uint64_t now_us = clock_monotonic_us();
+    link->greet_until_us = now_us + (first_state == CONNECTING ? CONNECT_US : GREETING_US);
+    link->is_tcp = !socket_is_unix(fd);
+    if (link->is_tcp) peers->tick_us = MIN(peers->tick_us, tick_after(now_us));
+    peers->deadline_us = MIN(peers->deadline_us, MIN(link->greet_until_us, peers->tick_us));
     channel_open(&link->channel, peers->options.loop, fd,
                  first_state == CONNECTING ? CHANNEL_CONNECTED : CHANNEL_ACCEPTED, link_on_ready);
     channel_want(&link->channel, first_state == CONNECTING ? LOOP_WRITE : LOOP_READ);
@@ -200,10 +240,43 @@ static void link_free(struct link *link) {
     free(link);
 }
 
-static void link_leave_unauthenticated(struct link *link) {
-    if (!list_holds(&link->unauthenticated)) return;
-    list_remove(&link->unauthenticated);
-    link->peers->unauthenticated_count--;
+static void link_leave_strangers(struct link *link) {
+    if (!list_holds(&link->stranger)) return;
+    list_remove(&link->stranger);
+    link->peers->stranger_count--;
+}
+
+/* A node as log lines name it, such as "store2 at 10.0.0.2:7000". */
+struct peer_label {
+    char text[SOCKET_ADDRESS_BYTES_MAX + 48];
+};
+
+static struct peer_label peer_label(const struct neighbour *peer) {
+    struct peer_label label;
+    int size = peer->name[0] != '\0'
+                   ? snprintf(label.text, sizeof label.text, "%s", peer->name)
+                   : snprintf(label.text, sizeof label.text, "node %u", peer->node);
+    const char *address =
+        peer->is_connected_by_us || peer->link == NULL ? peer->address : peer->link->host;
+    snprintf(label.text + size, sizeof label.text - (size_t)size, " at %s", address);
+    return label;
+}
+
+static void peer_log_attempt(struct neighbour *peer, enum link_failure failure) {
+    if (!peer->is_declared_dead) link_log_attempt(&peer->log, peer_label(peer).text, failure);
+}
+
+static void link_log_failure(struct link *link) {
+    struct neighbour *peer = link->peer;
+    if (link->failure == LINK_FAILURE_NONE) return;
+    if (peer == NULL)
+        link_log_refused(&link->peers->stranger_log, link->host, link->failure);
+    else if (link->machine.state == OPEN)
+        link_log_closed(&peer->log, peer_label(peer).text, link->failure);
+    else if (link->failure == LINK_FAILURE_LARGE_PACKETS)
+        link_log_attempt(&peer->log, peer_label(peer).text, link->failure);
+    else
+        peer_log_attempt(peer, link->failure);
 }
 
 /* Closes and frees a link. The state machines are notified last, because their effects may send on
@@ -213,9 +286,10 @@ static void link_close(struct link *link) {
     struct neighbour *peer = link->peer;
     bool was_open = link->machine.state == OPEN;
     uint32_t incarnation = link->incarnation;
+    link_log_failure(link);
     machine_move(&link->machine, CLOSED);
     list_remove(&link->all);
-    link_leave_unauthenticated(link);
+    link_leave_strangers(link);
     if (list_holds(&link->dirty)) list_remove(&link->dirty);
     if (list_holds(&link->backlog)) list_remove(&link->backlog);
     link_free(link);
@@ -226,6 +300,14 @@ static void link_close(struct link *link) {
     if (was_open)
         peers->options.changed(peers->options.context, peer->node, incarnation,
                                PEER_CLOSED); /* Only a link that was OPEN is reported (PEERS-3). */
+}
+
+/* Closes a link that has failed. Its unsent bytes are dropped, because the kernel would otherwise
+ * deliver them when the path recovers, possibly minutes later. */
+static void link_abort(struct link *link, enum link_failure failure) {
+    link->failure = failure;
+    socket_discard_on_close(link->channel.socket.fd);
+    link_close(link);
 }
 
 static struct neighbour *peer_of(struct peers *peers, uint16_t node) {
@@ -251,12 +333,38 @@ static bool link_accept_challenge(struct link *link, const struct message *messa
     return true;
 }
 
-/* Verifies the peer's HELLO and opens the connection. Returns false if the HMAC of the cluster's
+static void link_begin_service(struct link *link) {
+    struct peers *peers = link->peers;
+    struct neighbour *peer = link->peer;
+    machine_move(&link->machine, OPEN);
+    if (peer == NULL) return;
+    peer->retry_us = RETRY_US_MIN;
+    link_log_opened(&peer->log, peer_label(peer).text);
+    peers->options.changed(peers->options.context, peer->node, link->incarnation, PEER_OPEN);
+}
+
+/* Handles the two KEEPALIVE messages that end the handshake of a TCP link (PEERS-9). */
+static bool link_accept_probe(struct link *link, const struct message *message) {
+    if (message->header.kind != MESSAGE_KEEPALIVE) return false;
+    if (link->machine.state == CONFIRMING) {
+        link_begin_service(link);
+        return true;
+    }
+    machine_move(&link->machine, CONFIRMING);
+    link_keep_alive(link, 0);
+    return true;
+}
+
+/* Verifies the peer's HELLO. Returns false if the HMAC of the cluster's
  * secret or the node number is wrong, and the connection must be closed. */
 static bool link_accept_hello(struct link *link, const struct message *message) {
     struct peers *peers = link->peers;
     const struct hello *hello = &message->hello;
-    if (!peer_auth_verify(&link->handshake, message)) return false;
+    if (!peer_auth_verify(&link->handshake, message)) {
+        bool is_for_us = message->header.to_node == peers->options.node;
+        link->failure = is_for_us ? LINK_FAILURE_SECRET : LINK_FAILURE_OTHER_NODE;
+        return false;
+    }
     if (hello->node >= NODE_NUMBERS_MAX) return false;
     if (link->peer != NULL && link->peer->node != hello->node) return false;
     if (hello->node == peers->options.node) return false;
@@ -270,14 +378,15 @@ static bool link_accept_hello(struct link *link, const struct message *message) 
         if (peer->link != NULL) link_close(peer->link);
         peer->link = link;
         link->peer = peer;
+        link_leave_strangers(link);
     }
-    machine_move(&link->machine, OPEN);
-    link_leave_unauthenticated(link);
     if (is_accepted) link_greet_back(link, hello->node);
-    if (link->peer == NULL) return true;
-    link->peer->retry_us = RETRY_US_MIN;
-    link->peer->rejection_count = 0;
-    peers->options.changed(peers->options.context, hello->node, hello->incarnation, PEER_OPEN);
+    if (link->is_tcp && link->peer != NULL) {
+        machine_move(&link->machine, PROBING);
+        link_probe(link);
+    } else {
+        link_begin_service(link);
+    }
     return true;
 }
 
@@ -302,8 +411,12 @@ static void link_answer_tool(struct link *link, const struct message *request) {
 static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_us) {
     struct message message;
     if (message_decode(frame, &message) != STATUS_OK) return false;
-    if (link->machine.state == CHALLENGING) return link_accept_challenge(link, &message);
-    if (link->machine.state == GREETING) return link_accept_hello(link, &message);
+    if (link->machine.state != OPEN) {
+        if (link->machine.state == CHALLENGING) return link_accept_challenge(link, &message);
+        if (link->machine.state == GREETING) return link_accept_hello(link, &message);
+        return link_accept_probe(link, &message);
+    }
+    if (message.header.kind == MESSAGE_KEEPALIVE) return true;
     if (message.header.kind == MESSAGE_STATUS_REQUEST) {
         link_answer_tool(link, &message);
         return true;
@@ -326,7 +439,7 @@ static bool link_take_frames(struct link *link) {
         struct slice held = bytes_held(&link->in);
         if (message_frame(held, &size) != STATUS_OK) return false;
         /* An unauthenticated peer must not make this process allocate a large buffer (PEERS-1). */
-        if (link->machine.state != OPEN && size > PEER_AUTH_FRAME_BYTES_MAX) return false;
+        if (link->machine.state < PROBING && size > PEER_AUTH_FRAME_BYTES_MAX) return false;
         if (size == 0 || size > held.size) {
             if (size > held.size) bytes_room(&link->in, size - held.size);
             return true;
@@ -345,27 +458,23 @@ static bool link_take_frames(struct link *link) {
 }
 
 static void link_work(struct link *link) {
-    if (link_take_frames(link))
+    if (link_take_frames(link)) {
         bytes_shrink(&link->in);
-    else
-        link_close(link);
+        return;
+    }
+    if (link->machine.state == CHALLENGING) link->failure = LINK_FAILURE_RELEASE;
+    link_close(link);
 }
 
-/* Logs an error after a neighbour has broken off several handshakes in a row. A single failure is
- * not logged, because a daemon that exits looks the same. The accepting side logs nothing, because
- * an attacker could fill its log. */
-static void link_count_rejection(const struct link *link) {
-    struct neighbour *peer = link->peer;
-    if (link->machine.state == OPEN || peer == NULL) return;
-    if (++peer->rejection_count != REJECTIONS_BEFORE_LOG) return;
-    log_error(
-        "node %u at %s rejects this daemon, probably because it has %s. Stop all daemons of the "
-        "cluster, and start them with the same programs and the same secret.",
-        peer->node, peer->address,
-        link->machine.state == GREETING ? "another secret" : "another release of Tessera");
+/* Returns the likely reason why the other end has closed a connection. */
+static enum link_failure link_failure_at_end(const struct link *link) {
+    if (link->peer == NULL || link->machine.state == OPEN) return LINK_FAILURE_NONE;
+    if (link->machine.state == CHALLENGING) return LINK_FAILURE_RELEASE;
+    return link->machine.state == GREETING ? LINK_FAILURE_SECRET : LINK_FAILURE_LARGE_PACKETS;
 }
 
 static void link_on_readable(struct link *link) {
+    link->health.has_received = true;
     /* Receive nothing until the messages that are already buffered have been processed (PEERS-7).
      */
     if (list_holds(&link->backlog)) return;
@@ -380,7 +489,7 @@ static void link_on_readable(struct link *link) {
         link_work(link);
         return;
     }
-    link_count_rejection(link);
+    link->failure = link_failure_at_end(link);
     link_close(link);
 }
 
@@ -394,6 +503,7 @@ static void link_flush(struct link *link) {
         return;
     }
     link->out.start += sent;
+    link->health.has_sent = true;
     bytes_shrink(&link->out);
     channel_want(&link->channel, sent < unsent.size ? LOOP_READ | LOOP_WRITE : LOOP_READ);
 }
@@ -409,10 +519,11 @@ static void link_on_ready(struct channel *channel, enum loop_interest what) {
         return;
     }
     if (socket_error(channel->socket.fd) != STATUS_OK) {
-        link_close(link);
+        link_abort(link, LINK_FAILURE_NO_CONNECTION);
         return;
     }
     machine_move(&link->machine, CHALLENGING);
+    link->greet_until_us = clock_monotonic_us() + GREETING_US;
     channel_want(channel, LOOP_READ);
     link_challenge(link);
 }
@@ -421,6 +532,7 @@ static void peer_connect(struct peers *peers, struct neighbour *peer) {
     int fd;
     peer->retry_at_us = UINT64_MAX;
     if (socket_connect_daemon(peer->address, &fd) != STATUS_OK) {
+        peer_log_attempt(peer, LINK_FAILURE_NO_CONNECTION);
         peer_retry_later(peers, peer);
         return;
     }
@@ -442,11 +554,13 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
         peers->deadline_us = MIN(peers->deadline_us, clock_monotonic_us() + ACCEPT_RETRY_US);
     }
     if (status != STATUS_OK) return;
-    /* Close the oldest unauthenticated link (PEERS-1). */
-    if (peers->unauthenticated_count == PEERS_UNAUTHENTICATED_MAX)
-        link_close(CONTAINER_OF(list_first(&peers->unauthenticated), struct link, unauthenticated));
-    list_push_last(&peers->unauthenticated, &link_open(peers, fd, CHALLENGING)->unauthenticated);
-    peers->unauthenticated_count++;
+    /* Close the oldest stranger (PEERS-1). */
+    if (peers->stranger_count == peers->stranger_count_max)
+        link_close(CONTAINER_OF(list_first(&peers->strangers), struct link, stranger));
+    struct link *link = link_open(peers, fd, CHALLENGING);
+    memcpy(link->host, from.host, sizeof link->host);
+    list_push_last(&peers->strangers, &link->stranger);
+    peers->stranger_count++;
 }
 
 struct peers *peers_open(const struct peers_options *options) {
@@ -461,7 +575,10 @@ struct peers *peers_open(const struct peers_options *options) {
     list_open(&peers->links);
     list_open(&peers->dirty);
     list_open(&peers->backlogs);
-    list_open(&peers->unauthenticated);
+    list_open(&peers->strangers);
+    uint64_t share = MAX(descriptors_raise(0) / STRANGERS_DIVISOR, (uint64_t)STRANGERS_MIN);
+    peers->stranger_count_max = (uint32_t)MIN(share, (uint64_t)PEERS_STRANGERS_MAX);
+    peers->tick_us = UINT64_MAX;
     list_open(&peers->neighbours);
     return peers;
 }
@@ -513,11 +630,18 @@ void peers_add_local(struct peers *peers, uint16_t node) { peer_of(peers, node)-
 void peers_learn(struct peers *peers, const struct cluster_configuration *configuration) {
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
-        if (node->node >= NODE_NUMBERS_MAX || !peers_connects_to(peers, node)) continue;
-        peers_add(peers, node->node, node->address);
+        if (node->node >= NODE_NUMBERS_MAX) continue;
         struct neighbour *peer = peer_of(peers, node->node);
+        snprintf(peer->name, sizeof peer->name, "%.*s", (int)node->name.size,
+                 node->name.size > 0 ? (const char *)node->name.data : "");
+        peer->is_declared_dead = !node->is_live;
+        if (!peers_connects_to(peers, node)) continue;
         bool is_restarted = peer->configured_incarnation != node->incarnation;
         peer->configured_incarnation = node->incarnation;
+        /* An attempt that began while the node's host was off would take CONNECT_US to fail. */
+        if (is_restarted && peer->link != NULL && peer->link->machine.state == CONNECTING)
+            link_close(peer->link);
+        peers_add(peers, node->node, node->address);
         if (!is_restarted || peer->link != NULL || !peer->is_connected_by_us) continue;
         peer->retry_us = RETRY_US_MIN; /* The node has restarted, so reset the backoff. */
         peer_connect(peers, peer);
@@ -560,7 +684,7 @@ bool peers_has_work(const struct peers *peers) {
 uint64_t peers_deadline_us(const struct peers *peers) { return peers->deadline_us; }
 
 static uint64_t peers_next_due_us(const struct peers *peers) {
-    uint64_t deadline_us = UINT64_MAX;
+    uint64_t deadline_us = peers->tick_us;
     LIST_EACH(place, &peers->neighbours) {
         const struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
         if (peer->is_connected_by_us && peer->link == NULL)
@@ -573,11 +697,45 @@ static uint64_t peers_next_due_us(const struct peers *peers) {
     return deadline_us;
 }
 
+/* Sends a heartbeat on a TCP link, or closes the link if it has failed (PEERS-8). */
+static void link_tick(struct link *link) {
+    bool is_open = link->machine.state == OPEN;
+    switch (link_health_tick(&link->health, link->channel.socket.fd)) {
+    case LINK_FINE: return;
+    case LINK_WANTS_HEARTBEAT:
+        if (is_open) link_keep_alive(link, 0);
+        return;
+    case LINK_WANTS_LARGE_HEARTBEAT:
+        if (is_open) link_probe(link);
+        return;
+    case LINK_UNACKNOWLEDGED:
+        link_abort(link, is_open                         ? LINK_FAILURE_UNACKNOWLEDGED
+                         : link->machine.state < PROBING ? LINK_FAILURE_NO_ANSWER
+                                                         : LINK_FAILURE_LARGE_PACKETS);
+        return;
+    case LINK_MUTE: link_abort(link, LINK_FAILURE_MUTE); return;
+    }
+    UNREACHABLE();
+}
+
+static void peers_tick(struct peers *peers, uint64_t now_us) {
+    peers->tick_us = UINT64_MAX;
+    LIST_EACH(place, &peers->neighbours) {
+        struct link *link = CONTAINER_OF(place, struct neighbour, known)->link;
+        if (link != NULL && link->is_tcp && link->machine.state != CONNECTING) link_tick(link);
+    }
+    LIST_EACH(place, &peers->links) {
+        if (CONTAINER_OF(place, struct link, all)->is_tcp) peers->tick_us = tick_after(now_us);
+    }
+}
+
 void peers_on_deadline(struct peers *peers, uint64_t now_us) {
+    if (peers->tick_us <= now_us) peers_tick(peers, now_us);
     LIST_EACH(place, &peers->links) {
         struct link *link = CONTAINER_OF(place, struct link, all);
+        /* The handshake has timed out (PEERS-1). An idle stranger is not worth a log line. */
         if (link->machine.state != OPEN && link->greet_until_us <= now_us)
-            link_close(link); /* The handshake has timed out (PEERS-1). */
+            link_abort(link, link->peer == NULL ? LINK_FAILURE_NONE : LINK_FAILURE_NO_ANSWER);
     }
     LIST_EACH(place, &peers->neighbours) {
         struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);

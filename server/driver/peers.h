@@ -12,8 +12,8 @@
 
 struct json_builder;
 
-/* The most accepted connections that may be unauthenticated at a time. */
-#define PEERS_UNAUTHENTICATED_MAX 256
+/* The most accepted connections that belong to no node. A low limit of descriptors reduces it. */
+#define PEERS_STRANGERS_MAX 256
 
 struct peers;
 

@@ -130,8 +130,24 @@ static void daemon_lock(struct daemon *daemon) {
     if (status != STATUS_OK) die("cannot lock %s: %s", path, file_status_text(status));
 }
 
+/* Replaces an address such as 0.0.0.0:7000, to which other hosts cannot connect, by that of the
+ * interface that leads to the controller. The controller announces none, because every node has its
+ * address from --meta. */
+static void daemon_announce_interface(struct daemon *daemon, int fd) {
+    const char *meta = daemon->options.meta;
+    daemon->listen_address[0] = '\0';
+    if (daemon->options.node < NODE_STORAGE_FIRST || meta == NULL) return;
+    if (socket_address_towards(fd, meta, daemon->listen_address) != STATUS_OK)
+        die("cannot tell other hosts how to reach this daemon, because --listen %s names no "
+            "interface, and no network route leads to --meta %s. Put this host's address in "
+            "--listen.",
+            daemon->options.listen, meta);
+    log_info("other daemons reach this one at %s", daemon->listen_address);
+}
+
 static void daemon_listen(struct daemon *daemon) {
     int fd = socket_must_listen(daemon->listen_address, SOCKET_OWNER);
+    if (socket_is_wildcard(fd)) daemon_announce_interface(daemon, fd);
     peers_accept_on(driver_peers(daemon->driver), fd);
 }
 

@@ -210,7 +210,7 @@ Test(driver, unauthenticated_connections_are_bounded_and_keep_no_peer_out) {
     struct world world;
     struct toy toy = {0};
     struct requester requester = {.wanted = 1};
-    int fds[PEERS_UNAUTHENTICATED_MAX + 10];
+    int fds[PEERS_STRANGERS_MAX + 10];
     world_open(&world);
     struct driver *serving = toy_serve(&world, &toy);
     for (size_t i = 0; i < ARRAY_COUNT(fds); i++) {
