@@ -42,6 +42,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->retry_at_us = UINT64_MAX;
     random_open(&cluster->random, options->seed);
     route_open(&cluster->route, options->source);
+    reach_open(&cluster->reach, options->node);
     rpc_table_open(&cluster->rpcs, options->source);
     leader_checks_open(&cluster->leader_checks, options->source);
     read_balancer_open(&cluster->read_balancer, options->source);
@@ -132,7 +133,8 @@ void cluster_retry_by(struct cluster *cluster, uint64_t at_us) {
 }
 
 bool cluster_has_controller(const struct cluster *cluster) {
-    return route_is_open(&cluster->route, cluster->options.meta_node);
+    return route_is_open(&cluster->route, cluster->options.meta_node) &&
+           !reach_is_controller_mute(&cluster->reach);
 }
 
 static void cluster_register(struct cluster *cluster) {
@@ -237,6 +239,7 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
     enum peer_state state = (enum peer_state)peer->peer_state;
     bool is_meta = peer->node == cluster->options.meta_node;
     route_on_peer(&cluster->route, peer->node, state);
+    reach_on_peer(cluster, peer);
     if (state == PEER_OPEN) {
         if (is_meta) {
             /* Report the schema version again, because the last report may have been lost. */
@@ -273,6 +276,7 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
                          "valid, and that --meta names the controller of this cluster.");
         return;
     }
+    cluster->reach.awaits_registration = false;
     if (cluster->incarnation == 0) {
         cluster->incarnation = registered->incarnation;
         cluster->schema_version_min = UINT32_MAX;
@@ -331,6 +335,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
         low_watermark_on_configuration(cluster);
         committers_on_deadline(cluster);
     }
+    reach_on_configuration(cluster);
     cluster_changed(cluster);
 }
 
@@ -357,6 +362,7 @@ static void on_dictionary(struct cluster *cluster, const struct message *message
 }
 
 static void on_beat(struct cluster *cluster, const struct message *message) {
+    if (message->header.from_node == cluster->options.meta_node) reach_on_controller_beat(cluster);
     if (message->beat.answer) return;
     struct message *beat = cluster_message(cluster, MESSAGE_BEAT, message->header.from_node);
     beat->beat = (struct beat){message->beat.sequence, 1};
@@ -396,6 +402,7 @@ static void on_deadline(struct cluster *cluster) {
         name_requests_retry(cluster);
     }
     if (cluster->leader_checks.review_at_us <= cluster->now_us) leader_checks_review(cluster);
+    if (reach_due_us(&cluster->reach) <= cluster->now_us) reach_on_deadline(cluster);
     snapshot_on_deadline(cluster);
     low_watermark_on_deadline(cluster);
 }
@@ -403,6 +410,7 @@ static void on_deadline(struct cluster *cluster) {
 static void cluster_set_deadline(struct cluster *cluster) {
     uint64_t at_us = MIN(cluster->register_at_us, cluster->retry_at_us);
     at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->low_watermark.report_at_us));
+    at_us = MIN(at_us, reach_due_us(&cluster->reach));
     effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.review_at_us));
 }
 
@@ -457,6 +465,7 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "node", cluster->options.node);
     json_add_number(json, "incarnation", cluster->incarnation);
     json_add_bool(json, "ready", cluster_is_ready(cluster));
+    json_add_bool(json, "cut_off", cluster->reach.cut_off_since_us != UINT64_MAX);
     json_add_number(json, "revision", configuration == NULL ? 0 : configuration->revision);
     json_add_number(json, "schema_version",
                     cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version);

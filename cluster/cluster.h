@@ -24,6 +24,7 @@
 
 #include "base/wait.h"
 #include "cluster/dictionary/ddl.h"
+#include "cluster/fault.h"
 #include "row/format/row.h"
 #include "row/program/program.h"
 #include "row/table/partition.h"
@@ -269,6 +270,8 @@ struct txn_options {
     /* The largest timestamp that the session has seen, as returned by its last txn_commit or
      * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */
     uint64_t session_floor;
+    /* If not NULL, it receives the fault for cluster_explain. It must outlive the transaction. */
+    struct cluster_fault *fault_out;
 };
 
 struct txn;

@@ -7,6 +7,7 @@
 #include "cluster/dictionary/schema.h"
 #include "cluster/rpc/backup_read.h"
 #include "cluster/rpc/leader_check.h"
+#include "cluster/rpc/reach.h"
 #include "cluster/rpc/route.h"
 #include "cluster/rpc/rpc.h"
 #include "cluster/txn/low_watermark.h"
@@ -37,6 +38,7 @@ struct cluster {
      * receiving shard learns of it too (T4). */
     uint64_t timestamp_seen;
     struct route route;
+    struct reach reach;
     struct rpc_table rpcs;
     struct leader_checks leader_checks;
     struct read_balancer read_balancer;
@@ -73,7 +75,7 @@ struct message *cluster_message_to_shard(struct cluster *cluster, enum message_k
                                          const struct route_shard *shard);
 /* Notifies the owner of an RPC that was answered or lost. */
 void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc);
-/* Returns whether the connection to the controller is open. */
+/* Returns whether the connection to the controller is open, and the controller answers. */
 bool cluster_has_controller(const struct cluster *cluster);
 /* Schedules a call of cluster_step at `at_us` or earlier, which retries the messages that could not
  * be sent. */

@@ -26,6 +26,7 @@ cluster_sources = files(
     'scan/overflow.c',
     'scan/positions.c',
     'rpc/probe.c',
+    'rpc/reach.c',
     'rpc/refusal.c',
     'rpc/route.c',
     'scan/scan.c',

@@ -21,6 +21,7 @@ void agent_open(struct agent *agent, struct store *store) {
     arena_open(&agent->arenas[0], store->common.options.source, 0);
     arena_open(&agent->arenas[1], store->common.options.source, 0);
     agent->register_us = agent->beat_us = UINT64_MAX;
+    unreached_open(&agent->unreached, store->common.options.node);
     CHECK(store->common.incarnation == 0);
 }
 
@@ -198,6 +199,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
     agent->revision = message->configuration.revision;
     agent_log_revision(store, message->configuration.configuration, out);
     agent_take_peers(store);
+    unreached_on_configuration(&agent->unreached, store->common.now_us);
     store_on_configuration(store, configuration, out);
 }
 
@@ -225,7 +227,32 @@ static void agent_on_peer(struct store *store, const struct message *message, st
     bool is_it =
         peer != NULL && (event->incarnation == 0 || event->incarnation == peer->incarnation);
     if (is_it && event->peer_state == PEER_DEAD) agent_suspect(store, peer, SUSPECT_PROVED, out);
+    unreached_on_peer(&agent->unreached, event, store->common.now_us);
     store_on_peer(store, event, out);
+}
+
+/* Sends the configuration to a SQL daemon that was declared dead, because the daemon may be unable
+ * to hear that from the controller (N5). */
+static void agent_tell_if_ended(struct store *store, const struct message_header *from,
+                                struct effects *out) {
+    const struct cluster_configuration *configuration = store->agent.configuration;
+    if (from->from_node < NODE_SQL_FIRST || configuration == NULL ||
+        !configuration_has_ended(configuration, from->from_incarnation))
+        return;
+    size_t size = configuration_encoded_size(configuration);
+    struct writer writer = writer_of(arena_alloc(out->arena, size), size);
+    configuration_write(&writer, configuration);
+    agent_message(store, MESSAGE_CONFIGURATION, from->from_node, out)->configuration =
+        (struct configuration){configuration->revision, writer_written(&writer)};
+}
+
+static void agent_report_unreached(struct store *store, struct effects *out) {
+    struct agent *agent = &store->agent;
+    struct unreached report;
+    if (unreached_tick(&agent->unreached, agent->configuration, store->common.now_us, out->arena,
+                       &report))
+        agent_message(store, MESSAGE_UNREACHED, store->common.options.meta_node, out)->unreached =
+            report;
 }
 
 static void agent_on_beat(struct store *store, const struct message *message, struct effects *out) {
@@ -235,6 +262,7 @@ static void agent_on_beat(struct store *store, const struct message *message, st
         peer->heard_us = store->common.now_us;
         peer->suspected_us = 0;
     }
+    agent_tell_if_ended(store, &message->header, out);
     if (message->beat.answer) return;
     struct message *answer = agent_message(store, MESSAGE_BEAT, message->header.from_node, out);
     answer->beat = (struct beat){message->beat.sequence, 1};
@@ -283,6 +311,7 @@ void agent_on_deadline(struct store *store, struct effects *out) {
     if (store->common.now_us >= agent_register_due_us(agent)) agent_register(store, out);
     if (agent->machine.state == AGENT_SERVING && store->common.now_us >= agent->beat_us)
         agent_beat(store, out);
+    if (store->common.now_us >= agent->unreached.tick_us) agent_report_unreached(store, out);
 }
 
 uint64_t agent_deadline(const struct store *store) {
@@ -290,7 +319,9 @@ uint64_t agent_deadline(const struct store *store) {
     switch ((enum agent_state)agent->machine.state) {
     case AGENT_RECOVERING: return UINT64_MAX;
     case AGENT_REGISTERING: return agent_register_due_us(agent);
-    case AGENT_SERVING: return deadline_min(agent->beat_us, agent_register_due_us(agent));
+    case AGENT_SERVING:
+        return deadline_min(deadline_min(agent->beat_us, agent->unreached.tick_us),
+                            agent_register_due_us(agent));
     }
     UNREACHABLE();
 }

@@ -25,6 +25,7 @@
 #include "base/machine.h"
 #include "wire/configuration.h"
 #include "wire/step.h"
+#include "wire/unreached.h"
 
 struct store;
 
@@ -52,6 +53,7 @@ struct agent {
     uint64_t register_us, beat_us;
     struct agent_peer peers[AGENT_PEERS_MAX];
     uint32_t peer_count;
+    struct unreached_tracker unreached;
 };
 
 void agent_open(struct agent *agent, struct store *store);

@@ -148,6 +148,7 @@ static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enu
 
 struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc,
                                   enum message_kind kind) {
+    reach_watch(cluster);
     return rpc_to_node(cluster, rpc, kind, cluster->options.meta_node);
 }
 

@@ -12,7 +12,8 @@
  *   (RPC-3) An RPC is lost when the connection to its node closes. It is also lost when its shard
  *       gets a new term, because a paused or partitioned node can stay silent without
  *       disconnecting. For the same reason, an RPC to a backup is lost when the shard's
- *       configuration version changes. A lost request may or may not have been executed.
+ *       configuration version changes. Finally, it is lost when its node stays unreachable
+ *       (REACH-1). A lost request may or may not have been executed.
  *   (RPC-4) An RPC with a leader check (leader_check.h) stays in RPC_SENT until both the reply and
  *       the confirmations of all backups have arrived.
  */

@@ -169,7 +169,7 @@ enum status txn_need_snapshot(struct txn *txn) {
     txn->snapshot_schema = cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
     snapshot_request(cluster, &txn->pending_snapshot);
     uint64_t deadline_before = txn->waiter->deadline_us;
-    uint64_t deadline_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    uint64_t deadline_us = reach_give_up_us(&cluster->reach, cluster->now_us);
     txn->waiter->deadline_us = MIN(deadline_before, deadline_us);
     enum status status = STATUS_OK;
     while (txn->snapshot == 0 && status == STATUS_OK) {
@@ -426,8 +426,30 @@ void txn_restart_attempt(struct txn *txn) {
 
 /* ---- refusals ---- */
 
+static void txn_blame_shard(const struct txn *txn, uint16_t shard, uint32_t term) {
+    if (txn->options.fault_out != NULL)
+        *txn->options.fault_out = (struct cluster_fault){CLUSTER_FAULT_SHARD, shard, term};
+}
+
+/* Records the fault of the cluster, if any, that has ended a transaction with `shard_count` shards.
+ */
+static void txn_find_fault(const struct txn *txn, uint32_t shard_count) {
+    if (txn->options.fault_out == NULL) return;
+    if (txn->incarnation != 0 && txn->incarnation != txn->cluster->incarnation) {
+        txn->options.fault_out->kind = CLUSTER_FAULT_DECLARED_DEAD;
+        return;
+    }
+    for (uint32_t i = 0; i < shard_count; i++) {
+        const struct txn_shard *entry = &txn->shards[i];
+        const struct route_shard *route = route_shard_find(&txn->cluster->route, entry->shard);
+        if (route != NULL && (route->term != entry->term || !route->is_reachable))
+            txn_blame_shard(txn, entry->shard, entry->term);
+    }
+}
+
 void txn_abandon(struct txn *txn) {
     if (txn->phase != TXN_PHASE_OPEN) return;
+    txn_find_fault(txn, txn->shard_count);
     if (txn->shard_count > 0) committer_abort(txn);
     CHECK(!list_holds(&txn->watermark_entry.link) && txn->shard_count == 0);
     txn->phase = TXN_PHASE_GONE;
@@ -439,7 +461,7 @@ void txn_abandon(struct txn *txn) {
 static enum status txn_repeat_later(struct txn *txn, uint64_t *since_us) {
     struct cluster *cluster = txn->cluster;
     if (*since_us == 0) *since_us = cluster->now_us;
-    if (cluster->now_us >= *since_us + REQUEST_TIMEOUT_US) return STATUS_UNAVAILABLE;
+    if (cluster->now_us >= reach_give_up_us(&cluster->reach, *since_us)) return STATUS_UNAVAILABLE;
     return cluster_wait_change(cluster, txn->waiter, cluster->now_us + REPEAT_US);
 }
 
@@ -469,6 +491,7 @@ static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t 
 
 enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, uint64_t *since_us) {
     uint16_t shard = refusal->rpc->shard;
+    if (refusal_leaves_doubt(refusal->status)) txn_blame_shard(txn, shard, refusal->rpc->term);
     switch (refusal_of(refusal->status)) {
     case REFUSAL_OF_REQUEST:
         if (refusal->status == STATUS_CANCELLED && refusal->is_counted)
@@ -574,11 +597,13 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
     if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
     if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
         struct committer_result result = {.waiter = txn->waiter};
+        uint32_t shard_count = txn->shard_count; /* The committer resets the count. */
         if (how == FINISH_PREPARE)
             committer_hold(txn, &result);
         else
             committer_commit(txn, &result);
         status = txn_await(txn, &result);
+        if (status == STATUS_ABORTED) txn_find_fault(txn, shard_count);
     }
     if (txn->temp_tables != NULL && status == STATUS_OK) temp_commit(txn->temp_tables, txn->waiter);
     if (txn->temp_tables != NULL && status != STATUS_OK)

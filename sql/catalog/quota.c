@@ -2,6 +2,8 @@
  * hold across all SQL daemons. */
 #include "sql/catalog/quota.h"
 
+#include <stdio.h>
+
 #include "sql/catalog/account.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
@@ -62,6 +64,14 @@ bool session_admit(struct session *session, uint64_t connection_count,
     const struct quota_limits limits = session->server->quotas.limits[QUOTA_CONNECTIONS];
     struct quota_demand demand = {.of_all = connection_count,
                                   .is_administrator = holder->is_administrator};
+    struct cluster_reason reason;
+    /* The account may have been dropped or changed without this daemon's knowledge (N5). */
+    if (!holder->is_administrator && cluster_is_cut_off(session_cluster(session), &reason)) {
+        refusal->error = ER_SERVER_OFFLINE_MODE;
+        snprintf(refusal->text, sizeof refusal->text,
+                 "Only administrators can log in because %s; connect to another host", reason.text);
+        return false;
+    }
     if (quota_check_demand(&limits, demand) != QUOTA_FITS) {
         refusal->error = ER_CON_COUNT_ERROR;
         mysql_error_print(ER_CON_COUNT_ERROR, refusal->text, sizeof refusal->text);

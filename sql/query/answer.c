@@ -29,6 +29,7 @@ static void send_error(struct session *session, enum status status) {
         enum status told = diagnostics_status(diagnostics, status);
         CHECK(told == status);
     }
+    transaction_explain_failure(session);
     memory_explain_failure(session);
     const struct condition *error = &diagnostics->error;
     session->frame->sink->error(session->frame->sink, error->number, error->sqlstate,

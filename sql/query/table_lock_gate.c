@@ -292,7 +292,9 @@ static enum status check_incarnation(struct session *session) {
         return diagnostics_status(session->frame->diagnostics, STATUS_ABORTED);
     }
     if (schema_current(cluster) == NULL) {
-        enum status status = cluster_wait_ready(cluster, session->waiter, REJOIN_US);
+        struct cluster_reason reason;
+        uint64_t wait_us = cluster_is_cut_off(cluster, &reason) ? 0 : REJOIN_US;
+        enum status status = cluster_wait_ready(cluster, session->waiter, wait_us);
         if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
     }
     uses->incarnation = cluster_incarnation(cluster);

@@ -99,7 +99,9 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
         .access = is_read_only ? TXN_READ_ONLY : TXN_READ_WRITE,
         .lock_wait_ms = session->settings->lock_wait_ms,
         .session_floor = transaction->floor,
+        .fault_out = &transaction->fault,
     };
+    transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);
     transaction->is_read_only = is_read_only;
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;
@@ -312,6 +314,28 @@ enum status transaction_leave_statement(struct session *session, const struct tx
         status = diagnostics_status(session->frame->diagnostics, STATUS_ABORTED);
     txn_leave_statement(txn, outer);
     return status;
+}
+
+void transaction_explain_failure(struct session *session) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    struct cluster_fault *fault = &transaction_of(session)->fault;
+    struct cluster_reason reason;
+    enum status cause = diagnostics->cause;
+    enum mysql_error number = cause == STATUS_ABORTED ? ER_LOCK_DEADLOCK : ER_UNKNOWN_ERROR;
+    bool is_explained = (cause == STATUS_ABORTED || cause == STATUS_UNAVAILABLE) &&
+                        diagnostics->error.number == number &&
+                        cluster_explain(session_cluster(session), cause, fault, &reason);
+    fault->kind = CLUSTER_FAULT_NONE;
+    if (!is_explained) return;
+    diagnostics_clear(diagnostics);
+    enum status status = diagnostics_error_text(
+        diagnostics, number,
+        cause == STATUS_ABORTED
+            ? "The transaction was rolled back because %s; try restarting transaction"
+            : "The data is unavailable because %s",
+        reason.text);
+    CHECK(status == STATUS_INVALID);
+    diagnostics->cause = cause;
 }
 
 bool transaction_may_repeat(const struct session *session, enum status status) {

@@ -31,6 +31,7 @@ struct transaction {
      * transaction after its last commit. */
     uint64_t floor;
     uint64_t started_us;
+    struct cluster_fault fault; /* Why the cluster has ended the last transaction, if it has. */
     /* BEGIN opened the transaction, or autocommit is off and a statement has used a table. */
     uint8_t is_explicit;
     uint8_t is_read_only;  /* The open transaction is READ ONLY. */
@@ -153,5 +154,9 @@ struct transaction_span {
 MUST_USE enum status transaction_span_begin(struct session *session, struct transaction_span *span);
 MUST_USE enum status transaction_span_end(struct session *session,
                                           const struct transaction_span *span, enum status status);
+
+/* Rewords the statement's error if a fault of the cluster has caused it, so that it names the node
+ * or shard. The error's number stays, because clients retry after ER_LOCK_DEADLOCK (1213). */
+void transaction_explain_failure(struct session *session);
 
 #endif

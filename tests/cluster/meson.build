@@ -14,6 +14,7 @@ cluster_tests = [
     'txn/named_lock',
     'number_limits',
     'scan/overflow',
+    'rpc/reach',
     'rpc/refusal',
     'restart',
     'dictionary/schema',
