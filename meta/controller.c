@@ -583,6 +583,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_REGISTER:
     case MESSAGE_PROPOSE: inbox_add(controller, message); return;
     case MESSAGE_SUSPECT: members_on_suspect(controller, &message->suspect); return;
+    case MESSAGE_UNREACHED: reachability_on_report(controller, message); return;
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
     case MESSAGE_DICTIONARY_USE: on_dictionary_use(controller, message); return;
     case MESSAGE_LOCK_WAITS: wait_list_answer(controller, message); return;

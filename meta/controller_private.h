@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/machine.h"
 #include "meta/dictionary_store.h"
+#include "meta/reachability.h"
 #include "meta/state.h"
 
 struct controller;
@@ -45,6 +46,8 @@ struct member {
     uint64_t closed_since_us; /* When the connection closed. UINT64_MAX while it is open. */
     /* When the node came under suspicion. UINT64_MAX if it is not suspected. */
     uint64_t suspect_since_us;
+    /* The node is a SQL daemon that is suspected because a storage node of its host is. */
+    bool is_suspected_with_host;
     /* When the node's last message arrived, and when the last heartbeat was sent to it. */
     uint64_t heard_us, beat_us;
     uint64_t answer_us; /* A decaying maximum of the node's heartbeat round-trip times. */
@@ -62,6 +65,7 @@ struct member {
     struct member_store *stores; /* The log positions that the node reported when it registered. */
     uint32_t store_count;
     struct transfer transfer;
+    struct member_reach reach;
 };
 
 /* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
@@ -316,6 +320,8 @@ struct controller {
     struct member *members;
     uint32_t member_count;
     uint64_t placement_changed_us, beat_at_us;
+    uint64_t balance_tried_us; /* When balancing last found no move that it may make. */
+    struct reachability reachability;
     struct changes changes;
 };
 

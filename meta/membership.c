@@ -24,19 +24,24 @@
  *       verdict waits up to TOGETHER_US for the verdicts on the host's other storage nodes, and
  *       includes those whose connections are closed. It does not wait if the cluster has only one
  *       host.
+ *   (MEMBERSHIP-4) The SQL daemons of that host get a heartbeat too. If all storage nodes of the
+ *       host are declared dead, a silent SQL daemon there gets only SQL_HOST_SILENT_US, because its
+ *       locks block the clients of other hosts. This does not apply to the controller's own host.
  */
 #include "meta/controller_private.h"
 
 #define SQL_GONE_US 500000
 /* How long a suspected SQL daemon may stay silent before it is declared dead. It also caps the
  * adaptive timeout of a storage node. */
-#define SQL_SILENT_US 3000000
-#define PATIENCE      4
-#define BOTH_US       20000
-#define TOGETHER_US   5000
-#define BEAT_US       1000000
-#define COME_BACK_US  2000000 /* The grace period for reconnecting after the controller starts. */
-#define NEVER_US      UINT64_MAX
+#define SQL_SILENT_US      3000000
+#define SQL_HOST_SILENT_US 400000
+#define PATIENCE           4
+#define BOTH_US            20000
+#define TOGETHER_US        5000
+#define BEAT_US            1000000
+/* The grace period for reconnecting after the controller starts. */
+#define COME_BACK_US 2000000
+#define NEVER_US     UINT64_MAX
 
 static struct member *member_find(const struct controller *controller, uint16_t node) {
     for (uint32_t i = 0; i < controller->member_count; i++)
@@ -68,6 +73,7 @@ void members_on_message(struct controller *controller, const struct message *mes
     if (member == NULL) return;
     member->heard_us = controller->now_us;
     member->suspect_since_us = NEVER_US;
+    member->is_suspected_with_host = false;
     const struct meta_node *node = node_of(controller, member->node);
     bool is_same = node != NULL && node->incarnation != 0 &&
                    node->incarnation == message->header.from_incarnation;
@@ -131,18 +137,21 @@ static bool has_several_hosts(const struct placement *placement) {
     return false;
 }
 
-/* Suspects all storage nodes on the host of `suspect` and sends each a heartbeat, so that their
- * timeouts start together (MEMBERSHIP-3). */
+/* Suspects the nodes on the host of `suspect` and sends each a heartbeat, so that their timeouts
+ * start together (MEMBERSHIP-3, MEMBERSHIP-4). */
 static void host_suspect(struct controller *controller, const struct meta_node *suspect) {
     const struct placement *placement = &controller->state.placement;
     if (!has_several_hosts(placement)) return;
+    bool is_remote = !slice_equal(suspect->host, controller->options.node_host);
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         struct member *member = member_find(controller, node->node);
-        bool is_asked = node->role == ROLE_STORAGE && node->is_live && member != NULL &&
+        bool is_sql = node->role == ROLE_SQL && is_remote;
+        bool is_asked = (node->role == ROLE_STORAGE || is_sql) && node->is_live && member != NULL &&
                         member->is_connected && member->suspect_since_us == NEVER_US &&
                         slice_equal(node->host, suspect->host);
         if (!is_asked) continue;
+        member->is_suspected_with_host = is_sql;
         member->suspect_since_us = controller->now_us;
         member_beat(controller, member);
     }
@@ -157,6 +166,7 @@ void members_on_suspect(struct controller *controller, const struct suspect *sus
         member_is_proved_dead(controller, member, suspect->suspect_incarnation);
         return;
     }
+    reachability_on_suspect(controller, suspect);
     if (member->suspect_since_us != NEVER_US) return;
     member->suspect_since_us = controller->now_us;
     member_beat(controller, member);
@@ -188,10 +198,22 @@ void members_restart_timers(struct controller *controller) {
 
 /* ---- verdicts ---- */
 
+static bool host_has_live_store(const struct placement *placement, struct slice host) {
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->role == ROLE_STORAGE && node->is_live && slice_equal(node->host, host))
+            return true;
+    }
+    return false;
+}
+
 /* Returns how long a suspected node may stay silent. The time grows with the recent heartbeat
  * latency of a storage node (MEMBERSHIP-2). */
 static uint64_t member_silent_us(const struct controller *controller, const struct member *member,
                                  const struct meta_node *node) {
+    if (member->is_suspected_with_host &&
+        !host_has_live_store(&controller->state.placement, node->host))
+        return SQL_HOST_SILENT_US;
     if (node->role == ROLE_SQL) return SQL_SILENT_US;
     return MAX(controller->failure_us, MIN(PATIENCE * member->answer_us, SQL_SILENT_US));
 }

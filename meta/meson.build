@@ -20,6 +20,7 @@ meta_sources = files(
     'decision_log.c',
     'owner.c',
     'placement.c',
+    'reachability.c',
     'rebuild.c',
     'rebuild_online.c',
     'foreign_key.c',

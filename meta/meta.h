@@ -32,6 +32,9 @@ struct controller_options {
     /* Enables a deliberate bug that the simulator must detect: after loading the dictionary,
      * the controller forgets which account owns each dictionary entry (meta/owner.h). */
     bool forgets_owners;
+    /* Enable two more such bugs. With the first, the controller ignores the reports of unreachable
+     * nodes. With the second, only the balancing of primaries ignores them (N5). */
+    bool ignores_unreached, balances_to_unreached;
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
      * long. 0 selects the default of 200 ms. */
     uint32_t failure_ms;

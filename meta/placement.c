@@ -17,13 +17,15 @@
  *       start in sync.
  *   (PLACEMENT-4) The primary proposes changes to the in-sync set, and the controller checks the
  *       term and configuration version of the proposal (R2). The controller removes replicas on its
- *       own only when it replaces a dead primary.
+ *       own only when it replaces a primary that is dead or unreachable.
  *   (PLACEMENT-5) After BALANCE_US without a change, primaries move to nodes that lead fewer
  *       shards. Each decision moves one primary.
  *   (PLACEMENT-6) Node groups are formed once, when all storage nodes have registered. The nodes of
  *       each host are assigned to the groups round-robin, which separates replicas as far as
  *       possible. All replicas of a shard are on different hosts if no host has more nodes than
  *       there are groups. Groups do not change when hosts are added later.
+ *   (PLACEMENT-7) A live primary is replaced if more hosts can reach another in-sync replica
+ *       (reachability.h). The same decision removes the replicas that the new primary cannot reach.
  */
 #include <stdlib.h>
 
@@ -129,7 +131,14 @@ static bool node_is_present(struct controller *controller, uint16_t node) {
     return member != NULL && member->is_registered && member->closed_since_us == UINT64_MAX;
 }
 
-/* Returns the live, connected in-sync replica whose node leads the fewest shards, or NULL.
+/* Returns how unsuitable a node is as the shard's primary. Reachability counts before load. */
+static uint64_t candidate_cost(struct controller *controller, const struct placement *proposed,
+                               const struct configuration_shard *shard, uint16_t node) {
+    return (uint64_t)reachability_isolation(controller, proposed, shard->shard, node) << 32 |
+           primary_count(proposed, node);
+}
+
+/* Returns the live, connected in-sync replica with the least candidate_cost, or NULL.
  * *is_any_live_out tells whether any in-sync replica is live, even if it is disconnected. */
 static const struct configuration_replica *shard_candidate(struct controller *controller,
                                                            const struct decision *decision,
@@ -142,8 +151,8 @@ static const struct configuration_replica *shard_candidate(struct controller *co
         if (!replica_is_live(&decision->proposed, replica->node, replica->incarnation)) continue;
         *is_any_live_out = true;
         if (!node_is_present(controller, replica->node)) continue;
-        if (best == NULL || primary_count(&decision->proposed, replica->node) <
-                                primary_count(&decision->proposed, best->node))
+        if (best == NULL || candidate_cost(controller, &decision->proposed, shard, replica->node) <
+                                candidate_cost(controller, &decision->proposed, shard, best->node))
             best = replica;
     }
     return best;
@@ -159,6 +168,29 @@ static void shard_remove_dead_from_in_sync(const struct decision *decision,
     }
     shard->replica_count = kept;
     if (kept == 1) shard->durability = DURABILITY_SYNC;
+}
+
+/* ---- partial partitions (PLACEMENT-7) ---- */
+
+static void shard_follow_reachability(struct controller *controller, struct decision *decision,
+                                      struct configuration_shard *shard) {
+    const struct placement *proposed = &decision->proposed;
+    uint32_t isolation = reachability_isolation(controller, proposed, shard->shard, shard->primary);
+    if (isolation == 0) return;
+    bool is_any_live;
+    const struct configuration_replica *best =
+        shard_candidate(controller, decision, shard, &is_any_live);
+    if (best == NULL || member_of(controller, best->node)->suspect_since_us != UINT64_MAX ||
+        reachability_isolation(controller, proposed, shard->shard, best->node) >= isolation)
+        return;
+    const struct configuration_replica chosen = *best;
+    uint8_t kept = 0;
+    for (uint32_t i = 0; i < shard->replica_count; i++)
+        if (!reachability_is_cut(controller, chosen.node, shard->replicas[i].node))
+            shard->replicas[kept++] = shard->replicas[i];
+    shard->replica_count = kept;
+    shard_remove_dead_from_in_sync(decision, shard);
+    shard_elect(decision, shard, chosen.node, chosen.incarnation);
 }
 
 /* ---- restart of all in-sync replicas (PLACEMENT-2) ---- */
@@ -213,7 +245,11 @@ static void shard_decide(struct controller *controller, struct decision *decisio
         shard_form(decision, shard);
         return;
     }
-    if (replica_is_live(&decision->proposed, shard->primary, shard->primary_incarnation)) return;
+    if (replica_is_live(&decision->proposed, shard->primary, shard->primary_incarnation)) {
+        if (reachability_is_settled(controller))
+            shard_follow_reachability(controller, decision, shard);
+        return;
+    }
     bool is_any_live;
     const struct configuration_replica *candidate =
         shard_candidate(controller, decision, shard, &is_any_live);
@@ -241,15 +277,16 @@ static const struct configuration_replica *shard_better(const struct decision *d
     return NULL;
 }
 
-static void placement_balance(struct decision *decision) {
+static void placement_balance(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     for (uint32_t i = 0; i < proposed->shard_count; i++) {
         struct configuration_shard *shard = &proposed->shards[i];
         const struct configuration_replica *better = shard_better(decision, shard);
-        if (better == NULL) continue;
+        if (better == NULL || reachability_avoids(controller, better)) continue;
         shard_elect(decision, shard, better->node, better->incarnation);
         return;
     }
+    if (controller->is_unbalanced) controller->balance_tried_us = controller->now_us;
 }
 
 bool placement_is_unbalanced(const struct placement *placement) {
@@ -262,15 +299,20 @@ bool placement_is_unbalanced(const struct placement *placement) {
 /* The system shard is first in the list, so its failover is decided first. */
 void placement_decide(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
+    if (controller->now_us >= controller->reachability.settled_us)
+        controller->reachability.is_decision_due = false;
     groups_form(decision);
     for (uint32_t i = 0; i < proposed->shard_count; i++)
         shard_decide(controller, decision, &proposed->shards[i]);
     bool is_quiet = controller->now_us >= controller->placement_changed_us + BALANCE_US;
-    if (is_quiet && !decision->is_placement_changed) placement_balance(decision);
+    if (is_quiet && !decision->is_placement_changed) placement_balance(controller, decision);
 }
 
 uint64_t placement_deadline(const struct controller *controller) {
-    return controller->is_unbalanced ? controller->placement_changed_us + BALANCE_US : UINT64_MAX;
+    uint64_t quiet_us = MAX(controller->placement_changed_us, controller->balance_tried_us);
+    uint64_t at_us = controller->is_unbalanced ? quiet_us + BALANCE_US : UINT64_MAX;
+    const struct reachability *reachability = &controller->reachability;
+    return reachability->is_decision_due ? MIN(at_us, reachability->settled_us) : at_us;
 }
 
 /* ---- proposals (PLACEMENT-4) ---- */
@@ -321,9 +363,26 @@ static enum status propose_remove_in_sync(struct decision *decision,
     return STATUS_OK;
 }
 
+/* Returns whether the replica is the last backup outside the primary's host, and may yet have to
+ * succeed an isolated primary (REACHABILITY-4). The primary repeats its proposal meanwhile. */
+static bool shard_needs_backup(struct controller *controller, const struct placement *proposed,
+                               const struct configuration_shard *shard,
+                               const struct propose *propose) {
+    const struct meta_node *primary = placement_node(proposed, shard->primary);
+    bool is_remote_backup = false;
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        const struct configuration_replica *replica = &shard->replicas[i];
+        if (!replica_is_live(proposed, replica->node, replica->incarnation) ||
+            slice_equal(placement_node(proposed, replica->node)->host, primary->host))
+            continue;
+        if (replica->node != propose->node) return false;
+        is_remote_backup = replica->incarnation == propose->node_incarnation;
+    }
+    return is_remote_backup && reachability_keeps_backup(controller, shard->primary, propose->node);
+}
+
 enum status placement_propose(struct controller *controller, struct decision *decision,
                               const struct message *message) {
-    (void)controller;
     const struct propose *propose = &message->propose;
     struct configuration_shard *shard = proposed_shard(decision, message->header.shard);
     if (shard == NULL) return STATUS_NOT_FOUND;
@@ -334,7 +393,9 @@ enum status placement_propose(struct controller *controller, struct decision *de
         return STATUS_OLD_TERM; /* The proposal is based on an outdated configuration (R2). */
     switch ((enum proposal_kind)propose->proposal_kind) {
     case PROPOSAL_ADD_IN_SYNC: return propose_add_in_sync(decision, shard, propose);
-    case PROPOSAL_REMOVE_IN_SYNC: return propose_remove_in_sync(decision, shard, propose);
+    case PROPOSAL_REMOVE_IN_SYNC:
+        if (shard_needs_backup(controller, &decision->proposed, shard, propose)) return STATUS_BUSY;
+        return propose_remove_in_sync(decision, shard, propose);
     case PROPOSAL_SYNC:
         if (shard->durability == DURABILITY_SYNC) return STATUS_OK;
         shard->durability = DURABILITY_SYNC;

@@ -5,6 +5,7 @@ meta_tests = [
     'decision',
     'membership',
     'placement',
+    'reachability',
 ]
 
 meta_world_lib = static_library('meta_world', 'meta_world.c', 'fake_store.c', dependencies: meta_dep)
