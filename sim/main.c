@@ -63,6 +63,8 @@ static const struct {
     [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
+    [FAULT_IGNORE_UNREACHED] = {"ignore-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
+    [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
 };
 
 struct totals {
@@ -125,6 +127,8 @@ struct totals {
     T(empty, "empty replicas restarted first")                                                     \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
+    T(partitions.partial, "hosts isolated")                                                        \
+    T(partitions.silent_hosts, "silent power failures")                                            \
     T(events, "events")
 #define TOTAL_ADD(member, words)   sum->member += result->member;
 #define TOTAL_PRINT(member, words) printf("%llu %s, ", (unsigned long long)sum->member, words);
@@ -275,6 +279,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
+    if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
     if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
@@ -294,7 +299,7 @@ static const char usage[] =
     "  --trace         With --seed, print every event to stderr.\n"
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
     "                  limits. xa, named-locks, lock-order, columns, migrations, rebuild: that\n"
-    "                  workload in every seed.\n"
+    "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

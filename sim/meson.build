@@ -25,6 +25,7 @@ sim_sources = files(
     'sql_client.c',
     'sim_cluster.c',
     'outage.c',
+    'partition.c',
     'workload.c',
     'xa_client.c',
 )

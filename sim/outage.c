@@ -159,14 +159,17 @@ static enum outage outage_choose(const struct sim_cluster_options *options, stru
     return has_others && random_chance(random, 0.3) ? OUTAGE_EMPTY_FIRST : OUTAGE_NONE;
 }
 
+bool outage_await_in_sync(struct sim_cluster *sim_cluster) {
+    uint32_t undecided;
+    return await_in_sync(sim_cluster, group_count(sim_cluster), IN_SYNC_US, &undecided);
+}
+
 void outage_run(struct sim_cluster *sim_cluster, uint64_t seed, struct outage_counts *counts) {
     struct random random;
     uint32_t undecided;
     random_open(&random, seed ^ 0x7219);
     enum outage outage = outage_choose(sim_cluster_options(sim_cluster), &random);
-    if (outage == OUTAGE_NONE ||
-        !await_in_sync(sim_cluster, group_count(sim_cluster), IN_SYNC_US, &undecided))
-        return;
+    if (outage == OUTAGE_NONE || !outage_await_in_sync(sim_cluster)) return;
     run_for(sim_cluster, LOAD_US);
     /* Destroy a disk only if all replicas are still in sync. Otherwise it could hold the only copy
      * of a commit. */

@@ -20,5 +20,7 @@ void outage_run(struct sim_cluster *sim_cluster, uint64_t seed, struct outage_co
 /* Checks that all replicas get back in sync (OUTAGE-3). Call it at the end of a run, after the
  * clients have verified all data. */
 void outage_check_resync(struct sim_cluster *sim_cluster);
+/* Runs until all replicas are in sync. Returns false if that takes more than a few seconds. */
+bool outage_await_in_sync(struct sim_cluster *sim_cluster);
 
 #endif

@@ -3,7 +3,8 @@
  *   1. The cluster starts, and the clients make their first commits.
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted.
- *   4. Some seeds run a long outage during a job, or a scripted recovery check (sim/outage.c).
+ *   4. Some seeds run a long outage during a job, a scripted recovery check (sim/outage.c) or a
+ *      partition (sim/partition.c).
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive.
@@ -47,6 +48,7 @@ struct run {
     uint64_t hosts;
     struct link_cuts link_cuts;
     struct job_crashes job_crashes;
+    struct partition_counts partitions;
 };
 
 /* ---- Faults at random times ---- */
@@ -449,6 +451,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     const struct migration_history *migrations = sim_cluster_migration_history(run->sim_cluster);
     result_out->migration_checks = migrations->check_count;
     result_out->resolved_changes = migrations->resolved_count;
+    result_out->partitions = run->partitions;
     result_out->job_crashes = run->job_crashes;
     memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
@@ -478,6 +481,8 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
         run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);
     struct outage_counts outages = {0};
     outage_run(run.sim_cluster, options->seed, &outages);
+    if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run.random, 0.15))
+        partition_run(run.sim_cluster, &run.partitions);
     wait_for_audit(&run);
     outage_check_resync(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);

@@ -3,6 +3,7 @@
 #define SIM_RUN_H
 
 #include "sim/job_crash.h"
+#include "sim/partition.h"
 #include "sim/seed_options.h"
 
 /* The number of stages of a full shard copy. The replica receives the rows, builds their indexes,
@@ -47,6 +48,7 @@ struct seed_result {
     struct job_crashes job_crashes;
     /* Failures of a whole host, and those among them that also destroyed its disks. */
     uint64_t hosts, hosts_lost;
+    struct partition_counts partitions;
 };
 
 void run_seed(const struct run_options *options, struct seed_result *result_out);

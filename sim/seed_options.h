@@ -17,6 +17,7 @@ enum scenario {
     SCENARIO_COLUMNS,
     SCENARIO_MIGRATIONS,
     SCENARIO_REBUILD,
+    SCENARIO_PARTITIONS, /* Every seed with several hosts runs a fault of sim/partition.h. */
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

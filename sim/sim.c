@@ -21,6 +21,10 @@
 #include "sim/disk.h"
 #include "sim/node_memory.h"
 
+/* When an end of a severed link closes it. These match server/driver/link_health.h. */
+#define SILENCE_US_MIN 800000
+#define SILENCE_US_MAX 1100000
+
 struct node {
     uint16_t node;
     uint32_t process;
@@ -51,6 +55,7 @@ struct sim {
     uint32_t node_count;
     enum sim_state states[SIM_PROCESSES_MAX];
     bool is_cut[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
+    bool is_severed[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     /* Each new connection between two processes has a new epoch. Frames that were sent in an
      * earlier epoch are lost. */
     uint32_t epochs[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
@@ -187,7 +192,9 @@ static void notify_peer_state(struct sim *sim, const struct node *node, const st
                                               .to_node = node->node};
     message->header.reserved = sim->epochs[node->process][peer->process];
     message->peer = (struct peer){.node = peer->node, .peer_state = (uint8_t)state};
-    if (state == PEER_DEAD) message->peer.incarnation = peer->incarnation;
+    /* The field `spare` marks the timeout of a severed link. */
+    message->header.spare = sim->is_severed[node->process][peer->process];
+    if (state == PEER_DEAD || message->header.spare) message->peer.incarnation = peer->incarnation;
     sim_push(sim, (struct sim_event){.at_us = at_us,
                                      .kind = SIM_PEER,
                                      .node = node->node,
@@ -204,20 +211,38 @@ static void notify_connection(struct sim *sim, uint32_t a, uint32_t b, enum peer
                            (node->process == b && peer->process == a);
             if (!is_pair || node->state == NULL) continue;
             if (state == PEER_OPEN && peer->state == NULL) continue;
-            uint64_t after_us = state == PEER_OPEN ? random_range(&sim->random, 2000, 6000)
-                                                   : random_range(&sim->random, 10, 2000);
+            uint64_t after_us = sim->is_severed[a][b]
+                                    ? random_range(&sim->random, SILENCE_US_MIN, SILENCE_US_MAX)
+                                : state == PEER_OPEN ? random_range(&sim->random, 2000, 6000)
+                                                     : random_range(&sim->random, 10, 2000);
             notify_peer_state(sim, node, peer, state, sim->now_us + after_us);
         }
     }
 }
 
 void sim_break_link(struct sim *sim, uint32_t a, uint32_t b) {
+    if (sim->is_severed[a][b]) return;
     sim->counts.breaks++;
     sim->epochs[a][b]++;
     sim->epochs[b][a]++;
     notify_connection(sim, a, b, PEER_CLOSED);
     if (sim->states[a] != SIM_DOWN && sim->states[b] != SIM_DOWN) {
         notify_connection(sim, a, b, PEER_OPEN);
+    }
+}
+
+void sim_sever(struct sim *sim, uint32_t a, uint32_t b) {
+    sim->is_severed[a][b] = sim->is_severed[b][a] = true;
+    notify_connection(sim, a, b, PEER_CLOSED);
+}
+
+void sim_rejoin_all(struct sim *sim) {
+    for (uint32_t a = 0; a < SIM_PROCESSES_MAX; a++) {
+        for (uint32_t b = a + 1; b < SIM_PROCESSES_MAX; b++) {
+            if (!sim->is_severed[a][b]) continue;
+            sim->is_severed[a][b] = sim->is_severed[b][a] = false;
+            sim_break_link(sim, a, b);
+        }
     }
 }
 
@@ -269,7 +294,8 @@ static void send_message(struct sim *sim, struct node *from, const struct messag
     CHECK(message->header.from_node == from->node);
     from->incarnation = MAX(from->incarnation, message->header.from_incarnation);
     const struct node *to = node_find(sim, message->header.to_node);
-    if (to != NULL && is_term_published(sim, to, message)) {
+    if (to != NULL && !sim->is_severed[from->process][to->process] &&
+        is_term_published(sim, to, message)) {
         struct message answer;
         published_term_answer(message, &answer);
         sim_push(sim, frame_event(sim, &answer, from->process));
@@ -398,7 +424,8 @@ void sim_start(struct sim *sim, uint32_t process) {
         if (sim->nodes[i].process == process) node_start(sim, &sim->nodes[i]);
     }
     for (uint32_t other = 0; other < SIM_PROCESSES_MAX; other++) {
-        if (other == process || sim->states[other] == SIM_DOWN) continue;
+        if (other == process || sim->states[other] == SIM_DOWN || sim->is_severed[process][other])
+            continue;
         sim->epochs[process][other]++;
         sim->epochs[other][process]++;
         notify_connection(sim, process, other, PEER_OPEN);
@@ -424,6 +451,7 @@ static void notify_death(struct sim *sim, const struct node *dead) {
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct node *node = &sim->nodes[i];
         if (node->process == dead->process || node->state == NULL) continue;
+        if (sim->is_severed[node->process][dead->process]) continue;
         uint64_t at_us = sim->now_us + random_range(&sim->random, 250, 3000);
         notify_peer_state(sim, node, dead, PEER_DEAD, at_us);
     }
@@ -497,7 +525,8 @@ void sim_cut(struct sim *sim, uint32_t from_process, uint32_t to_process, enum s
 
 bool sim_can_reach(const struct sim *sim, uint16_t from_node, uint16_t to_node) {
     uint32_t from = node_find(sim, from_node)->process, to = node_find(sim, to_node)->process;
-    return sim_state(sim, from) == SIM_UP && sim_state(sim, to) == SIM_UP && !sim->is_cut[from][to];
+    return sim_state(sim, from) == SIM_UP && sim_state(sim, to) == SIM_UP &&
+           !sim->is_cut[from][to] && !sim->is_severed[from][to];
 }
 
 static void inject_disk_fault(struct sim *sim, struct sim_disk *disk, enum sim_disk_fault fault) {
@@ -546,6 +575,7 @@ static void event_hold(struct sim *sim, const struct sim_event *event) {
 static bool frame_arrives(const struct sim *sim, const struct frame *frame) {
     if (frame->from_process == frame->to_process) return true;
     return !sim->is_cut[frame->from_process][frame->to_process] &&
+           !sim->is_severed[frame->from_process][frame->to_process] &&
            frame->epoch == sim->epochs[frame->from_process][frame->to_process];
 }
 
@@ -560,10 +590,11 @@ static void deliver_message(struct sim *sim, struct node *node, const struct sim
 }
 
 /* Returns false for a notification that a connection has opened, if that connection has broken
- * again in the meantime. */
+ * again in the meantime, and for the timeout of a connection that has been replaced. */
 static bool notification_is_current(const struct sim *sim, const struct node *node,
                                     const struct message *notification) {
     const struct node *peer = node_find(sim, notification->peer.node);
+    if (notification->header.spare) return sim->is_severed[node->process][peer->process];
     return notification->peer.peer_state != PEER_OPEN ||
            notification->header.reserved == sim->epochs[node->process][peer->process];
 }

@@ -99,6 +99,12 @@ enum sim_state sim_state(const struct sim *sim, uint32_t process);
  * and leaves the connection open. */
 enum sim_cut { SIM_HEAL, SIM_CUT };
 void sim_cut(struct sim *sim, uint32_t from_process, uint32_t to_process, enum sim_cut cut);
+/* Severs the link between two processes until sim_rejoin_all, as a partition or a power failure
+ * does. No message and no notice of a death passes. The connection stays half-open, until each end
+ * closes it on its own after about a second (N5). */
+void sim_sever(struct sim *sim, uint32_t a, uint32_t b);
+/* Gives each severed link a new connection, which replaces a half-open one. */
+void sim_rejoin_all(struct sim *sim);
 /* Returns whether both nodes are running and messages from `from_node` reach `to_node`. */
 bool sim_can_reach(const struct sim *sim, uint16_t from_node, uint16_t to_node);
 /* Breaks the connection between two processes. It reopens if neither of them is down. */

@@ -89,6 +89,8 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .shards_per_group = sim_cluster->shards_per_group,
         .durability = sim_cluster->durability,
         .forgets_owners = sim_cluster->fault == FAULT_FORGET_ENTRY_OWNERS,
+        .ignores_unreached = sim_cluster->fault == FAULT_IGNORE_UNREACHED,
+        .balances_to_unreached = sim_cluster->fault == FAULT_BALANCE_UNREACHED,
         .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};
     return controller_open(&options, now_us, out);
 }

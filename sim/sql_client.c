@@ -57,9 +57,10 @@ static bool asks_for_memory(struct slice text) {
  * can explain it. ER_UNKNOWN_ERROR (1105) is legal only if it reports an unreachable node. */
 static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t number,
                                 struct slice message) {
-    static const char excuse[] = "not reachable";
+    static const char excuse[] = "not reachable", explained[] = "The data is unavailable";
     if (number == ER_UNKNOWN_ERROR)
-        return memmem(message.data, message.size, excuse, sizeof excuse - 1) == NULL;
+        return memmem(message.data, message.size, excuse, sizeof excuse - 1) == NULL &&
+               memmem(message.data, message.size, explained, sizeof explained - 1) == NULL;
     if (number == ER_RECORD_FILE_FULL) return !asks_for_memory(answer->text);
     return number == ER_PARSE_ERROR || number == ER_NOT_SUPPORTED_YET ||
            number == ER_ACCESS_DENIED_ERROR || number == ER_TABLEACCESS_DENIED_ERROR;

@@ -67,12 +67,14 @@ enum planted_fault {
     FAULT_SKIP_CHANGES, /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     /* In the `replicated` mode, a dictionary change counts as stored before its sync (V7). */
     FAULT_UNSYNCED_DICTIONARY,
-    FAULT_KEEP_DROPPED,    /* a backup never frees the values of dropped columns (V8) */
-    FAULT_IGNORE_PINS,     /* a schema change does not wait for statements with old plans (V3) */
-    FAULT_SKIP_MIRROR,     /* a pushed-down write is not mirrored in an online rebuild (V10) */
-    FAULT_SKIP_ROW_COUNTS, /* an online rebuild ends without comparing the row counts (V10) */
-    FAULT_ABANDON_JOB,     /* a statement leaves its job if the controller stays away (V11) */
-    FAULT_HIDE_VIOLATIONS, /* a write does not report that it violates a new constraint (V12) */
+    FAULT_KEEP_DROPPED,      /* a backup never frees the values of dropped columns (V8) */
+    FAULT_IGNORE_PINS,       /* a schema change does not wait for statements with old plans (V3) */
+    FAULT_SKIP_MIRROR,       /* a pushed-down write is not mirrored in an online rebuild (V10) */
+    FAULT_SKIP_ROW_COUNTS,   /* an online rebuild ends without comparing the row counts (V10) */
+    FAULT_ABANDON_JOB,       /* a statement leaves its job if the controller stays away (V11) */
+    FAULT_HIDE_VIOLATIONS,   /* a write does not report that it violates a new constraint (V12) */
+    FAULT_IGNORE_UNREACHED,  /* a primary stays although other hosts cannot reach it (N5) */
+    FAULT_BALANCE_UNREACHED, /* balancing moves a primary back to such a node (N5) */
     FAULT_COUNT
 };
 

@@ -17,6 +17,7 @@ foreach seeds : [
     ['narrow', 301, 1000, ['extended']],
     ['wide', 1, 100, []],
     ['wide', 101, 300, ['extended']],
+    ['partitions', 1, 100, ['extended']],
     ['migrations', 1, 50, []],
     ['migrations', 51, 300, ['extended']],
 ]
@@ -62,6 +63,8 @@ foreach fault : [
     'ignore-pins',
     'unsynced-dictionary',
     'keep-dropped',
+    'ignore-unreached',
+    'balance-unreached',
 ]
     test('fault/' + fault, sim_executable, args: ['--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)
