@@ -21,11 +21,14 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import threading
+import time
 
 import pymysql
 import pytest
 
-from live import BUILD, Cluster, output_of, wait_until
+import ledger
+from live import BUILD, Cluster, Stopwatch, output_of, wait_until
 
 SQL_PORT = 3306
 DISK = "/srv"  # Each host sees its own directory at this path.
@@ -104,7 +107,7 @@ class Host:
         """Runs a program on the host, and returns its output."""
         return output_of(self.namespaces.command(*command))
 
-    def add(self, name, *options):
+    def add(self, name, *options, open_files=None):
         """Starts a daemon such as "store2", now and at each power_on. `options` override the defaults."""
         kind = name.rstrip("0123456789")
         program, first_node, first_port = DAEMONS[kind]
@@ -119,6 +122,8 @@ class Host:
             command += ["--memory", "128M"]
         if kind == "sql":
             command += ["--bind-address", "0.0.0.0", "--port", str(SQL_PORT)]
+        if open_files:  # Without that capability, even root cannot raise the limit again.
+            command = ["prlimit", f"--nofile={open_files}", "setpriv", "--bounding-set=-sys_resource", *command]
         self.daemons[name] = [*command, *options]
         self.start(name)
 
@@ -199,7 +204,9 @@ class Hosts:
             raise
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, error_type=None, *_):
+        if error_type:
+            print(self.log_tails())
         Cluster.running.remove(self)
         for namespaces in filter(None, [*(host.namespaces for host in self), self.router]):
             namespaces.close()
@@ -248,3 +255,51 @@ class Hosts:
     def heal(self):
         self.router.ip(*(f"rule delete {rule}" for rule in self.rules))
         self.rules = []
+
+
+class HostLoad:
+    """Runs ledger clients on the hosts with these numbers, and verifies their commits at the end.
+    Each client keeps to its own host's SQL daemon, because one that moved on would hide a stuck daemon."""
+
+    def __init__(self, hosts, numbers, check):
+        self.hosts, self.numbers, self.check = hosts, numbers, check
+        self.clients, self.longest_wait, self.stops = [], 0, False
+        self.watcher = threading.Thread(target=self.watch, daemon=True)
+
+    def watch(self):
+        waits = {client: (client.last_ok, Stopwatch()) for client in self.clients}
+        while not self.stops:
+            for client, (last_ok, watch) in waits.items():
+                if client.last_ok != last_ok:
+                    waits[client] = (client.last_ok, Stopwatch())
+                else:
+                    self.longest_wait = max(self.longest_wait, watch.seconds())
+            time.sleep(0.02)
+
+    def have_all_committed(self):
+        start = time.monotonic()
+        return wait_until(lambda: all(client.last_ok > start for client in self.clients))
+
+    def expect_progress(self, when, seconds, observe=0):
+        """Lets `observe` seconds pass, and checks that no client has waited longer than `seconds` since the last call."""
+        time.sleep(observe)
+        self.check(f"every client commits {when}", self.have_all_committed())
+        self.check(f"no client waits more than {seconds} s {when}", self.longest_wait <= seconds, f"{self.longest_wait:.2f} s")
+        print(f"the longest wait {when}: {self.longest_wait:.2f} s")
+        self.longest_wait = 0
+
+    def __enter__(self):
+        with self.hosts[self.numbers[0]].network():
+            ledger.create(SQL_PORT)
+        for number in self.numbers:
+            with self.hosts[number].network():
+                self.clients.append(ledger.Client(SQL_PORT, number, pause=0.005))
+                self.clients[-1].start()
+        assert self.have_all_committed()
+        self.watcher.start()
+        return self
+
+    def __exit__(self, *_):
+        self.stops = True
+        with self.hosts[self.numbers[0]].network():
+            ledger.verify(SQL_PORT, self.clients, self.check)

@@ -29,11 +29,11 @@ def create(port):
 
 class Client(threading.Thread):
     """Inserts pairs of rows, either in one statement or in two statements of a transaction. `lost`
-    lists the connection errors that the test tolerates."""
+    lists the connection errors that the test tolerates. `pause` is the time between transactions."""
 
-    def __init__(self, port, number, lost=()):
+    def __init__(self, port, number, lost=(), pause=0):
         super().__init__(daemon=True)
-        self.port, self.number, self.lost = port, number, lost
+        self.port, self.number, self.lost, self.pause = port, number, lost, pause
         self.acknowledged, self.refused, self.unexpected = set(), set(), []
         self.next = number * 10**9
         self.last_ok = time.monotonic()
@@ -84,6 +84,7 @@ class Client(threading.Thread):
         rng = random.Random(self.number)
         while not self.stops:
             self.once(rng.randrange(2))
+            time.sleep(self.pause)
 
 
 def start_clients(port, count, lost=()):
