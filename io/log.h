@@ -19,6 +19,7 @@ enum exit_status {
     EXIT_FAILED = 2,   /* The process cannot get a resource that it needs. */
     EXIT_STOPPED = 3,  /* One of its state machines has stopped it with EFFECT_STOP. */
     EXIT_UNSYNCED = 4, /* A sync has failed, so recent writes may not be on the disk. */
+    EXIT_REFUSED = 7,  /* It must not run with these files, so an operator has to act first. */
 };
 
 /* Sets the name in all further lines, which is the program's name by default. It copies the string.

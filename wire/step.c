@@ -66,8 +66,14 @@ void effects_log(struct effects *effects, enum log_level level, struct slice tex
 }
 
 void effects_stop(struct effects *effects, const char *reason) {
+    effects_stop_as(effects, STOP_RESTART, reason);
+}
+
+void effects_stop_as(struct effects *effects, enum stop_kind kind, const char *reason) {
     CHECK(reason != NULL);
-    effects_add(effects, EFFECT_STOP)->stop_reason = reason;
+    struct effect *effect = effects_add(effects, EFFECT_STOP);
+    effect->stop_kind = kind;
+    effect->stop_reason = reason;
 }
 
 void effects_deadline(struct effects *effects, uint64_t deadline_us) {

@@ -135,8 +135,15 @@ enum effect_kind {
     EFFECT_LOG,
     EFFECT_STOP
 };
+/* What should happen to a process after EFFECT_STOP. */
+enum stop_kind {
+    STOP_RESTART, /* It may be started again at once. */
+    STOP_REFUSED, /* Another start would end in the same way, so an operator must act first. */
+    STOP_REBUILD, /* It starts again with an empty disk, after its files have been set aside. */
+};
 struct effect {
     enum effect_kind kind;
+    enum stop_kind stop_kind; /* Only for EFFECT_STOP. */
     union {
         const struct message *message; /* The message is sent to message->header.to_node. */
         struct disk_op disk_op;
@@ -172,7 +179,10 @@ void effects_store(struct effects *effects, const struct config_store_op *op);
 void effects_publish_term(struct effects *effects, const struct published_term *published_term);
 /* Adds a line for the daemon's text log. `text` must be in the arena of the effects. */
 void effects_log(struct effects *effects, enum log_level level, struct slice text);
+/* These end the process. `reason` must live as long as the state machine. The first is for
+ * STOP_RESTART. */
 void effects_stop(struct effects *effects, const char *reason);
+void effects_stop_as(struct effects *effects, enum stop_kind kind, const char *reason);
 /* Moves the deadline to `deadline_us` if that is earlier than the current deadline. */
 void effects_deadline(struct effects *effects, uint64_t deadline_us);
 

@@ -78,6 +78,7 @@ struct driver {
      * on this host has published in shared memory. */
     uint64_t published_count;
     const char *stop_reason;
+    enum stop_kind stop_kind;
 };
 
 static struct driven *driver_find(struct driver *driver, uint16_t node) {
@@ -159,7 +160,10 @@ void driven_carry_out(struct driven *driven) {
             log_print(effect->log.level, "%.*s", (int)effect->log.text.size,
                       (const char *)effect->log.text.data);
             continue;
-        case EFFECT_STOP: driven->driver->stop_reason = effect->stop_reason; continue;
+        case EFFECT_STOP:
+            driven->driver->stop_reason = effect->stop_reason;
+            driven->driver->stop_kind = effect->stop_kind;
+            continue;
         }
         UNREACHABLE();
     }
@@ -432,6 +436,7 @@ void driver_turn(struct driver *driver, uint64_t until_us) {
 }
 
 const char *driver_stop_reason(const struct driver *driver) { return driver->stop_reason; }
+enum stop_kind driver_stop_kind(const struct driver *driver) { return driver->stop_kind; }
 
 const struct cluster_configuration *driver_configuration(const struct driver *driver) {
     return driver->configuration;

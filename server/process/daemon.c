@@ -260,8 +260,9 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason == NULL) continue;
-        log_print(LOG_LEVEL_FATAL, "%s", reason);
-        return EXIT_STOPPED;
+        enum stop_kind kind = driver_stop_kind(daemon->driver);
+        log_print(kind == STOP_REBUILD ? LOG_LEVEL_WARNING : LOG_LEVEL_FATAL, "%s", reason);
+        return kind == STOP_REFUSED ? EXIT_REFUSED : EXIT_STOPPED;
     }
     log_info("exiting, as requested by a signal");
     /* Nothing has to be flushed, because every acknowledged commit is in the redo log (DAEMON-2).

@@ -12,7 +12,7 @@
  *   (SUPERVISOR-4) A daemon that keeps exiting soon after its start is restarted with exponential
  *       backoff.
  *   (SUPERVISOR-5) A daemon that exits after a failed fsync is not restarted, because an operator
- *       must check the disk first (D3).
+ *       must check the disk first (D3). Nor is one whose directory was refused (N4).
  */
 #include "server/tool/supervisor.h"
 
@@ -61,23 +61,23 @@ static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int 
     return read(supervisor->signal_fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
-/* Reaps the daemon and describes its exit in `how_out`. Returns false if it must not be restarted,
- * because an fsync has failed (SUPERVISOR-5). */
-static bool supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
+/* Reaps the daemon and describes its exit in `how_out`. Returns its exit status, or -1 if it has
+ * none. */
+static int supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
     int status;
     /* A daemon that an earlier supervisor started is not a child of this one, so its exit status is
      * unknown (SUPERVISOR-3). */
     if (waitpid(pid, &status, 0) != pid) {
         snprintf(how_out, HOW_BYTES_MAX, "exited");
-        return true;
+        return -1;
     }
     if (WIFSIGNALED(status)) {
         snprintf(how_out, HOW_BYTES_MAX, "was killed by signal %d (%s)", WTERMSIG(status),
                  strsignal(WTERMSIG(status)));
-        return true;
+        return -1;
     }
     snprintf(how_out, HOW_BYTES_MAX, "exited with status %d", WEXITSTATUS(status));
-    return WEXITSTATUS(status) != EXIT_UNSYNCED;
+    return WEXITSTATUS(status);
 }
 
 /* Reports a daemon's exit in the lock file (SUPERVISOR-1), in the node's log, and on stdout. */
@@ -103,7 +103,14 @@ enum supervisor_next { SUPERVISOR_GOES_ON, SUPERVISOR_IS_TOLD_TO_END, SUPERVISOR
 static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int pid,
                                               uint64_t began_us) {
     char how[HOW_BYTES_MAX], count[40] = "", text[FILE_STATUS_BYTES_MAX];
-    if (!supervisor_learn_end(pid, how)) {
+    int exit_status = supervisor_learn_end(pid, how);
+    if (exit_status == EXIT_REFUSED) {
+        supervisor_tell(supervisor, LOG_LEVEL_FATAL,
+                        "cannot run with its directory and is not restarted. Its log says why, and "
+                        "what to do.");
+        return SUPERVISOR_GIVES_UP;
+    }
+    if (exit_status == EXIT_UNSYNCED) {
         supervisor_tell(supervisor, LOG_LEVEL_FATAL,
                         "exited after a failed fsync and is not restarted. Check its disk, and "
                         "then run `tessera start`.");
@@ -140,7 +147,7 @@ static enum supervisor_next supervisor_run_once(struct supervisor *supervisor,
     return SUPERVISOR_IS_TOLD_TO_END;
 }
 
-/* Restarts the daemon until a signal or a failed fsync ends the supervision. Returns the
+/* Restarts the daemon until a signal or the daemon's exit status ends the supervision. Returns the
  * supervisor's exit status. */
 static int supervisor_run(struct supervisor *supervisor, struct inherited_ports ports) {
     enum supervisor_next next;
@@ -153,7 +160,7 @@ static int supervisor_run(struct supervisor *supervisor, struct inherited_ports 
         /* `tessera up --memory` may have changed cluster.conf. */
         supervisor->deployment = deployment;
     }
-    /* The supervisor exits because the daemon's fsync has failed. The reason stays in the lock file
+    /* The daemon must not be restarted (SUPERVISOR-5). The reason stays in the lock file
      * for `tessera status`. */
     if (next == SUPERVISOR_GIVES_UP) return 1;
     file_lock_set_status(supervisor->lock_fd, "");
