@@ -3,6 +3,7 @@ server_sources = files(
     'machine_meta.c',
     'machine_store.c',
     'machines.c',
+    'driver/discard.c',
     'driver/disk_files.c',
     'driver/driver.c',
     'driver/link_health.c',

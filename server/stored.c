@@ -1,5 +1,10 @@
 /* stored.c: the main program of tessera-stored, the storage daemon, which holds replicas of shards.
  */
+#include <limits.h>
+#include <sched.h>
+#include <unistd.h>
+
+#include "server/driver/discard.h"
 #include "server/machines.h"
 
 static const char usage[] =
@@ -10,11 +15,22 @@ static const char usage[] =
 struct stored {
     struct daemon daemon;
     uint16_t node;
+    cpu_set_t processors[16]; /* The CPU affinity from before the event loop was pinned. */
 };
 
 static bool stored_is_ready(void *context) {
     const struct stored *stored = context;
     return machines_store_serves(&stored->daemon, stored->node);
+}
+
+/* Runs this program again in the same process, so that the daemon starts without its present files
+ * whether or not it has a supervisor. If that fails, the next start discards them. */
+static void stored_rebuild(const struct stored *stored, char **arguments) {
+    char program[PATH_MAX] = "";
+    discard_request(stored->daemon.options.data);
+    (void)sched_setaffinity(0, sizeof stored->processors, stored->processors);
+    if (readlink("/proc/self/exe", program, sizeof program - 1) > 0) execv(program, arguments);
+    log_error("cannot run %s again. Start this daemon to continue the rebuild.", program);
 }
 
 int main(int argument_count, char **arguments) {
@@ -32,11 +48,13 @@ int main(int argument_count, char **arguments) {
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
     if (options.data == NULL || options.meta == NULL || options.secret_file == NULL)
         die("--data DIR, --meta ADDRESS and --secret-file FILE are required. See --help.");
+    (void)sched_getaffinity(0, sizeof stored.processors, stored.processors);
     daemon_open(&stored.daemon, &options, ROLE_STORAGE);
     stored.node = (uint16_t)options.node;
     machines_open_store(&stored.daemon, options.data, options.name, stored.node);
     peers_add(driver_peers(stored.daemon.driver), NODE_META_FIRST, slice_of_text(options.meta));
     int exit_status = daemon_run(&stored.daemon, stored_is_ready, &stored);
+    if (driver_stop_kind(stored.daemon.driver) == STOP_REBUILD) stored_rebuild(&stored, arguments);
     setting_close(&program);
     return exit_status;
 }

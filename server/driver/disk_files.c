@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "base/list.h"
+#include "server/driver/discard.h"
 #include "server/driver/redo_directory.h"
 
 enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_COUNT };
@@ -113,6 +114,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     list_open(&files->idle);
     list_open(&files->made);
     directory_drop_unsynced_pages(options->directory, REDO_DIRECTORY);
+    discard_if_requested(options->directory);
     redo_directory_prepare(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
         files->lanes[lane] = disk_open(options->loop, options->directory, options->liveness_page);

@@ -1,0 +1,124 @@
+/* discard.c: moves a storage node's redo log and checkpoints into the folder discarded/.
+ *
+ *   1. The running daemon removes the folder of an earlier rebuild, and writes the file `discard`.
+ *   2. The next start moves the files, syncs both directories, and then removes `discard`.
+ *
+ * After a crash during step 2, the next start moves the remaining files. So recovery never sees a
+ * part of the old files, and no old file can return beside a new log.
+ *
+ * The files are kept because they may be the last copy of some rows if the other replicas fail
+ * during the rebuild. They are deleted only if the disk has no room for a second copy.
+ */
+#include "server/driver/discard.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "io/io.h"
+#include "server/driver/redo_directory.h"
+
+#define REQUEST           "discard"
+#define FOLDER            "discarded"
+#define CHECKPOINT_PREFIX "checkpoint-"
+#define REQUEST_TEXT                                                                               \
+    "At its next start, the daemon moves its redo log and checkpoints to " FOLDER "/.\n"
+
+enum { FOLDER_DEPTH_MAX = 4 };
+
+static void path_of(const char *directory, const char *name, char path_out[PATH_MAX]) {
+    if (snprintf(path_out, PATH_MAX, "%s/%s", directory, name) < PATH_MAX) return;
+    die("the path %s is too long. Move the data directory to a shorter path.", directory);
+}
+
+/* The shape is fixed by nftw(3). */
+static int entry_remove(const char *path, const struct stat *about, int type, struct FTW *place) {
+    (void)about;
+    (void)type;
+    (void)place;
+    return remove(path);
+}
+
+static void folder_remove(const char *folder) {
+    if (nftw(folder, entry_remove, FOLDER_DEPTH_MAX, FTW_DEPTH | FTW_PHYS) != 0 && errno != ENOENT)
+        die_errno("cannot remove %s", folder);
+}
+
+void discard_request(const char *directory) {
+    char folder[PATH_MAX], request[PATH_MAX];
+    path_of(directory, FOLDER, folder);
+    path_of(directory, REQUEST, request);
+    folder_remove(folder);
+    enum status status = file_write(request, SLICE_LITERAL(REQUEST_TEXT));
+    if (status != STATUS_OK) die("cannot write %s: %s", request, file_status_text(status));
+}
+
+/* The shape is fixed by scandir(3). */
+static int is_data(const struct dirent *entry) {
+    return strcmp(entry->d_name, REDO_DIRECTORY) == 0 ||
+           strncmp(entry->d_name, CHECKPOINT_PREFIX, strlen(CHECKPOINT_PREFIX)) == 0;
+}
+
+static void data_move(const char *directory, const char *folder) {
+    struct dirent **entries;
+    int count = scandir(directory, &entries, is_data, alphasort);
+    if (count < 0) die_errno("cannot list %s", directory);
+    for (int i = 0; i < count; i++) {
+        char from[PATH_MAX], to[PATH_MAX];
+        path_of(directory, entries[i]->d_name, from);
+        path_of(folder, entries[i]->d_name, to);
+        if (rename(from, to) != 0) die_errno("cannot rename %s to %s", from, to);
+        free(entries[i]);
+    }
+    free(entries);
+}
+
+/* Returns the size of the entries of a folder, without those of its subfolders. */
+static uint64_t folder_bytes(const char *folder) {
+    uint64_t bytes = 0;
+    DIR *entries = opendir(folder);
+    if (entries == NULL) return 0;
+    for (struct dirent *entry; (entry = readdir(entries)) != NULL;) {
+        struct stat about;
+        if (fstatat(dirfd(entries), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0)
+            bytes += (uint64_t)about.st_size;
+    }
+    closedir(entries);
+    return bytes;
+}
+
+/* Returns whether the disk can hold the folder's files a second time, and as much again for their
+ * growth. */
+static bool disk_has_room(const char *folder) {
+    char redo[PATH_MAX];
+    struct statvfs disk;
+    path_of(folder, REDO_DIRECTORY, redo);
+    if (statvfs(folder, &disk) != 0) return true;
+    return (uint64_t)disk.f_bavail * disk.f_frsize / 2 >= folder_bytes(folder) + folder_bytes(redo);
+}
+
+void discard_if_requested(const char *directory) {
+    char folder[PATH_MAX], request[PATH_MAX];
+    path_of(directory, FOLDER, folder);
+    path_of(directory, REQUEST, request);
+    if (!file_exists(request)) return;
+    enum status status = directory_make(folder);
+    if (status != STATUS_OK) die("cannot create %s: %s", folder, file_status_text(status));
+    data_move(directory, folder);
+    directory_sync(folder);
+    directory_sync(directory);
+    if (disk_has_room(folder)) {
+        log_info("moved the old files to %s. Delete it once this daemon is in sync.", folder);
+    } else {
+        folder_remove(folder);
+        log_warning("deleted the old files, because the disk has no room for a second copy");
+    }
+    if (unlink(request) != 0) die_errno("cannot remove %s", request);
+    directory_sync(directory);
+}
