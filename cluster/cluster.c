@@ -365,7 +365,7 @@ static void on_beat(struct cluster *cluster, const struct message *message) {
     if (message->header.from_node == cluster->options.meta_node) reach_on_controller_beat(cluster);
     if (message->beat.answer) return;
     struct message *beat = cluster_message(cluster, MESSAGE_BEAT, message->header.from_node);
-    beat->beat = (struct beat){message->beat.sequence, 1};
+    beat->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
 }
 
 static void on_status_request(struct cluster *cluster, const struct message *message) {

@@ -132,12 +132,15 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     }
     dictionary_store_keep_old(controller, done);
     state_clear_placement(&controller->state);
-    for (uint32_t i = 0; i < done->pair_count; i++) {
-        if (!state_key_is_placement(done->pairs[i].key)) continue;
-        if (state_apply(&controller->state, &done->pairs[i]) == STATUS_OK) continue;
-        effects_stop(controller->out,
-                     "the configuration store meta.sqlite is damaged, or a newer release wrote it. "
-                     "Run that release, or restore the cluster from a backup.");
+    enum status status = log_floors_on_load(controller, done);
+    for (uint32_t i = 0; i < done->pair_count && status == STATUS_OK; i++)
+        if (state_key_is_placement(done->pairs[i].key))
+            status = state_apply(&controller->state, &done->pairs[i]);
+    if (status != STATUS_OK) {
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "the configuration store meta.sqlite is damaged, or a newer release wrote "
+                        "it. Run that release, or move meta.sqlite and meta.sqlite-wal away and "
+                        "run `tessera recover`.");
         return;
     }
     machine_move(&controller->machine, LEADING);
@@ -193,161 +196,7 @@ static void inbox_add(struct controller *controller, const struct message *messa
     controller->is_decision_wanted = true;
 }
 
-/* ---- registration ---- */
-
-bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation) {
-    for (uint32_t i = 0; i < placement->ended_count; i++)
-        if (placement->ended[i] == incarnation) return true;
-    return false;
-}
-
-static bool node_is_expected(const struct placement *placement, const struct register_node *node) {
-    uint32_t storage_last = NODE_STORAGE_FIRST + placement->storage_nodes;
-    switch ((enum node_role)node->role) {
-    case ROLE_STORAGE: return node->node >= NODE_STORAGE_FIRST && node->node < storage_last;
-    case ROLE_SQL: return node->node >= NODE_SQL_FIRST && node->node < NODE_TOOL_FIRST;
-    case ROLE_META: return node->node >= NODE_META_FIRST && node->node < NODE_STORAGE_FIRST;
-    case ROLE_TOOL: return false;
-    }
-    return false;
-}
-
-/* Decides a node's registration, which gives the node a number called its incarnation. A repeated
- * request with the same nonce keeps that number (CONTROLLER-1). A new nonce gets a new incarnation,
- * which replaces the node's previous one. */
-static enum status registration_decide(struct decision *decision,
-                                       const struct register_node *request) {
-    struct placement *proposed = &decision->proposed;
-    if (!node_is_expected(proposed, request)) return STATUS_DENIED;
-    /* The node has seen a newer configuration than the controller has, so the configuration store
-     * must be an old copy. Refuse the node (R6). */
-    if (request->seen_revision > proposed->revision) return STATUS_INVALID;
-    struct meta_node *node = proposed_node(decision, request->node);
-    if (node != NULL && node->nonce == request->nonce && node->incarnation != 0) {
-        if (incarnation_is_ended(proposed, node->incarnation)) return STATUS_UNAVAILABLE;
-        if (node->is_live) return STATUS_OK;
-        node->is_live = true;
-        decision_put_node(decision, node);
-        return STATUS_OK;
-    }
-    if (node == NULL && proposed->node_count == META_NODES_STORED_MAX) return STATUS_FULL;
-    if (proposed->incarnation_last == UINT32_MAX) return STATUS_FULL;
-    if (node == NULL) node = proposed_add_node(decision, request->node);
-    if (node->role == ROLE_SQL && node->incarnation != 0)
-        decision_end_incarnation(decision, node->incarnation);
-    *node = (struct meta_node){
-        .node = request->node,
-        .role = request->role,
-        .is_live = true,
-        .incarnation = ++proposed->incarnation_last,
-        /* The node's replication group. It is 0 until all storage nodes have registered, because
-         * only then are the groups formed (PLACEMENT-6). */
-        .group = node->group,
-        .nonce = request->nonce,
-        .name = request->name,
-        .address = request->address,
-        .host = request->host,
-    };
-    decision_put_node(decision, node);
-    return STATUS_OK;
-}
-
-/* Records the last term and log position of each shard on a registering storage node. They
- * determine the primary after all replicas of a shard have restarted (R5). */
-static void member_note_stores(struct controller *controller, struct member *member,
-                               struct slice packed) {
-    if (member->stores == NULL)
-        member->stores =
-            arena_array(&controller->controller_arena, struct member_store, SHARDS_MAX);
-    struct reader reader = reader_of(packed);
-    member->store_count = 0;
-    while (reader_left(&reader) >= 14 && member->store_count < SHARDS_MAX) {
-        struct member_store *store = &member->stores[member->store_count++];
-        store->shard = reader_u16(&reader);
-        store->term = reader_u32(&reader);
-        store->position = reader_u64(&reader);
-    }
-}
-
-/* Logs that a node is refused because it has seen a newer configuration (R6). A storage daemon
- * repeats its registration every second, so the line is written once for each of its starts. */
-static void registration_log_refusal(struct controller *controller, struct member *member,
-                                     const struct register_node *request) {
-    if (member->refused_nonce == request->nonce) return;
-    member->refused_nonce = request->nonce;
-    const char *text = arena_printf(
-        controller->out->arena,
-        "node %u is refused: it has seen a newer configuration than meta.sqlite holds. That file "
-        "was probably restored from an old copy. Stop the cluster and put back the newest one.",
-        (unsigned)request->node);
-    effects_log(controller->out, LOG_LEVEL_ERROR, slice_of_text(text));
-}
-
-/* Returns the dictionary version for a REGISTERED message. */
-static uint32_t registration_version(const struct controller *controller) {
-    return dictionary_store_is_loaded(controller) ? controller->state.dictionary.version : 0;
-}
-
-void controller_confirm_registrations(struct controller *controller) {
-    const struct placement *placement = &controller->state.placement;
-    for (uint32_t i = 0; i < placement->node_count; i++) {
-        const struct meta_node *node = &placement->nodes[i];
-        const struct member *member = member_of(controller, node->node);
-        if (node->role != ROLE_SQL || !node->is_live || member == NULL || !member->is_registered)
-            continue;
-        controller_message(controller, MESSAGE_REGISTERED, node->node)->registered =
-            (struct registered){.status = STATUS_OK,
-                                .nonce = node->nonce,
-                                .node = node->node,
-                                .incarnation = node->incarnation,
-                                .revision = placement->revision,
-                                .dictionary_version = registration_version(controller)};
-    }
-}
-
-static void registration_answer(struct controller *controller,
-                                const struct pending_request *pending_request) {
-    const struct register_node *request = &pending_request->message->register_node;
-    const struct placement *placement = &controller->state.placement;
-    const struct meta_node *node = placement_node(placement, request->node);
-    struct message *answer = controller_message(controller, MESSAGE_REGISTERED, request->node);
-    answer->header.request_id = pending_request->message->header.request_id;
-    bool is_current = node != NULL && node->nonce == request->nonce;
-    answer->registered = (struct registered){
-        .status = (uint8_t)pending_request->status,
-        .nonce = request->nonce,
-        .node = request->node,
-        .incarnation = is_current ? node->incarnation : 0,
-        .revision = placement->revision,
-        .dictionary_version = registration_version(controller),
-    };
-    struct member *member = member_of(controller, request->node);
-    if (member == NULL || pending_request->status == STATUS_DENIED) return;
-    if (pending_request->status == STATUS_INVALID)
-        registration_log_refusal(controller, member, request);
-    if (is_current && !member->is_registered)
-        controller->is_decision_wanted = true; /* The node can now be chosen as a primary. */
-    member->is_registered = is_current;
-    controller_push_configuration(controller, request->node);
-    if (pending_request->status == STATUS_OK && request->role == ROLE_SQL)
-        dictionary_push_whole(controller, request->node);
-}
-
 /* ---- deciding ---- */
-
-/* Resets the in-memory state of a node that registers anew. This happens before the decision,
- * because the choice of a primary depends on the log positions that the node reports. */
-static void registration_note(struct controller *controller, const struct register_node *request) {
-    struct member *member = member_of(controller, request->node);
-    if (member == NULL) return;
-    const struct meta_node *node = placement_node(&controller->state.placement, request->node);
-    if (node != NULL && node->nonce == request->nonce && member->is_registered) return;
-    member->is_registered = false;
-    member->seen_revision = request->seen_revision;
-    member->suspect_since_us = UINT64_MAX;
-    member->learned_version = 0;
-    if (request->role == ROLE_STORAGE) member_note_stores(controller, member, request->stores);
-}
 
 static void inbox_decide(struct controller *controller, struct decision *decision,
                          enum message_kind kind) {
@@ -355,14 +204,11 @@ static void inbox_decide(struct controller *controller, struct decision *decisio
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->message->header.kind != kind) continue;
         pending_request->is_decided = true;
-        if (kind == MESSAGE_REGISTER) {
-            registration_note(controller, &pending_request->message->register_node);
-            pending_request->status =
-                registration_decide(decision, &pending_request->message->register_node);
-        } else {
+        if (kind == MESSAGE_REGISTER)
+            registration_decide(controller, decision, pending_request);
+        else
             pending_request->status =
                 placement_propose(controller, decision, pending_request->message);
-        }
     }
 }
 
@@ -435,20 +281,6 @@ static void cluster_form(struct controller *controller, struct decision *decisio
     maps_form(decision);
 }
 
-/* Registers the controller itself as a node. Each start of the process has a new nonce, and so gets
- * a new registration number (incarnation). */
-static void controller_register(struct controller *controller, struct decision *decision) {
-    const struct controller_options *options = &controller->options;
-    struct register_node request = {.node = options->node,
-                                    .role = ROLE_META,
-                                    .nonce = options->registration_nonce,
-                                    .name = options->node_name,
-                                    .address = options->node_address,
-                                    .host = options->node_host};
-    enum status status = registration_decide(decision, &request);
-    CHECK(status != STATUS_DENIED);
-}
-
 void controller_take_decision_wish(struct controller *controller) {
     controller->is_placement_due |= controller->is_decision_wanted;
     controller->dictionary_store.is_decision_due |= controller->is_decision_wanted;
@@ -463,13 +295,19 @@ static void controller_decide(struct controller *controller) {
     arena_reset(&controller->load_arena);
     decision_open(decision, &controller->state, &controller->load_arena);
     if (!decision->proposed.is_formed) cluster_form(controller, decision);
-    controller_register(controller, decision);
+    registration_decide_own(controller, decision);
     inbox_decide(controller, decision, MESSAGE_REGISTER);
     members_decide(controller, decision);
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
     dictionary_store_decide_placement(controller, decision);
-    if (!decision_finish(decision)) {
+    log_floors_decide(controller, decision);
+    bool has_write = decision_finish(decision);
+    if (controller->stop_reason != NULL) {
+        effects_stop_as(controller->out, STOP_REFUSED, controller->stop_reason);
+        return;
+    }
+    if (!has_write) {
         inbox_answer(controller);
         return;
     }
@@ -512,9 +350,11 @@ static void on_changed(struct controller *controller, const struct config_store_
     }
     machine_move(&controller->machine, LEADING);
     controller->is_decision_wanted = true;
-    controller->placement_changed_us = controller->now_us;
-    controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
-    controller_push_all(controller);
+    if (decision->is_placement_changed) { /* It is not if only log floors were written. */
+        controller->placement_changed_us = controller->now_us;
+        controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
+        controller_push_all(controller);
+    }
     if (decision->has_ended_daemon) dictionary_on_daemon_ended(controller);
     inbox_answer(controller);
 }
@@ -566,10 +406,11 @@ static void on_dictionary_use(struct controller *controller, const struct messag
 static void on_beat(struct controller *controller, const struct message *message) {
     if (message->beat.answer) {
         members_on_answer(controller, message);
+        log_floors_on_beat(controller, message);
         return;
     }
     struct message *beat = controller_message(controller, MESSAGE_BEAT, message->header.from_node);
-    beat->beat = (struct beat){message->beat.sequence, 1};
+    beat->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
 }
 
 static void on_message(struct controller *controller, const struct message *message) {
@@ -607,6 +448,7 @@ static void on_deadline(struct controller *controller) {
     }
     members_on_deadline(controller);
     if (placement_deadline(controller) <= controller->now_us) controller->is_decision_wanted = true;
+    if (log_floors_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
 }
 
 static void controller_set_deadline(struct controller *controller) {
@@ -617,6 +459,7 @@ static void controller_set_deadline(struct controller *controller) {
      * placement, so these deadlines apply only in the state LEADING. */
     if (controller->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
+        at_us = MIN(at_us, log_floors_deadline(controller));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
     at_us = MAX(at_us, controller->now_us);
@@ -631,6 +474,7 @@ void controller_step(struct controller *controller, const struct event *event,
     bool is_late =
         controller->expected_us != UINT64_MAX && event->now_us > controller->expected_us + STALL_US;
     if (is_late) members_restart_timers(controller);
+    if (is_late) controller->resumed_us = event->now_us;
     switch (event->kind) {
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(controller, event->message); break;

@@ -11,18 +11,13 @@
 #include "base/machine.h"
 #include "meta/dictionary_store.h"
 #include "meta/reachability.h"
+#include "meta/registration.h"
 #include "meta/state.h"
 
 struct controller;
 
 /* ---- membership and failure detection (membership.c) ---- */
 
-/* The end of one shard's log on a storage node, as reported when the node registered. */
-struct member_store {
-    uint16_t shard;
-    uint32_t term;
-    uint64_t position;
-};
 /* A transfer of the whole dictionary to one SQL daemon (dictionary_push.c). */
 struct transfer {
     uint64_t id;        /* 0 if no transfer is in progress. */
@@ -51,10 +46,6 @@ struct member {
     /* When the node's last message arrived, and when the last heartbeat was sent to it. */
     uint64_t heard_us, beat_us;
     uint64_t answer_us; /* A decaying maximum of the node's heartbeat round-trip times. */
-    /* The revision of the cluster configuration that the node had logged when it registered. A
-     * revision above the controller's shows that the configuration store is an old copy (R6). */
-    uint64_t seen_revision;
-    uint64_t refused_nonce; /* The last registration whose refusal was logged. */
     /* The newest DDL request from the node, and the incarnation that sent it (DICTIONARY-6). */
     uint64_t ddl_request_id;
     uint32_t ddl_incarnation;
@@ -62,8 +53,7 @@ struct member {
     /* The set of table ids of which its statements still use a definition from before that version.
      */
     struct map outdated;
-    struct member_store *stores; /* The log positions that the node reported when it registered. */
-    uint32_t store_count;
+    struct member_directory directory; /* Only for a storage node. */
     struct transfer transfer;
     struct member_reach reach;
 };
@@ -105,6 +95,8 @@ void decision_log(struct controller *controller, const struct decision *decision
 
 /* ---- primaries and in-sync sets (placement.c) ---- */
 
+/* Returns whether this incarnation is the node's present one, and is not declared dead. */
+bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation);
 /* Forms the node groups, replaces dead primaries, and balances the primaries among the nodes. */
 void placement_decide(struct controller *controller, struct decision *decision);
 /* Decides a primary's proposal to add or remove an in-sync replica, or to switch its shard to
@@ -139,7 +131,10 @@ struct pending_request {
     struct message *message; /* A copy of the REGISTER, PROPOSE or DDL message. */
     /* The request's decision is part of the write that is in flight. */
     bool is_decided;
-    enum status status;   /* The status for the reply to a REGISTER or PROPOSE. */
+    enum status status; /* The status for the reply to a REGISTER or PROPOSE. */
+    /* The reply to a storage node that gets no incarnation. `reason` may be NULL. */
+    enum node_verdict verdict;
+    const char *reason;
     struct ddl_done done; /* The reply to a DDL request. */
     uint64_t since_us;    /* When the request arrived. */
     /* Since when a schema change job has been in the way of this DDL request, or 0. */
@@ -303,6 +298,9 @@ struct controller {
     /* When to read the configuration store again, and when the next call of controller_step is
      * expected. A much later call shows that the controller has stalled. */
     uint64_t retry_at_us, expected_us;
+    uint64_t resumed_us;     /* When the controller last went on after such a stall. */
+    const char *stop_reason; /* Why the placement must not be used, or NULL. */
+    struct log_floors log_floors;
     uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
     uint64_t operation_tag; /* The tag of the store operation in flight, or 0. */
     uint64_t tag_last;

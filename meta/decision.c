@@ -109,6 +109,9 @@ void decision_put_node(struct decision *decision, const struct meta_node *node) 
     put_text(&value, node->name);
     put_text(&value, node->address);
     put_text(&value, node->host);
+    pack_u32(&value, node->recorded_incarnation);
+    pack_u64(&value, node->recorded_nonce);
+    pack_u64(&value, node->revision_max);
     decision_put(decision, key_numbered(decision, "node/%05" PRIu64, node->node),
                  buffer_slice(&value));
     decision->is_placement_changed = true;
@@ -148,6 +151,10 @@ void decision_put_map(struct decision *decision, uint32_t number) {
     buffer_append(&value, buffer_slice(&runs));
     decision_put(decision, key_numbered(decision, "map/%05" PRIu64, number), buffer_slice(&value));
     decision->is_placement_changed = true;
+}
+
+void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors) {
+    decision_put(decision, key_numbered(decision, "floor/%05" PRIu64, node), floors);
 }
 
 /* Adds a SQL daemon's registration number (incarnation) to the sorted list of those that are dead.
@@ -349,6 +356,8 @@ static void put_cluster(struct decision *decision) {
     pack_u64(&value, proposed->revision);
     pack_u64(&value, proposed->dictionary_id);
     put_u8(&value, proposed->has_dictionary);
+    pack_u64(&value, proposed->timestamp_floor);
+    pack_u32(&value, proposed->table_id_floor);
     decision_put(decision, SLICE_LITERAL("cluster"), buffer_slice(&value))->revision =
         decision->state->cluster_revision;
 }

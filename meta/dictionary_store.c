@@ -265,10 +265,11 @@ static void read_end(struct controller *controller) {
         machine_move(&store->machine, MARKING);
         controller->is_decision_wanted = true;
     } else if (controller->state.placement.has_dictionary) {
-        effects_stop(controller->out,
-                     "the system shard has no data dictionary, although meta.sqlite says that it "
-                     "had one. Its files are older than meta.sqlite or from another cluster. "
-                     "Restore all files of the cluster from the same backup.");
+        effects_stop_as(
+            controller->out, STOP_REFUSED,
+            "the system shard has no data dictionary, although meta.sqlite says that it "
+            "had one. Its files are older than meta.sqlite or from another cluster. "
+            "Restore all files of the cluster from the same backup.");
     } else {
         store->copied_count = 0;
         copy_next(controller);
@@ -288,9 +289,9 @@ static void on_dictionary_rows(struct controller *controller, const struct dicti
     buffer_append(&read->resume, rows->resume);
     if (status == STATUS_OK && !rows->has_more) status = read_apply(controller);
     if (status != STATUS_OK || pieces.failed)
-        effects_stop(controller->out,
-                     "the data dictionary is damaged, or a newer release wrote it. Run that "
-                     "release, or restore the cluster from a backup.");
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "the data dictionary is damaged, or a newer release wrote it. Run that "
+                        "release, or restore the cluster from a backup.");
     else if (!rows->has_more)
         read_end(controller);
 }
@@ -308,6 +309,9 @@ static void load_finish(struct controller *controller) {
         owner_ledger_close(&controller->state);
         owner_ledger_open(&controller->state);
     }
+    /* The system shard may have lost commits, whose tables still exist in other shards (R9). */
+    uint32_t *next_table_id = &controller->state.dictionary.next_table_id;
+    *next_table_id = MAX(*next_table_id, controller->state.placement.table_id_floor + 1);
     machine_move(&store->machine, READY);
     store->again_us = controller->now_us;
     controller->is_decision_wanted = true;
@@ -397,9 +401,9 @@ static void on_refused(struct controller *controller, enum status status) {
     } else if (status == STATUS_FULL) {
         store->again_us = controller->now_us + FULL_US;
     } else {
-        effects_stop(controller->out,
-                     "the system shard refuses an entry of the data dictionary in meta.sqlite, "
-                     "which is probably damaged. Restore the cluster from a backup.");
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "the system shard refuses an entry of the data dictionary in meta.sqlite, "
+                        "which is probably damaged. Restore the cluster from a backup.");
     }
 }
 
@@ -411,13 +415,14 @@ static void on_done(struct controller *controller, enum status status) {
     else if (status == STATUS_OLD_SCHEMA)
         claim_begin(controller);
     else if (status == STATUS_DENIED) /* DICTIONARY-STORE-4 */
-        effects_stop(controller->out,
-                     "meta.sqlite does not belong to the data dictionary in the system shard. It "
-                     "is from another cluster, or an old copy. Put back this cluster's file.");
+        effects_stop_as(
+            controller->out, STOP_REFUSED,
+            "meta.sqlite does not belong to the data dictionary in the system shard. It "
+            "is from another cluster, or an old copy. Put back this cluster's file.");
     else if (status == STATUS_OUT_OF_RANGE)
-        effects_stop(controller->out,
-                     "a later controller has written the data dictionary. Check that no second "
-                     "controller runs, and that meta.sqlite was not restored from an old copy.");
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "a later controller has written the data dictionary. Check that no second "
+                        "controller runs, and that meta.sqlite was not restored from an old copy.");
     else if (status == STATUS_FULL || status == STATUS_TOO_LARGE || status == STATUS_CORRUPT)
         on_refused(controller, status);
     else if (status != STATUS_END)

@@ -113,7 +113,7 @@ void members_on_peer(struct controller *controller, const struct peer *peer) {
 
 static void member_beat(struct controller *controller, struct member *member) {
     struct message *message = controller_message(controller, MESSAGE_BEAT, member->node);
-    message->beat = (struct beat){controller->now_us, 0};
+    message->beat = (struct beat){.sequence = controller->now_us};
     member->beat_us = controller->now_us;
 }
 

@@ -16,6 +16,7 @@ meta_sources = files(
     'job_alter.c',
     'job_begin.c',
     'job_select.c',
+    'log_floor.c',
     'membership.c',
     'decision_log.c',
     'owner.c',
@@ -23,10 +24,12 @@ meta_sources = files(
     'reachability.c',
     'rebuild.c',
     'rebuild_online.c',
+    'registration.c',
     'foreign_key.c',
     'schema_run.c',
     'state.c',
     'stored.c',
+    'verdict.c',
     'wait_list.c',
 )
 

@@ -15,6 +15,17 @@ struct json_builder;
 
 struct controller;
 
+/* Deliberate bugs that the simulator must detect. enum planted_fault describes them. */
+enum controller_fault {
+    CONTROLLER_SOUND,
+    CONTROLLER_TRUSTS_DIRECTORY,
+    CONTROLLER_IGNORES_FLOORS,
+    CONTROLLER_ADMITS_FOREIGN,
+    CONTROLLER_TRUSTS_PLACEMENT,
+    CONTROLLER_RECOVERS_FIRST,
+    CONTROLLER_REUSES_NUMBERS,
+};
+
 struct controller_options {
     uint16_t node; /* The controller's own node number. */
     struct slice node_name, node_address, node_host;
@@ -35,6 +46,7 @@ struct controller_options {
     /* Enable two more such bugs. With the first, the controller ignores the reports of unreachable
      * nodes. With the second, only the balancing of primaries ignores them (N5). */
     bool ignores_unreached, balances_to_unreached;
+    enum controller_fault fault;
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
      * long. 0 selects the default of 200 ms. */
     uint32_t failure_ms;
@@ -50,6 +62,10 @@ struct controller *controller_open(const struct controller_options *options, uin
 /* Handles one event, and appends the resulting messages, store operations and deadline to `out`. */
 void controller_step(struct controller *controller, const struct event *event, struct effects *out);
 void controller_close(struct controller *controller);
+/* Prepares an orderly exit, by storing how far the logs of all connected replicas are (N4b). Keep
+ * stepping the controller until controller_is_flushed returns true, but only for a bounded time. */
+void controller_flush(struct controller *controller, uint64_t now_us, struct effects *out);
+bool controller_is_flushed(const struct controller *controller);
 /* Adds the nodes, the shards and a summary of the dictionary to a JSON object, for status requests.
  */
 void controller_describe(const struct controller *controller, struct json_builder *json);

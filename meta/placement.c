@@ -11,10 +11,10 @@
  *   (PLACEMENT-2) When all in-sync replicas have restarted (R5), any of them that returns with its
  *       log may become the primary in `sync` mode. In `replicated` mode all must return, and the
  *       one with the highest (term, position) wins. It becomes the only in-sync replica, and the
- *       others catch up as learners. A replica with a new disk or an incomplete copy does not count
- *       as having returned.
- *   (PLACEMENT-3) A shard gets its first primary when all nodes of its group are live. They all
- *       start in sync.
+ *       others catch up as learners. A replica whose directory is empty, stale or damaged is no
+ *       candidate, and is not waited for (N4).
+ *   (PLACEMENT-3) A shard gets its first primary when all nodes of its group are live and
+ *       admitted. They all start in sync.
  *   (PLACEMENT-4) The primary proposes changes to the in-sync set, and the controller checks the
  *       term and configuration version of the proposal (R2). The controller removes replicas on its
  *       own only when it replaces a primary that is dead or unreachable.
@@ -35,8 +35,7 @@
 
 /* ---- helpers ---- */
 
-static bool replica_is_live(const struct placement *placement, uint16_t node,
-                            uint32_t incarnation) {
+bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation) {
     const struct meta_node *found = placement_node(placement, node);
     return found != NULL && found->is_live && found->incarnation == incarnation &&
            found->incarnation != 0;
@@ -111,6 +110,7 @@ static void shard_form(struct decision *decision, struct configuration_shard *sh
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         const struct meta_node *node = &proposed->nodes[i];
         if (node->role != ROLE_STORAGE || node->group != shard->group || !node->is_live) continue;
+        if (!meta_node_is_admitted(node)) continue;
         shard->replicas[shard->replica_count++] =
             (struct configuration_replica){node->node, node->incarnation};
     }
@@ -196,8 +196,8 @@ static void shard_follow_reachability(struct controller *controller, struct deci
 /* ---- restart of all in-sync replicas (PLACEMENT-2) ---- */
 
 static const struct member_store *member_store_find(const struct member *member, uint16_t shard) {
-    for (uint32_t i = 0; member != NULL && i < member->store_count; i++)
-        if (member->stores[i].shard == shard) return &member->stores[i];
+    for (uint32_t i = 0; member != NULL && i < member->directory.store_count; i++)
+        if (member->directory.stores[i].shard == shard) return &member->directory.stores[i];
     return NULL;
 }
 
@@ -217,6 +217,9 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         const struct meta_node *node = placement_node(proposed, shard->replicas[i].node);
         if (node == NULL || !node->is_live || node->incarnation == shard->replicas[i].incarnation)
             continue; /* The node has not restarted yet. */
+        enum directory_state state = verdict_state_of(controller, node);
+        back += state != DIRECTORY_UNKNOWN;
+        if (state != DIRECTORY_USABLE) continue;
         const struct member *member = member_of(controller, node->node);
         const struct member_store *store = member_store_find(member, shard->shard);
         /* A replica with an empty log has no data. */
@@ -224,13 +227,13 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         if (store == NULL && dictionary_store_knows_empty(controller, shard->shard))
             store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
-        back++;
         if (best != NULL && !store_is_higher(store, best_store)) continue;
         best = node;
         best_store = store;
     }
     bool needs_all = shard->durability == DURABILITY_REPLICATED && shard->replica_count > 1;
     if (best == NULL || (needs_all && back < shard->replica_count)) return;
+    if (!meta_node_is_admitted(best)) return; /* It is still recording its incarnation. */
     shard->replicas[0] = (struct configuration_replica){best->node, best->incarnation};
     shard->replica_count = 1;
     shard->durability = DURABILITY_SYNC;

@@ -130,6 +130,9 @@ static enum status apply_cluster(struct meta_state *state, struct reader *reader
     if (format == 1) return read_end(reader);
     placement->dictionary_id = reader_u64(reader);
     placement->has_dictionary = reader_u8(reader) != 0;
+    if (format == 2) return read_end(reader);
+    placement->timestamp_floor = reader_u64(reader);
+    placement->table_id_floor = reader_u32(reader);
     return read_end(reader);
 }
 
@@ -165,6 +168,11 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     keep_text(state, &node->name, reader_slice(reader));
     keep_text(state, &node->address, reader_slice(reader));
     keep_text(state, &node->host, reader_slice(reader));
+    node->revision_max = REVISION_ANY;
+    if (reader_left(reader) == 0) return read_end(reader); /* An older release wrote the value. */
+    node->recorded_incarnation = reader_u32(reader);
+    node->recorded_nonce = reader_u64(reader);
+    node->revision_max = reader_u64(reader);
     return read_end(reader);
 }
 
@@ -409,7 +417,14 @@ bool state_key_is_placement(struct slice key) {
     struct slice rest;
     return slice_equal(key, SLICE_LITERAL("cluster")) || slice_equal(key, SLICE_LITERAL("ended")) ||
            key_after(key, "node/", &rest) || key_after(key, "shard/", &rest) ||
-           key_after(key, "map/", &rest);
+           key_after(key, "map/", &rest) || key_after(key, "floor/", &rest);
+}
+
+bool state_key_is_floor(struct slice key, uint16_t *node_out) {
+    struct slice rest;
+    if (!key_after(key, "floor/", &rest)) return false;
+    *node_out = (uint16_t)key_number(rest);
+    return true;
 }
 
 enum status state_apply(struct meta_state *state, const struct config_store_pair *pair) {

@@ -5,13 +5,16 @@
  *     key                 value (little endian; a string has a varint length)
  *     cluster             u8 format, u8 durability, u8 replicas per shard, u16 storage nodes,
  *                         u16 unused, u32 last incarnation, u64 revision, and from format 2 on
- *                         u64 dictionary id, u8 whether the system shard has the dictionary
+ *                         u64 dictionary id, u8 whether the system shard has the dictionary,
+ *                         and from format 3 on u64 timestamp floor, u32 table id floor
  *     node/00011          u8 role, u8 live, u32 incarnation, u16 group, u64 nonce, name,
- *                         address, host
+ *                         address, host, and from format 3 on u32 recorded incarnation, u64 its
+ *                         nonce, u64 highest revision that the node can have seen
  *     shard/00001         u16 group, u32 term, u32 version, u16 primary, u32 its incarnation,
  *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..
  *     map/00000           u32 version, u16 runs, (u16 buckets, u16 shard) ..
  *     ended               u32 ended incarnation of a SQL daemon ..
+ *     floor/00011         how far the node's logs have been (meta/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
  *
@@ -51,7 +54,8 @@
 #define META_OLD_DONE_MAX     32
 #define META_JOBS_MAX         64
 #define META_MAPS             2
-#define CLUSTER_FORMAT        2
+#define CLUSTER_FORMAT        3
+#define REVISION_ANY          UINT64_MAX
 #define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
 
 struct meta_node {
@@ -65,7 +69,18 @@ struct meta_node {
     uint64_t nonce;
     struct slice name, address;
     struct slice host; /* The name of the node's host. It is a label, not a network address. */
+    /* The last incarnation that a storage node has recorded in its directory, and its nonce. */
+    uint32_t recorded_incarnation;
+    uint64_t recorded_nonce;
+    /* The highest revision that the directory can have seen, or REVISION_ANY while the node is
+     * admitted by the present controller process (REGISTRATION-2). */
+    uint64_t revision_max;
 };
+
+/* Returns whether a storage node's present incarnation may be an in-sync replica (N4a). */
+static inline bool meta_node_is_admitted(const struct meta_node *node) {
+    return node->incarnation != 0 && node->recorded_incarnation == node->incarnation;
+}
 
 /* The cluster's nodes, shards and bucket maps, which the controller sends to all nodes in
  * CONFIGURATION messages. */
@@ -78,6 +93,9 @@ struct placement {
     /* A random number that ties this placement to its dictionary in the system shard, or 0. */
     uint64_t dictionary_id;
     bool has_dictionary; /* The system shard has the whole dictionary. */
+    /* New snapshots and table ids must exceed these, which a rebuilt placement sets (R9). */
+    uint64_t timestamp_floor;
+    uint32_t table_id_floor;
     uint32_t node_count, shard_count, ended_count;
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
     struct configuration_shard *shards; /* Sorted by shard number, with capacity shard_capacity. */
@@ -161,6 +179,8 @@ void state_clear_placement(struct meta_state *state);
 void state_clear_dictionary(struct meta_state *state);
 /* Returns whether the key belongs to the placement and not to the dictionary. */
 bool state_key_is_placement(struct slice key);
+/* Returns whether the key holds the log floors of a node, which state_apply ignores. */
+bool state_key_is_floor(struct slice key, uint16_t *node_out);
 /* Applies a committed key-value pair to the in-memory state (STATE-2). An empty value deletes the
  * key. Returns STATUS_CORRUPT if the value cannot be decoded. */
 MUST_USE enum status state_apply(struct meta_state *state, const struct config_store_pair *pair);
@@ -193,6 +213,7 @@ void proposed_add_shard(struct decision *decision, const struct configuration_sh
 void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
 void decision_put_map(struct decision *decision, uint32_t number);
+void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors);
 void decision_end_incarnation(struct decision *decision, uint32_t incarnation);
 /* Raises the dictionary version and returns it. Call it before the functions below that write
  * dictionary entries, because they stamp the entries with that version. */

@@ -4,6 +4,8 @@
 
 #include "server/machines.h"
 
+#define FLUSH_US 1000000
+
 static void step_controller(void *machine, const struct event *event, struct effects *out) {
     controller_step(machine, event, out);
 }
@@ -12,7 +14,8 @@ static void describe_controller(const void *machine, struct json_builder *json) 
 }
 
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
-                                      const struct meta_options *options) {
+                                      const struct meta_options *options,
+                                      struct driven **driven_out) {
     char path[4096 + 16];
     machines_make_directory(directory);
     snprintf(path, sizeof path, "%s/meta.sqlite", directory);
@@ -39,5 +42,16 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
     struct controller *controller =
         controller_open(&controller_options, clock_monotonic_us(), driven_effects(driven));
     driven_start(driven, controller);
+    *driven_out = driven;
     return controller;
+}
+
+void machines_flush_meta(struct daemon *daemon, struct controller *controller,
+                         struct driven *driven) {
+    uint64_t now_us = clock_monotonic_us(), until_us = now_us + FLUSH_US;
+    controller_flush(controller, now_us, driven_effects(driven));
+    driven_carry_out(driven);
+    while (!controller_is_flushed(controller) && clock_monotonic_us() < until_us &&
+           driver_stop_reason(daemon->driver) == NULL)
+        driver_turn(daemon->driver, until_us);
 }

@@ -16,11 +16,16 @@ struct meta_options {
 /* Each of these opens a state machine under the daemon's driver. Its files are in `directory`,
  * which is created if it is missing. On failure, the process exits with a message. */
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
-                                      const struct meta_options *options);
+                                      const struct meta_options *options,
+                                      struct driven **driven_out);
 struct store *machines_open_store(struct daemon *daemon, const char *directory,
                                   const char *node_name, uint16_t node);
 struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_name, uint16_t node,
                                       struct driven **driven_out);
+
+/* Lets the controller store what it knows before the process exits. It waits only briefly. */
+void machines_flush_meta(struct daemon *daemon, struct controller *controller,
+                         struct driven *driven);
 
 /* Helpers of the machines_open functions. Like those, they exit the process on failure. */
 void machines_make_directory(const char *directory);

@@ -57,8 +57,10 @@ int main(int argument_count, char **arguments) {
     daemon_open(&daemon, &options, ROLE_META);
     meta.node_name = options.name;
     meta.node = (uint16_t)options.node;
-    machines_open_meta(&daemon, options.data, &meta);
+    struct driven *driven;
+    struct controller *controller = machines_open_meta(&daemon, options.data, &meta, &driven);
     int exit_status = daemon_run(&daemon, NULL, NULL);
+    if (exit_status == 0) machines_flush_meta(&daemon, controller, driven);
     setting_close(&program);
     return exit_status;
 }

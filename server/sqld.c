@@ -201,7 +201,8 @@ static void sqld_open_machines(struct sqld *sqld) {
                                       .durability = sqld->durability,
                                       .node_name = "meta1",
                                       .node = NODE_META_FIRST};
-    machines_open_meta(&sqld->daemon, sqld->options.data, &meta);
+    struct driven *driven;
+    machines_open_meta(&sqld->daemon, sqld->options.data, &meta, &driven);
     daemon_path(&sqld->daemon, "store", directory);
     machines_open_store(&sqld->daemon, directory, "store1", NODE_STORAGE_FIRST);
 }

@@ -4,14 +4,14 @@
 
 #include "base/deadline.h"
 #include "row/json/json_build.h"
-#include "storage/replica/backup.h"
 #include "storage/store_private.h"
 
-enum agent_state { AGENT_RECOVERING, AGENT_REGISTERING, AGENT_SERVING };
+enum agent_state { AGENT_RECOVERING, AGENT_REGISTERING, AGENT_RECORDING, AGENT_SERVING };
 
 static const struct machine_state states[] = {
     [AGENT_RECOVERING] = {"recovering", TO(AGENT_REGISTERING)},
-    [AGENT_REGISTERING] = {"registering", TO(AGENT_SERVING)},
+    [AGENT_REGISTERING] = {"registering", TO(AGENT_RECORDING) | TO(AGENT_SERVING)},
+    [AGENT_RECORDING] = {"recording", TO(AGENT_REGISTERING)},
     [AGENT_SERVING] = {"serving", 0},
 };
 
@@ -42,27 +42,13 @@ static struct message *agent_message(struct store *store, enum message_kind kind
 
 /* ---- registration ---- */
 
-/* Returns the end of each shard's log, packed as u16 shard, u32 term, u64 position. A replica with
- * an incomplete copy reports zeros, like one with a new disk, so that it is not chosen as primary.
- */
-static struct slice agent_describe_logs(const struct store *store, struct arena *arena) {
-    struct buffer logs = buffer_of(arena);
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        const struct shard *shard = store->shards[i];
-        bool is_incomplete = !backup_is_complete(shard);
-        uint8_t entry[14];
-        store_le16(entry, shard->id);
-        store_le32(entry + 2, is_incomplete ? 0 : shard_log_term(shard, shard->log.appended));
-        store_le64(entry + 6, is_incomplete ? 0 : shard->log.appended);
-        buffer_append(&logs, slice_of(entry, sizeof entry));
-    }
-    CHECK(logs.size == 14 * (size_t)store->shard_count);
-    return buffer_slice(&logs);
+static bool agent_may_register(const struct agent *agent) {
+    return agent->machine.state == AGENT_REGISTERING || agent->machine.state == AGENT_SERVING;
 }
 
 static void agent_register(struct store *store, struct effects *out) {
-    CHECK(store->common.is_recovered);
     struct agent *agent = &store->agent;
+    CHECK(agent_may_register(agent));
     agent->register_us = store->common.now_us + AGENT_REGISTER_US;
     struct message *message =
         agent_message(store, MESSAGE_REGISTER, store->common.options.meta_node, out);
@@ -72,52 +58,81 @@ static void agent_register(struct store *store, struct effects *out) {
                                .nonce = store->common.options.registration_nonce,
                                .name = store->common.options.node_name,
                                .address = store->common.options.node_address,
-                               .host = store->common.options.node_host,
-                               .seen_revision = agent->revision,
-                               .stores = agent_describe_logs(store, out->arena)};
+                               .host = store->common.options.node_host};
+    directory_describe(store, &message->register_node, out->arena);
 }
 
 /* Returns when to register again, or UINT64_MAX once the node has a configuration (AGENT-5). */
 static uint64_t agent_register_due_us(const struct agent *agent) {
-    bool is_complete = agent->machine.state == AGENT_SERVING && agent->revision != 0;
-    return agent->machine.state == AGENT_RECOVERING || is_complete ? UINT64_MAX
-                                                                   : agent->register_us;
+    return agent_may_register(agent) && agent->revision == 0 ? agent->register_us : UINT64_MAX;
 }
 
 void agent_begin(struct store *store, struct effects *out) {
-    CHECK(store->common.is_recovered && store->recovery == NULL);
     machine_move(&store->agent.machine, AGENT_REGISTERING);
     agent_register(store, out);
 }
 
-void agent_recover_revision(struct store *store, uint64_t revision) {
-    CHECK(store->agent.machine.state == AGENT_RECOVERING);
-    store->agent.revision = MAX(store->agent.revision, revision);
+void agent_on_log_moved(struct store *store, struct effects *out) {
+    if (store->agent.machine.state == AGENT_RECORDING && directory_is_recorded(store))
+        agent_begin(store, out);
 }
 
-static void agent_on_registered(struct store *store, const struct message *message,
-                                struct effects *out) {
-    CHECK(message->header.kind == MESSAGE_REGISTERED);
+/* Stops the daemon with the controller's reason, after the damage that recovery has found. */
+static void agent_stop(struct store *store, enum stop_kind kind, struct slice reason) {
+    struct buffer text = buffer_of(&store->common.store_arena);
+    if (store->directory.damage != NULL) buffer_printf(&text, "%s: ", store->directory.damage);
+    buffer_append(&text, reason);
+    store_stop(&store->common, kind, arena_text(text.arena, buffer_slice(&text)));
+}
+
+static void agent_wait(struct agent *agent, const struct registered *registered,
+                       struct effects *out) {
+    struct slice reason = slice_part(registered->reason, 0, sizeof agent->wait_reason - 1);
+    agent->wait_revision = MAX(agent->wait_revision, registered->revision);
+    if (reason.size == 0 || slice_equal(reason, slice_of_text(agent->wait_reason))) return;
+    memcpy(agent->wait_reason, reason.data, reason.size);
+    agent->wait_reason[reason.size] = '\0';
+    effects_log(out, LOG_LEVEL_WARNING, arena_copy(out->arena, reason));
+}
+
+/* Follows a reply that lets the daemon go on (AGENT-6). */
+static void agent_on_verdict(struct store *store, const struct registered *registered,
+                             struct effects *out) {
     struct agent *agent = &store->agent;
-    const struct registered *registered = &message->registered;
-    if (registered->nonce != store->common.options.registration_nonce) return;
-    if (registered->status != STATUS_OK) {
-        if (registered->status == STATUS_OLD_TERM || registered->status == STATUS_DENIED)
-            effects_stop(out,
-                         /* The controller also refuses a node that has seen a newer configuration
-                          * than its own (R6). */
-                         "the controller refuses to register this storage daemon. Check that "
-                         "--node is one of the cluster's storage nodes, and that --meta names the "
-                         "controller of this cluster.");
+    if (agent->machine.state != AGENT_REGISTERING) return;
+    if (store->common.incarnation == 0 && registered->incarnation != 0) {
+        store->common.incarnation = registered->incarnation;
+        agent->beat_us = store->common.now_us;
+    }
+    if (registered->verdict == VERDICT_WAIT) {
+        agent_wait(agent, registered, out);
         return;
     }
-    if (agent->machine.state != AGENT_REGISTERING) return;
-    store->common.incarnation = registered->incarnation;
-    /* Reset the known revision, so that the next configuration is accepted even if this node had
-     * already seen it before its restart. */
-    agent->revision = 0;
-    agent->beat_us = store->common.now_us;
-    machine_move(&agent->machine, AGENT_SERVING);
+    if (!store->common.is_recovered || store->common.incarnation == 0) return;
+    agent->wait_reason[0] = '\0';
+    store->common.timestamp_floor = MIN(registered->timestamp_floor, TIMESTAMP_MAX / 2);
+    if (registered->verdict == VERDICT_SERVE)
+        machine_move(&agent->machine, AGENT_SERVING);
+    else if (store->directory.identity_position == 0 &&
+             directory_record(store, registered->cluster_id, out))
+        machine_move(&agent->machine, AGENT_RECORDING);
+}
+
+static void agent_on_registered(struct store *store, const struct registered *registered,
+                                struct effects *out) {
+    if (registered->nonce != store->common.options.registration_nonce) return;
+    switch ((enum node_verdict)registered->verdict) {
+    case VERDICT_SERVE:
+    case VERDICT_RECORD:
+    case VERDICT_WAIT: agent_on_verdict(store, registered, out); return;
+    case VERDICT_REBUILD:
+        /* The reply may be a late one, if the daemon has been admitted since. */
+        if (store->directory.identity_position == 0)
+            agent_stop(store, STOP_REBUILD, registered->reason);
+        return;
+    case VERDICT_REFUSE: agent_stop(store, STOP_REFUSED, registered->reason); return;
+    case VERDICT_RESTART: agent_stop(store, STOP_RESTART, registered->reason); return;
+    }
 }
 
 /* ---- configuration ---- */
@@ -153,28 +168,14 @@ static void agent_take_peers(struct store *store) {
     agent->peer_count = count;
 }
 
-/* Logs the revision, so that the node can report it when it registers after a restart (R6). */
-static void agent_log_revision(struct store *store, struct slice bytes, struct effects *out) {
-    struct agent *agent = &store->agent;
-    if (!redo_has_room(store->common.redo)) return;
-    struct record record = {.kind = RECORD_REVISION,
-                            .shard = 0,
-                            .term = 1,
-                            .position = redo_appended_position(store->common.redo, 0) + 1,
-                            .revision = {agent->revision, bytes}};
-    struct buffer buffer = buffer_of(out->arena);
-    if (record_size(&record) > redo_record_bytes_max(store->common.redo))
-        record.revision.configuration = SLICE_EMPTY;
-    enum status status = redo_append(store->common.redo, record_append(&buffer, &record));
-    if (status != STATUS_OK) return;
-    redo_applied(store->common.redo, 0, record.position);
-    store_want_turn_end(&store->common);
-}
-
 static void agent_on_configuration(struct store *store, const struct message *message,
                                    struct effects *out) {
     CHECK(message->header.kind == MESSAGE_CONFIGURATION);
     struct agent *agent = &store->agent;
+    if (agent->wait_reason[0] != '\0' && message->configuration.revision > agent->wait_revision) {
+        agent->wait_revision = message->configuration.revision;
+        agent_register(store, out); /* the wait may be over (AGENT-6) */
+    }
     if (agent->machine.state != AGENT_SERVING)
         return; /* the controller sends it again after registration (AGENT-5) */
     if (message->configuration.revision <= agent->revision) return;
@@ -188,8 +189,9 @@ static void agent_on_configuration(struct store *store, const struct message *me
         configuration_node_find(configuration, store->common.options.node);
     if (own != NULL && own->incarnation > store->common.incarnation) {
         /* another process has replaced this one (AGENT-3) */
-        store->common.stop_reason = "a later incarnation of this node is registered. Check that no "
-                                    "second process runs with the same --node.";
+        store_stop(&store->common, STOP_REFUSED,
+                   "a later incarnation of this node is registered. Check that no second process "
+                   "runs with the same --node.");
         return;
     }
     if (own == NULL || own->incarnation < store->common.incarnation)
@@ -197,7 +199,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
     agent->configuration = configuration;
     agent->arena_used = 1 - agent->arena_used;
     agent->revision = message->configuration.revision;
-    agent_log_revision(store, message->configuration.configuration, out);
+    directory_log_configuration(store, &message->configuration, out);
     agent_take_peers(store);
     unreached_on_configuration(&agent->unreached, store->common.now_us);
     store_on_configuration(store, configuration, out);
@@ -221,14 +223,14 @@ static void agent_on_peer(struct store *store, const struct message *message, st
     struct agent *agent = &store->agent;
     bool is_meta_open =
         event->peer_state == PEER_OPEN && event->node == store->common.options.meta_node;
-    if (is_meta_open && agent->machine.state != AGENT_RECOVERING)
+    if (is_meta_open && agent_may_register(agent))
         agent_register(store, out); /* the controller may have restarted (AGENT-1) */
     struct agent_peer *peer = agent_peer_find(agent, event->node);
     bool is_it =
         peer != NULL && (event->incarnation == 0 || event->incarnation == peer->incarnation);
     if (is_it && event->peer_state == PEER_DEAD) agent_suspect(store, peer, SUSPECT_PROVED, out);
     unreached_on_peer(&agent->unreached, event, store->common.now_us);
-    store_on_peer(store, event, out);
+    if (store->common.is_recovered) store_on_peer(store, event, out);
 }
 
 /* Sends the configuration to a SQL daemon that was declared dead, because the daemon may be unable
@@ -265,7 +267,9 @@ static void agent_on_beat(struct store *store, const struct message *message, st
     agent_tell_if_ended(store, &message->header, out);
     if (message->beat.answer) return;
     struct message *answer = agent_message(store, MESSAGE_BEAT, message->header.from_node, out);
-    answer->beat = (struct beat){message->beat.sequence, 1};
+    answer->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
+    if (message->header.from_node == store->common.options.meta_node)
+        answer->beat.log_floors = directory_log_floors(store, out->arena);
 }
 
 static void agent_beat(struct store *store, struct effects *out) {
@@ -274,7 +278,8 @@ static void agent_beat(struct store *store, struct effects *out) {
     /* Heartbeats are aligned to the clock, so that the daemons of a host wake up together. */
     agent->beat_us = (store->common.now_us / AGENT_BEAT_US + 1) * AGENT_BEAT_US;
     const struct beat unasked = {.answer = 1};
-    agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out)->beat = unasked;
+    agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out)->beat =
+        (struct beat){.answer = 1, .log_floors = directory_log_floors(store, out->arena)};
     for (uint32_t i = 0; i < agent->peer_count; i++) {
         struct agent_peer *peer = &agent->peers[i];
         agent_message(store, MESSAGE_BEAT, peer->node, out)->beat = unasked;
@@ -289,7 +294,7 @@ static void agent_beat(struct store *store, struct effects *out) {
 void agent_on_message(struct store *store, const struct message *message, struct effects *out) {
     CHECK(message->header.shard == 0);
     switch (message->header.kind) {
-    case MESSAGE_REGISTERED: agent_on_registered(store, message, out); return;
+    case MESSAGE_REGISTERED: agent_on_registered(store, &message->registered, out); return;
     case MESSAGE_CONFIGURATION: agent_on_configuration(store, message, out); return;
     case MESSAGE_PEER: agent_on_peer(store, message, out); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
@@ -306,22 +311,14 @@ void agent_on_message(struct store *store, const struct message *message, struct
 }
 
 void agent_on_deadline(struct store *store, struct effects *out) {
-    CHECK(store->common.is_recovered);
     struct agent *agent = &store->agent;
     if (store->common.now_us >= agent_register_due_us(agent)) agent_register(store, out);
-    if (agent->machine.state == AGENT_SERVING && store->common.now_us >= agent->beat_us)
-        agent_beat(store, out);
+    if (store->common.now_us >= agent->beat_us) agent_beat(store, out);
     if (store->common.now_us >= agent->unreached.tick_us) agent_report_unreached(store, out);
 }
 
 uint64_t agent_deadline(const struct store *store) {
     const struct agent *agent = &store->agent;
-    switch ((enum agent_state)agent->machine.state) {
-    case AGENT_RECOVERING: return UINT64_MAX;
-    case AGENT_REGISTERING: return agent_register_due_us(agent);
-    case AGENT_SERVING:
-        return deadline_min(deadline_min(agent->beat_us, agent->unreached.tick_us),
-                            agent_register_due_us(agent));
-    }
-    UNREACHABLE();
+    return deadline_min(deadline_min(agent->beat_us, agent->unreached.tick_us),
+                        agent_register_due_us(agent));
 }

@@ -1,10 +1,10 @@
 /* storage/agent.h: a storage daemon's membership in the cluster: registration with the controller,
  * configuration updates, and heartbeats.
  *
- *     recovering -> registering -> serving
+ *     recovering -> registering -> recording -> registering -> serving
  *
- *   (AGENT-1) After recovery, the daemon registers and reports where its logs end. It repeats that
- *       every second until it is answered. It also registers whenever its connection to the
+ *   (AGENT-1) After recovery, the daemon registers and describes its directory. It repeats that
+ *       every second until it is admitted. It also registers whenever its connection to the
  *       controller reopens, so that a restarted controller learns where to send configurations. The
  *       nonce stays the same, so the controller answers with the same incarnation.
  *   (AGENT-2) The daemon accepts a configuration only if its revision is higher than the previous
@@ -17,6 +17,9 @@
  *   (AGENT-5) The daemon ignores a configuration that arrives before the REGISTERED reply. It
  *       therefore keeps registering until it has a configuration, which the controller sends after
  *       every registration.
+ *   (AGENT-6) The first reply tells the daemon to record its incarnation (DIRECTORY-1). It then
+ *       registers again, and only the second reply lets it serve. A daemon with a stale, damaged or
+ *       empty directory may have to wait instead, and asks again after each new configuration.
  */
 #ifndef STORAGE_AGENT_H
 #define STORAGE_AGENT_H
@@ -29,10 +32,11 @@
 
 struct store;
 
-#define AGENT_PEERS_MAX   (REPLICAS_MAX + 1)
-#define AGENT_BEAT_US     100000
-#define AGENT_SUSPECT_US  300000
-#define AGENT_REGISTER_US 1000000
+#define AGENT_PEERS_MAX        (REPLICAS_MAX + 1)
+#define AGENT_BEAT_US          100000
+#define AGENT_SUSPECT_US       300000
+#define AGENT_REGISTER_US      1000000
+#define AGENT_REASON_BYTES_MAX 1024
 
 struct agent_peer {
     uint16_t node;
@@ -54,17 +58,21 @@ struct agent {
     struct agent_peer peers[AGENT_PEERS_MAX];
     uint32_t peer_count;
     struct unreached_tracker unreached;
+    /* Why the controller does not admit the daemon yet, or empty, and the revision of the
+     * configuration at that time (AGENT-6). */
+    char wait_reason[AGENT_REASON_BYTES_MAX];
+    uint64_t wait_revision;
 };
 
 void agent_open(struct agent *agent, struct store *store);
 void agent_close(struct agent *agent);
-/* Starts the registration with the controller. Call it when recovery has finished. */
+/* Starts the registration with the controller. Call it when recovery has finished or failed. */
 void agent_begin(struct store *store, struct effects *out);
 /* Handles a message for the node itself, which is addressed as shard 0. */
 void agent_on_message(struct store *store, const struct message *message, struct effects *out);
 void agent_on_deadline(struct store *store, struct effects *out);
 uint64_t agent_deadline(const struct store *store);
-/* Records a configuration revision that recovery found on disk. */
-void agent_recover_revision(struct store *store, uint64_t revision);
+/* Continues the registration if the redo log has synced the new incarnation (AGENT-6). */
+void agent_on_log_moved(struct store *store, struct effects *out);
 
 #endif

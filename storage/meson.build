@@ -10,6 +10,7 @@ endforeach
 # The state machines of a shard and of a storage node use all the modules above.
 storage_lib = static_library('tessera_storage',
     'agent.c',
+    'directory.c',
     'inspect.c',
     'shard.c',
     'shard_apply.c',

@@ -113,7 +113,8 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
                             (enum durability)record->durability.durability);
         return STATUS_OK;
     case RECORD_EMPTY: return STATUS_OK;
-    case RECORD_REVISION: /* belongs to the store (shard 0), not to a shard */
+    case RECORD_IDENTITY:
+    case RECORD_REVISION: /* these belong to the store (shard 0), not to a shard */
     case RECORD_CONFIRMED:
     case RECORD_CUT:
     case RECORD_RESET:

@@ -393,6 +393,7 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_HEAD:
     case ITEM_FLOOR:
     case ITEM_TAIL:
+    case ITEM_IDENTITY:
     /* these belong to the store or to the checkpoint file */
     case ITEM_REVISION: return STATUS_CORRUPT;
     }

@@ -35,7 +35,7 @@ struct checkpoint_scan {
     struct arena scan_arena;
     struct shard_items *items; /* the scan of the current shard */
     uint32_t shard_index;
-    bool is_head_done; /* the store's own REVISION item is written */
+    bool is_head_done; /* the store's own items are written */
     bool is_open;
 };
 
@@ -85,6 +85,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store->common.checkpoint = checkpoint_open(&store->common.store_arena, &checkpoint);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
     agent_open(&store->agent, store);
+    directory_open(&store->directory, options->source);
     if (redo_shard_add(store->common.redo, 0) != STATUS_OK) UNREACHABLE();
     struct recovery_options recovery = {store->common.redo, store->common.checkpoint,
                                         options->source, store_recovery_sink(store)};
@@ -108,6 +109,7 @@ void store_close(struct store *store) {
         checkpoint_close(store->common.checkpoint);
         redo_close(store->common.redo);
         agent_close(&store->agent);
+        directory_close(&store->directory);
         memory_close(&store->common.memory);
     }
     arena_close(&arena); /* the store itself lives in this arena */
@@ -194,9 +196,7 @@ static enum status checkpoint_next(void *context, struct buffer *items, size_t b
     struct checkpoint_scan *scan = context;
     struct store *store = scan->store;
     if (!scan->is_head_done) {
-        struct item revision = {.kind = ITEM_REVISION,
-                                .revision = {store->agent.revision, SLICE_EMPTY}};
-        item_append(items, &revision);
+        directory_append_items(&store->directory, items);
         scan->is_head_done = true;
     }
     while (scan->shard_index < store->shard_count) {
@@ -242,6 +242,7 @@ static void store_drive_checkpoint(struct store *store, const struct event *even
 
 static void sink_forget(void *context) {
     struct store *store = context;
+    directory_forget(&store->directory);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         shard_forget(store->shards[i]);
         backup_forget(store->shards[i]);
@@ -252,7 +253,14 @@ static enum status sink_apply_item(void *context, uint16_t shard_id, const struc
     CHECK(!((struct store *)context)->common.is_recovered);
     struct store *store = context;
     if (item->kind == ITEM_REVISION) {
-        agent_recover_revision(store, item->revision.revision);
+        directory_take_configuration(&store->directory, item->revision.revision,
+                                     item->revision.configuration);
+        return STATUS_OK;
+    }
+    if (item->kind == ITEM_IDENTITY) {
+        const struct item_identity *own = &item->identity;
+        directory_recover_identity(store, &(struct record_identity){own->cluster_id, own->node,
+                                                                    own->incarnation, own->nonce});
         return STATUS_OK;
     }
     struct shard *shard = store_shard_take(store, shard_id);
@@ -265,7 +273,9 @@ static enum status sink_apply_record(void *context, const struct record *record,
     struct store *store = context;
     if (record->shard == 0) {
         if (record->kind == RECORD_REVISION)
-            agent_recover_revision(store, record->revision.revision);
+            directory_take_configuration(&store->directory, record->revision.revision,
+                                         record->revision.configuration);
+        if (record->kind == RECORD_IDENTITY) directory_recover_identity(store, &record->identity);
         return STATUS_OK;
     }
     struct shard *shard = store_shard_take(store, record->shard);
@@ -292,13 +302,20 @@ static void store_recovered(struct store *store, struct effects *out) {
 
 static void store_recover(struct store *store, const struct event *event, struct effects *out) {
     CHECK(store->recovery != NULL);
-    switch (recovery_step(store->recovery, event, out)) {
+    enum recovery_outcome outcome = recovery_step(store->recovery, event, out);
+    if (store->common.stop_reason != NULL) return; /* the files are foreign (DIRECTORY-2) */
+    switch (outcome) {
     case RECOVERY_RUNNING: return;
     case RECOVERY_DONE: store_recovered(store, out); return;
-    case RECOVERY_REFUSED:
+    case RECOVERY_REFUSED: store->common.stop_reason = recovery_reason(store->recovery); return;
     case RECOVERY_CORRUPT:
-        store->common.stop_reason = recovery_reason(store->recovery);
-        return; /* a store never serves from a damaged log (D3) */
+        /* A store never serves from a damaged log (D3). It registers all the same, because only the
+         * controller knows whether another replica has its rows. */
+        store->directory.damage = recovery_reason(store->recovery);
+        effects_log(out, LOG_LEVEL_ERROR, slice_of_text(store->directory.damage));
+        agent_begin(store, out);
+        effects_deadline(out, agent_deadline(store));
+        return;
     }
     UNREACHABLE();
 }
@@ -348,6 +365,7 @@ static void store_on_log_moved(struct store *store, struct effects *out) {
     if (written == store->written_lsn && synced == store->synced_lsn) return;
     store->written_lsn = written;
     store->synced_lsn = synced;
+    if (store->common.configuration == NULL) agent_on_log_moved(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *shard = store->shards[i];
         shard_log_feed(shard);
@@ -414,6 +432,17 @@ static void store_step_recovered(struct store *store, const struct event *event,
     store_set_deadline(store, out);
 }
 
+/* Steps a store whose recovery has failed. Only its agent runs. */
+static void store_step_damaged(struct store *store, const struct event *event,
+                               struct effects *out) {
+    if (event->kind == EVENT_DEADLINE) agent_on_deadline(store, out);
+    if (event->kind == EVENT_MESSAGE && event->message->header.shard == 0)
+        agent_on_message(store, event->message, out);
+    else if (event->kind == EVENT_MESSAGE)
+        store_refuse(event->message, out);
+    effects_deadline(out, agent_deadline(store));
+}
+
 void store_step(struct store *store, const struct event *event, struct effects *out) {
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
@@ -421,6 +450,8 @@ void store_step(struct store *store, const struct event *event, struct effects *
     if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
     if (store->common.is_recovered) {
         store_step_recovered(store, event, out);
+    } else if (store->directory.damage != NULL) {
+        store_step_damaged(store, event, out);
     } else if (event->kind == EVENT_MESSAGE) {
         store_refuse(event->message, out);
     } else {
@@ -428,7 +459,8 @@ void store_step(struct store *store, const struct event *event, struct effects *
         store_recover(store, event, out);
         if (store->common.is_recovered) store_set_deadline(store, out);
     }
-    if (store->common.stop_reason != NULL) effects_stop(out, store->common.stop_reason);
+    if (store->common.stop_reason != NULL)
+        effects_stop_as(out, store->common.stop_kind, store->common.stop_reason);
 }
 
 /* ---- status ---- */
@@ -493,6 +525,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_number(json, "node", store->common.options.node);
     json_add_number(json, "incarnation", store->common.incarnation);
     json_add_text(json, "state", machine_state_name(&store->agent.machine));
+    json_add_text(json, "waits_because", store->agent.wait_reason);
     json_add_number(json, "revision", store->agent.revision);
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
     json_add_number(json, "memory_bytes", store->common.options.memory_bytes);

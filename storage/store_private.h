@@ -1,9 +1,10 @@
-/* storage/store_private.h: the internal structure of a store, shared by store.c, agent.c and
- * inspect.c. */
+/* storage/store_private.h: the internal structure of a store, shared by store.c, agent.c,
+ * directory.c and inspect.c. */
 #ifndef STORAGE_STORE_PRIVATE_H
 #define STORAGE_STORE_PRIVATE_H
 
 #include "storage/agent.h"
+#include "storage/directory.h"
 #include "storage/shard.h"
 
 struct recovery;
@@ -12,6 +13,7 @@ struct checkpoint_scan;
 struct store {
     struct store_common common; /* the part of the store that its shards can see */
     struct agent agent;
+    struct directory directory;
     struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
     uint32_t shard_count;
     uint64_t written_lsn, synced_lsn; /* the redo log's progress as last reported to the shards */

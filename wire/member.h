@@ -33,21 +33,50 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 
 /* REGISTER: node -> controller, when the node starts. It requests a new incarnation number. Other
  * nodes connect to `address`. `host` names the machine, and all nodes with an empty `host` count as
- * being on one machine. `stores` describes the logs that the node found on disk, each as u16 shard,
- * u32 term, u64 position.
+ * being on one machine. seen_revision is the newest configuration that the node has accepted (R6).
+ *
+ * The other fields describe the directory of a storage node (N4):
+ *
+ *     stores                  Its logs, each as u16 shard, u32 term, u64 position.
+ *     cluster_id              The cluster that it belongs to, or 0 if it records none.
+ *     recorded_incarnation    The last incarnation that it records, and the nonce of that process.
+ *     is_damaged              Its files cannot be recovered, so `stores` is empty.
+ *     configuration           The last configuration that it holds, for `tessera recover`.
+ *     timestamp_max           The highest commit timestamp and table id in it, likewise.
  *
  * The reply is REGISTERED. A SQL daemon must not plan a statement with a dictionary that is older
  * than the reply's dictionary_version (V5). That is 0 while the controller has not loaded the
  * dictionary, and the controller repeats the reply once it has.
+ *
+ * A storage node follows `verdict`, and `reason` explains that to the operator. The snapshot
+ * counter must exceed timestamp_floor, which is 0 unless the placement was rebuilt (R9).
  */
 #define REGISTER_FIELDS(F)                                                                         \
     F(u16, node)                                                                                   \
     F(u8, role)                                                                                    \
     F(u64, nonce)                                                                                  \
-    F(bytes, name) F(bytes, address) F(bytes, host) F(u64, seen_revision) F(bytes, stores)
+    F(bytes, name)                                                                                 \
+    F(bytes, address)                                                                              \
+    F(bytes, host)                                                                                 \
+    F(u64, seen_revision) F(bytes, stores) F(u64, cluster_id) F(u32, recorded_incarnation)         \
+        F(u64, recorded_nonce) F(u8, is_damaged) F(bytes, configuration) F(u64, timestamp_max)     \
+            F(u32, table_id_max)
 #define REGISTERED_FIELDS(F)                                                                       \
     F(u8, status)                                                                                  \
-    F(u64, nonce) F(u16, node) F(u32, incarnation) F(u64, revision) F(u32, dictionary_version)
+    F(u64, nonce)                                                                                  \
+    F(u16, node)                                                                                   \
+    F(u32, incarnation)                                                                            \
+    F(u64, revision)                                                                               \
+    F(u32, dictionary_version)                                                                     \
+    F(u8, verdict) F(bytes, reason) F(u64, cluster_id) F(u64, timestamp_floor)
+enum node_verdict {
+    VERDICT_SERVE = 0,   /* Take part in the cluster. */
+    VERDICT_RECORD = 1,  /* Record the incarnation in the directory, and register again. */
+    VERDICT_WAIT = 2,    /* Leave the directory as it is, and register again later. */
+    VERDICT_REBUILD = 3, /* Set the directory's files aside, and start again without them. */
+    VERDICT_REFUSE = 4,  /* Stop until an operator has acted. */
+    VERDICT_RESTART = 5, /* Stop, and start again with the same directory. */
+};
 
 /* CONFIGURATION: controller -> every node, after each change. It carries the whole cluster
  * configuration in the encoding of wire/configuration.h. Besides the node's state machine, its
@@ -57,8 +86,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 /* BEAT: a heartbeat between any two nodes. If `answer` is 0, the receiver must reply with a BEAT
  * that has the same `sequence` and `answer` 1. An unsolicited heartbeat has `answer` 1 and
  * `sequence` 0. A storage node answers a SQL daemon that was declared dead with its CONFIGURATION
- * instead (N5). */
-#define BEAT_FIELDS(F) F(u64, sequence) F(u8, answer)
+ * instead (N5). In a storage node's heartbeat to the controller, log_floors has a u16 shard and a
+ * u64 position for each in-sync replica. Its log is confirmed and synced up to there (N4b). */
+#define BEAT_FIELDS(F) F(u64, sequence) F(u8, answer) F(bytes, log_floors)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */

@@ -18,7 +18,7 @@
  *       log. But it refuses a directory with a checkpoint of store number 1, and the guard file has
  *       the name of such a checkpoint. This version ignores that name when it lists checkpoints.
  *   (REDO-DIRECTORY-3) If the guard file exists, then so does redo.new or redo/, unless the log was
- *       deleted. The store then refuses to start instead of beginning an empty log.
+ *       deleted. No empty log is begun then. Recovery cannot list redo/, and reports damage.
  */
 #include "server/driver/redo_directory.h"
 
@@ -92,14 +92,6 @@ static void create_redo(const char *directory, struct dirent **logs, int log_cou
     path_of(directory, STAGING, staging);
     path_of(directory, GUARD, guard);
     path_of(directory, REDO_DIRECTORY, redo);
-    /* The guard file shows that this directory once had a redo log, so the log was deleted.
-     * Starting with an empty one would lose commits (REDO-DIRECTORY-3). */
-    if (log_count == 0 && file_exists(guard) && !file_exists(staging)) {
-        die("the redo log %s is missing. If it was moved, move it back, but never use an older "
-            "copy, which would lose commits. If it is lost, rebuild this node from another "
-            "replica: see docs/operating/recovery.md.",
-            redo);
-    }
     check_no_log_is_moved(directory, logs, log_count);
     if (directory_make(staging) != STATUS_OK) die_errno("cannot create %s", staging);
     directory_sync(directory);
@@ -121,6 +113,12 @@ void redo_directory_prepare(const char *directory) {
         die("cannot use the directory %s. Correct the problem in the previous line.", directory);
     int log_count = scandir(directory, &logs, is_old_log, alphasort);
     if (log_count < 0) die_errno("cannot list %s", directory);
+    /* The guard file shows that this directory once had a redo log (REDO-DIRECTORY-3). */
+    if (log_count == 0 && !file_exists(redo) && entry_exists(directory, GUARD) &&
+        !entry_exists(directory, STAGING)) {
+        free(logs);
+        return;
+    }
     if (!file_exists(redo)) create_redo(directory, logs, log_count);
     /* A log file of an older version has appeared beside redo/, and only the operator knows which
      * log is wanted (REDO-DIRECTORY-1). */

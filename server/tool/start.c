@@ -127,6 +127,10 @@ static bool start_has_supervisor(const struct start *start) {
 static enum start_outcome start_look(const struct deployment *deployment, struct start *start) {
     struct supervisor_view supervisor;
     start->serves = start->serves || deployment_node_serves(deployment, &start->node);
+    /* The controller reports that it serves before the storage nodes can show that its directory is
+     * old. It then exits for good, and they would wait for it in vain. */
+    if (start->serves && start->node.role == ROLE_META)
+        start->serves = deployment_node_pid(deployment, &start->node) != 0;
     if (start->serves) return START_SERVES;
     bool is_ours = start_has_supervisor(start);
     /* This command's supervisor exits if another one already holds the node's lock. The wait then

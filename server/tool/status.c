@@ -77,13 +77,17 @@ static void note_of_storage(struct status_report *report, struct node_state *nod
     size_t used = 0;
     uint32_t count = 0;
     struct storage_wait wait = {0};
+    const struct json *reason = json_get(json_get(node->reply, "store"), "waits_because");
     for (uint32_t i = 0; i < json_array_length(report->shards); i++)
         shard_look(report, node, &report->shards->items[i], &wait);
     for (uint32_t i = 0; i < report->count && used < sizeof names; i++)
         if (wait.is_awaited[i])
             used += (size_t)snprintf(names + used, sizeof names - used, "%s%s",
                                      count++ == 0 ? "" : " and ", report->nodes[i].name);
-    if (count > 0)
+    if (reason != NULL && reason->kind == JSON_STRING && reason->text.size > 0)
+        node_note(node, "is waiting: %.*s", (int)reason->text.size,
+                  (const char *)reason->text.data);
+    else if (count > 0)
         node_note(node, "is waiting for %s, which %s the newest rows", names,
                   count == 1 ? "has" : "have");
     else if (wait.leader != NULL)

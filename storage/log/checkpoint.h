@@ -72,6 +72,8 @@ struct json_builder;
  * REVISION log record. It belongs to the store and not to a shard, so it stands outside every pair
  * of SHARD and SHARD_END items. */
 #define ITEM_REVISION_FIELDS(F) F(u64, revision) F(bytes, configuration)
+/* An IDENTITY item repeats the store's last IDENTITY log record, and stands beside REVISION. */
+#define ITEM_IDENTITY_FIELDS(F) RECORD_IDENTITY_FIELDS(F)
 
 /* Lists each item kind as (number, NAME, member of struct item, FIELDS). The numbers are stored on
  * disk, so they must never change or be reused. */
@@ -92,7 +94,8 @@ struct json_builder;
     I(14, REVISION, revision, ITEM_REVISION_FIELDS)                                                \
     I(15, FLOOR, floor, ITEM_FLOOR_FIELDS)                                                         \
     I(16, PART, part, ITEM_PART_FIELDS)                                                            \
-    I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)
+    I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)                                          \
+    I(20, IDENTITY, identity, ITEM_IDENTITY_FIELDS)
 
 #define ITEM_ENUM(number, NAME, name, FIELDS) ITEM_##NAME = (number),
 enum item_kind { ITEM_LIST(ITEM_ENUM) };
@@ -111,6 +114,7 @@ MESSAGE_STRUCT(item_term, ITEM_TERM_FIELDS)
 MESSAGE_STRUCT(item_counter, ITEM_COUNTER_FIELDS)
 MESSAGE_STRUCT(item_named_lock, ITEM_NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(item_sequence, ITEM_SEQUENCE_FIELDS)
+MESSAGE_STRUCT(item_identity, ITEM_IDENTITY_FIELDS)
 MESSAGE_STRUCT(item_revision, ITEM_REVISION_FIELDS)
 MESSAGE_STRUCT(item_floor, ITEM_FLOOR_FIELDS)
 MESSAGE_STRUCT(item_part, ITEM_PART_FIELDS)

@@ -136,6 +136,7 @@ static bool record_is_sound(const struct record *record) {
     case RECORD_NAMED_LOCK:
     case RECORD_DURABILITY:
     case RECORD_REVISION:
+    case RECORD_IDENTITY:
     case RECORD_EMPTY:
     case RECORD_CONFIRMED:
     case RECORD_CUT:

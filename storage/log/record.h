@@ -89,6 +89,9 @@
 /* REVISION records the revision of the cluster configuration that the node serves (R6).
  * configuration is encoded as in wire/configuration.h and may be empty. */
 #define RECORD_REVISION_FIELDS(F) F(u64, revision) F(bytes, configuration)
+/* IDENTITY records whose directory this is, and the incarnation that is about to serve from it
+ * (N4). `nonce` is the registration nonce of that process. */
+#define RECORD_IDENTITY_FIELDS(F) F(u64, cluster_id) F(u16, node) F(u32, incarnation) F(u64, nonce)
 /* The body of the record kinds that carry no data. One of them, EMPTY, only occupies a position. */
 #define RECORD_NOTHING_FIELDS(F) F(u8, spare)
 /* PART holds changes of a long transaction whose COMMIT or PREPARE follows later. first_position is
@@ -131,6 +134,7 @@ enum part_state {
     R(13, EMPTY, empty, RECORD_NOTHING_FIELDS)                                                     \
     R(14, PART, part, RECORD_PART_FIELDS)                                                          \
     R(16, NAMED_LOCK, named_lock, RECORD_NAMED_LOCK_FIELDS)                                        \
+    R(20, IDENTITY, identity, RECORD_IDENTITY_FIELDS)                                              \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -153,6 +157,7 @@ MESSAGE_STRUCT(record_sequence, RECORD_SEQUENCE_FIELDS)
 MESSAGE_STRUCT(record_named_lock, RECORD_NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(record_durability, RECORD_DURABILITY_FIELDS)
 MESSAGE_STRUCT(record_revision, RECORD_REVISION_FIELDS)
+MESSAGE_STRUCT(record_identity, RECORD_IDENTITY_FIELDS)
 MESSAGE_STRUCT(record_empty, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_part, RECORD_PART_FIELDS)
 MESSAGE_STRUCT(record_confirmed, RECORD_NOTHING_FIELDS)

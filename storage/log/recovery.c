@@ -22,10 +22,8 @@
 
 #include <inttypes.h>
 
-#define DAMAGE_REMEDY "Rebuild this node from another replica: see docs/operating/recovery.md."
-
 static const struct machine_state states[] = {
-    [RECOVERY_LISTING] = {"listing", TO(RECOVERY_PROBING)},
+    [RECOVERY_LISTING] = {"listing", TO(RECOVERY_PROBING) | TO(RECOVERY_DAMAGED)},
     [RECOVERY_PROBING] = {"probing", TO(RECOVERY_LOADING)},
     [RECOVERY_LOADING] = {"loading", TO(RECOVERY_REPLAYING) | TO(RECOVERY_LOADING) |
                                          TO(RECOVERY_FINISHED) | TO(RECOVERY_REFUSING) |
@@ -77,13 +75,12 @@ void recovery_damaged(struct recovery *recovery, const char *text) {
     if (recovery->place.file_index < recovery->file_count) {
         const struct disk_file *file = &recovery->files[recovery->place.file_index].file;
         const char *kind = file->kind == DISK_LOG ? "redo" : "checkpoint";
-        recovery->reason =
-            arena_printf(recovery->arena,
-                         "%s (%s file %" PRIu64 " near byte %" PRIu64
-                         ", end of the log at LSN %" PRIu64 "). " DAMAGE_REMEDY,
-                         text, kind, file->number, recovery->place.offset, recovery->end_lsn);
+        recovery->reason = arena_printf(
+            recovery->arena,
+            "%s (%s file %" PRIu64 " near byte %" PRIu64 ", end of the log at LSN %" PRIu64 ")",
+            text, kind, file->number, recovery->place.offset, recovery->end_lsn);
     } else {
-        recovery->reason = arena_printf(recovery->arena, "%s. " DAMAGE_REMEDY, text);
+        recovery->reason = text;
     }
     machine_move(&recovery->machine, RECOVERY_DAMAGED);
     CHECK(recovery->reason != NULL);
@@ -132,6 +129,10 @@ static bool probe_next(struct recovery *recovery, struct effects *out) {
 static void on_listed(struct recovery *recovery, const struct disk_done *done,
                       struct effects *out) {
     CHECK(done->kind == DISK_LIST);
+    if (done->status != STATUS_OK) {
+        recovery_damaged(recovery, "the folder redo is missing or unreadable");
+        return;
+    }
     recovery->files = arena_array(recovery->arena, struct found_file, done->listed_count + 1);
     for (uint32_t i = 0; i < done->listed_count; i++) {
         const struct disk_listed *listed = &done->listed[i];

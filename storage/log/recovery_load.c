@@ -135,12 +135,13 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     case ITEM_COUNTER:
     case ITEM_NAMED_LOCK:
     case ITEM_SEQUENCE: status = recovery->is_in_shard ? STATUS_OK : STATUS_CORRUPT; break;
+    case ITEM_IDENTITY:
     case ITEM_REVISION: status = recovery->is_in_shard ? STATUS_CORRUPT : STATUS_OK; break;
     }
     if (status != STATUS_OK) return status;
     recovery->totals.item_count++;
-    uint16_t shard = item->kind == ITEM_REVISION ? 0 : recovery->shard;
-    return sink->apply_item(sink->context, shard, item);
+    bool is_of_store = item->kind == ITEM_REVISION || item->kind == ITEM_IDENTITY;
+    return sink->apply_item(sink->context, is_of_store ? 0 : recovery->shard, item);
 }
 
 /* Decompresses a verified checkpoint block and passes its items to the shards, through the

@@ -238,11 +238,35 @@ void backup_join(struct shard *shard, struct effects *out) {
     message->header.request_id = following->join_sent_us;
 }
 
+/* Returns whether the primary's log has another record at the position up to which this replica has
+ * confirmed its own (BACKUP-7). */
+static bool backup_has_lost_commits(const struct shard *shard, struct slice primary_history) {
+    uint64_t confirmed = shard->log.confirmed;
+    if (!backup_is_complete(shard) || !shard_log_is_history(primary_history)) return false;
+    uint32_t own_term = shard_log_term(shard, confirmed), primary_term = 0;
+    for (struct reader history = reader_of(primary_history); reader_left(&history) > 0;) {
+        uint32_t term = reader_u32(&history);
+        if (reader_u64(&history) <= confirmed) primary_term = term;
+    }
+    /* A history forgets its oldest terms, and 0 then proves nothing. */
+    return own_term != 0 && primary_term != 0 && own_term != primary_term;
+}
+
 void backup_on_joined(struct shard *shard, const struct message *message) {
     CHECK(message->header.kind == MESSAGE_JOINED);
     const struct joined *joined = &message->joined;
     struct following *following = shard->following;
     if (!backup_awaits(shard, message)) return;
+    if (backup_has_lost_commits(shard, joined->term_history)) {
+        store_stop(shard->store, STOP_REFUSED,
+                   arena_printf(&shard->store->store_arena,
+                                "this directory holds acknowledged commits of shard %u that its "
+                                "primary, node %u, lacks. The primary has probably started from an "
+                                "old copy. Nothing was overwritten. Choose which rows to keep: see "
+                                "\"Two histories\" in docs/operating/directories.md.",
+                                shard->id, message->header.from_node));
+        return;
+    }
     following->joined_us = message->header.request_id;
     backup_follow(shard, message);
     following->heard_us = shard->store->now_us;

@@ -20,6 +20,8 @@
  *   (BACKUP-6) A replica must be empty before it receives a copy. It frees its rows over several
  *       steps and resets its log on disk last. If the reply to its JOIN announces a copy while it
  *       still has data, it empties itself and joins again.
+ *   (BACKUP-7) A learner stops if the primary's log lacks a record that the learner knows to be
+ *       confirmed. Catching up would destroy the only copy of an acknowledged commit (N4b).
  */
 #ifndef STORAGE_REPLICA_BACKUP_H
 #define STORAGE_REPLICA_BACKUP_H

@@ -34,6 +34,8 @@ struct store_common {
     bool is_turn_end_wanted;
     bool is_checkpoint_wanted;
     const char *stop_reason; /* if it is set, the current step ends with a STOP effect */
+    enum stop_kind stop_kind;
+    uint64_t timestamp_floor; /* the snapshot counter must exceed this value (R9) */
 };
 
 /* Requests that shard_turn_end runs for all shards once this turn's messages are delivered. */
@@ -45,6 +47,11 @@ static inline void store_want_turn_end(struct store_common *store) {
 static inline void store_want_checkpoint(struct store_common *store) {
     store->is_checkpoint_wanted = true;
     store->is_turn_end_wanted = true;
+}
+/* Ends the process after this step. `reason` must live as long as the store. */
+static inline void store_stop(struct store_common *store, enum stop_kind kind, const char *reason) {
+    store->stop_kind = kind;
+    store->stop_reason = reason;
 }
 static inline bool store_has_fault(const struct store_common *store, enum planted_fault fault) {
     return store->options.fault == fault;

@@ -106,6 +106,7 @@ void clock_take_over(struct shard *shard, struct effects *out) {
     CHECK(!clock->is_serving);
     clock->counter = MAX(MAX(clock->reserved_below, shard->times.max_commit_timestamp + 1),
                          MAX(shard->times.max_read_timestamp + 1, (uint64_t)1));
+    clock->counter = MAX(clock->counter, shard->store->timestamp_floor + 1);
     clock->fence_count = 0;
     clock_reserve(shard, out);
 }

@@ -6,6 +6,7 @@ meta_tests = [
     'membership',
     'placement',
     'reachability',
+    'verdict',
 ]
 
 meta_world_lib = static_library('meta_world', 'meta_world.c', 'fake_store.c', dependencies: meta_dep)

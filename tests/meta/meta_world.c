@@ -20,6 +20,7 @@ static void world_carry_out(struct meta_world *world) {
     for (uint32_t i = 0; i < world->effects.count; i++) {
         const struct effect *effect = &world->effects.list[i];
         if (effect->kind == EFFECT_SEND) world_take_message(world, effect->message);
+        if (effect->kind == EFFECT_STOP) world->stopped = effect->stop_reason;
         if (effect->kind != EFFECT_LOG) continue;
         buffer_append(&world->notes, effect->log.text);
         buffer_append_byte(&world->notes, '\n');
@@ -31,6 +32,7 @@ static void world_carry_out(struct meta_world *world) {
 }
 
 static void world_step(struct meta_world *world, struct event *event) {
+    if (world->stopped != NULL) return;
     event->now_us = world->now_us;
     controller_step(world->controller, event, &world->effects);
     world_carry_out(world);
@@ -72,6 +74,7 @@ static void controller_begin(struct meta_world *world) {
     world->state_chunks = chunks_open();
     world->options.source = &world->state_chunks.source;
     world->options.registration_nonce++;
+    world->stopped = NULL;
     world->controller = controller_open(&world->options, world->now_us, &world->effects);
     world_carry_out(world);
     world_settle(world);
@@ -140,7 +143,7 @@ void meta_world_send(struct meta_world *world, const struct message *message) {
 
 void meta_world_pass(struct meta_world *world, uint64_t us) {
     uint64_t until_us = world->now_us + us;
-    while (world->deadline_us <= until_us) {
+    while (world->deadline_us <= until_us && world->stopped == NULL) {
         world->now_us = MAX(world->now_us, world->deadline_us);
         struct event event = {.kind = EVENT_DEADLINE};
         world_step(world, &event);
@@ -168,9 +171,8 @@ void meta_world_peer(struct meta_world *world, uint16_t node, enum peer_state st
     meta_world_send(world, &message);
 }
 
-uint32_t meta_world_register(struct meta_world *world, uint16_t node, uint64_t nonce,
-                             uint64_t position) {
-    meta_world_peer(world, node, PEER_OPEN);
+struct register_node meta_world_request(struct meta_world *world, uint16_t node, uint64_t nonce,
+                                        uint64_t position) {
     struct buffer stores = buffer_of(&world->kept);
     if (position > 0) {
         bool is_empty = position == META_WORLD_EMPTY;
@@ -178,21 +180,40 @@ uint32_t meta_world_register(struct meta_world *world, uint16_t node, uint64_t n
         pack_u32(&stores, is_empty ? 0 : 1);
         pack_u64(&stores, is_empty ? 0 : position);
     }
-    struct buffer name = buffer_of(&world->arena);
-    buffer_printf(&name, "n%u", node);
     bool is_sql = node >= NODE_SQL_FIRST;
-    const char *host = world->host == NULL ? "" : world->host;
-    struct message message = {.header = {.kind = MESSAGE_REGISTER, .from_node = node}};
-    message.register_node = (struct register_node){.node = node,
-                                                   .role = is_sql ? ROLE_SQL : ROLE_STORAGE,
-                                                   .nonce = nonce,
-                                                   .name = buffer_slice(&name),
-                                                   .address = SLICE_LITERAL("a"),
-                                                   .host = slice_of_text(host),
-                                                   .stores = buffer_slice(&stores)};
-    world->last[MESSAGE_REGISTERED].registered.incarnation = 0;
+    struct register_node request = {0};
+    if (!is_sql) request = world->directories[node - NODE_STORAGE_FIRST];
+    request.node = node;
+    request.role = is_sql ? ROLE_SQL : ROLE_STORAGE;
+    request.nonce = nonce;
+    request.name = slice_of_text(arena_printf(&world->kept, "n%u", node));
+    request.address = SLICE_LITERAL("a");
+    request.host = arena_copy(&world->kept, slice_of_text(world->host == NULL ? "" : world->host));
+    request.stores = buffer_slice(&stores);
+    return request;
+}
+
+const struct registered *meta_world_present(struct meta_world *world,
+                                            const struct register_node *request) {
+    struct message message = {.header = {.kind = MESSAGE_REGISTER, .from_node = request->node},
+                              .register_node = *request};
+    struct registered *answer = &world->last[MESSAGE_REGISTERED].registered;
+    *answer = (struct registered){.verdict = VERDICT_WAIT};
     meta_world_send(world, &message);
-    const struct registered *answer = &world->last[MESSAGE_REGISTERED].registered;
+    if (answer->nonce != request->nonce || answer->verdict != VERDICT_RECORD) return answer;
+    message.register_node.cluster_id = answer->cluster_id;
+    message.register_node.recorded_incarnation = answer->incarnation;
+    message.register_node.recorded_nonce = request->nonce;
+    world->directories[request->node - NODE_STORAGE_FIRST] = message.register_node;
+    meta_world_send(world, &message);
+    return answer;
+}
+
+uint32_t meta_world_register(struct meta_world *world, uint16_t node, uint64_t nonce,
+                             uint64_t position) {
+    meta_world_peer(world, node, PEER_OPEN);
+    const struct register_node request = meta_world_request(world, node, nonce, position);
+    const struct registered *answer = meta_world_present(world, &request);
     return answer->nonce == nonce && answer->status == STATUS_OK ? answer->incarnation : 0;
 }
 

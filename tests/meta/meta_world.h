@@ -25,6 +25,9 @@ struct meta_world {
     /* Whether the fixture plays the system shard, and the last request that it has answered. */
     bool serves_dictionary;
     uint64_t answered_id;
+    /* The last registration of each storage node, which has what its directory records. */
+    struct register_node directories[NODES_MAX];
+    const char *stopped; /* Why the controller has stopped, or NULL. */
 };
 
 void meta_world_open(struct meta_world *world, uint16_t storage_nodes, uint16_t replicas,
@@ -49,6 +52,12 @@ void meta_world_peer(struct meta_world *world, uint16_t node, enum peer_state st
  * end of its log, in term 1, for the group's first shard. 0 means that it has no log. */
 uint32_t meta_world_register(struct meta_world *world, uint16_t node, uint64_t nonce,
                              uint64_t position);
+/* These are the two halves of meta_world_register, between which a test can change the request. The
+ * second records the incarnation if it is told to, and returns the last reply. */
+struct register_node meta_world_request(struct meta_world *world, uint16_t node, uint64_t nonce,
+                                        uint64_t position);
+const struct registered *meta_world_present(struct meta_world *world,
+                                            const struct register_node *request);
 /* Sends a primary's proposal, and returns the status of the DECIDED reply. */
 uint8_t meta_world_propose(struct meta_world *world, enum proposal_kind kind, uint16_t node,
                            uint32_t incarnation);

@@ -66,7 +66,7 @@ Test(membership, a_suspect_that_answers_lives_and_a_silent_one_does_not) {
 static void answer_after(uint64_t us) {
     meta_world_suspect(&world, B, A, 0);
     struct message beat = {.header = {.kind = MESSAGE_BEAT, .from_node = A}};
-    beat.beat = (struct beat){world.last[MESSAGE_BEAT].beat.sequence, 1};
+    beat.beat = (struct beat){.sequence = world.last[MESSAGE_BEAT].beat.sequence, .answer = 1};
     meta_world_pass(&world, us);
     meta_world_send(&world, &beat);
 }
@@ -162,17 +162,6 @@ Test(membership, the_incarnation_of_a_dead_daemon_ends_permanently) {
     cr_assert_eq(world.configuration->ended[0], incarnation);
     cr_assert_eq(meta_world_register(&world, S, 501, 0), 0);
     cr_assert_gt(meta_world_register(&world, S, 502, 0), incarnation);
-    meta_world_close(&world);
-}
-
-Test(membership, a_store_that_is_older_than_a_node_is_refused) {
-    open_pair();
-    struct message message = {.header = {.kind = MESSAGE_REGISTER, .from_node = A}};
-    message.register_node = (struct register_node){
-        .node = A, .role = ROLE_STORAGE, .nonce = 900, .seen_revision = 1000};
-    meta_world_send(&world, &message);
-    cr_assert_eq(world.last[MESSAGE_REGISTERED].registered.status, STATUS_INVALID);
-    cr_assert(meta_world_has_noted(&world, "is refused: it has seen a newer configuration"));
     meta_world_close(&world);
 }
 

@@ -227,6 +227,7 @@ Test(placement, groups_stay_as_they_are_when_nodes_move_to_other_hosts) {
     meta_world_open(&world, 4, 2, DURABILITY_SYNC);
     for (uint16_t i = 0; i < 4; i++) meta_world_register(&world, A + i, 101 + i, 0);
     meta_world_restart(&world);
+    meta_world_pass(&world, 3000000); /* The old processes are declared dead. */
     for (uint16_t i = 0; i < 4; i++) {
         world.host = i < 2 ? "a" : "b";
         cr_assert_neq(meta_world_register(&world, A + i, 201 + i, 5), 0);

@@ -348,8 +348,9 @@ static void config_store_put(struct test_cluster *world, struct slice key, struc
     fake_store_forget(&world->store);
 }
 
-/* Gives the configuration store format 1, with the dictionary. Every value must be one piece. */
-static void config_store_make_old(struct test_cluster *world) {
+/* Puts the dictionary into the configuration store, whose every value must be one piece. Format 1
+ * has no cluster id. Format 2 keeps it, as after the first step of a conversion. */
+static void config_store_make_old(struct test_cluster *world, uint8_t format) {
     static struct inspect_row row;
     const struct fragment *pairs = test_cluster_system_fragment(world, DICTIONARY_TABLE_ID);
     for (struct slice after = SLICE_EMPTY; inspect_row_next(pairs, after, &row); after = row.key) {
@@ -360,10 +361,11 @@ static void config_store_make_old(struct test_cluster *world) {
             config_store_put(world, value_slice(&values[PAIR_NAME]),
                              value_slice(&values[PAIR_VALUE]));
     }
-    uint8_t cluster[19];
+    uint8_t cluster[28];
     memcpy(cluster, fake_store_value(&world->store, "cluster").data, sizeof cluster);
-    cluster[0] = 1;
-    config_store_put(world, SLICE_LITERAL("cluster"), slice_of(cluster, sizeof cluster));
+    cluster[0] = format;
+    cluster[27] = 0; /* The system shard does not have the dictionary. */
+    config_store_put(world, SLICE_LITERAL("cluster"), slice_of(cluster, format == 1 ? 19 : 28));
 }
 
 static void shard_drop_dictionary(struct test_cluster *world) {
@@ -397,7 +399,7 @@ Test(dictionary_store, a_conversion_survives_a_crash_at_any_message) {
         uint32_t count = messages % 10 == 0 ? 4500 : 600;
         struct test_cluster *world = world_open(&pair);
         test_cluster_kill(world, META);
-        config_store_make_old(world);
+        config_store_make_old(world, 2);
         config_store_add_objects(world, count);
         shard_drop_dictionary(world);
         test_cluster_start(world, META);
@@ -423,9 +425,9 @@ static void expect_stop(struct test_cluster *world, const char *words) {
 Test(dictionary_store, an_unconverted_copy_of_the_configuration_store_destroys_nothing) {
     struct test_cluster *world = world_open(&single);
     test_cluster_kill(world, META);
-    config_store_make_old(world);
+    config_store_make_old(world, 1);
     config_store_add_objects(world, 0);
-    expect_stop(world, "does not belong");
+    expect_stop(world, "meta.sqlite is not the one");
     cr_assert_eq(test_cluster_dictionary_count(world, "object/"), 0);
     cr_assert_eq(test_cluster_dictionary_count(world, "table/"), 1);
     cr_assert(config_store_has_dictionary(world));

@@ -74,7 +74,7 @@ def test_a_daemon_that_is_refused_logs_the_cause_and_the_remedy(cluster, tmp_pat
     run = attempt(f"{TOOL}-stored", "--data", tmp_path / "data", "--name", "extra", "--node", "99",
                   "--meta", f"unix:{cluster.data}/meta1/peer.sock", "--secret-file", f"{cluster.data}/secret")
     _, level, name, message = parse_log(run.stdout)[-1]
-    assert (run.returncode, level, name) == (3, "FATAL", "extra")
+    assert (run.returncode, level, name) == (7, "FATAL", "extra")
     assert "refuses to register" in message and "Check that --node" in message
 
 

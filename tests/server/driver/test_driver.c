@@ -44,7 +44,8 @@ static void toy_on_disk_done(struct toy *toy, const struct disk_done *done, stru
     cr_assert_eq(done->status, STATUS_OK);
     toy->written++;
     struct message request = {.header = toy->asked[done->tag]};
-    effects_answer(out, &request, MESSAGE_BEAT)->beat = (struct beat){done->tag, 1};
+    effects_answer(out, &request, MESSAGE_BEAT)->beat =
+        (struct beat){.sequence = done->tag, .answer = 1};
 }
 
 static void toy_step(void *machine, const struct event *event, struct effects *out) {

@@ -1,0 +1,261 @@
+/* verdict.c: decides whether a storage node may serve from the directory that it has (N4).
+ *
+ *     the directory                         the node
+ *     is another cluster's                  is refused
+ *     is ahead of the placement             waits, and the controller stops (R6)
+ *     is a copy of a running node's         is refused
+ *     is empty                              waits until it is in no in-sync set, and then joins
+ *     is stale or damaged                   waits until other replicas serve, and is then rebuilt
+ *     ... and no in-sync replica is intact  is refused, and `tessera recover` can go on (R9)
+ *
+ *   (VERDICT-1) A verdict on a directory is not stored. The directory stays as it is while the
+ *       node waits, so the next controller comes to the same verdict. And an operator who has
+ *       started a node with the wrong files can still put the right ones back.
+ *   (VERDICT-2) A new process at another address replaces a live one only after RIVAL_US. Its
+ *       connection has displaced that of the old process, which reconnects and registers in that
+ *       time if it still runs. A process at the same address is a restart, and does not wait.
+ *   (VERDICT-3) Files are set aside only while each of the node's shards has a live primary, and
+ *       no in-sync set names the node.
+ */
+#include "meta/controller_private.h"
+
+/* This is above the longest pause between two attempts to connect, and below the interval at which
+ * a storage node repeats its registration. */
+#define RIVAL_US 900000
+
+#define EMPTY_REMEDY                                                                               \
+    "If this daemon's directory is lost, start it with an empty one, and it copies its rows from " \
+    "another replica."
+
+/* ---- before the node has an incarnation ---- */
+
+static bool refuse(struct pending_request *pending_request, const char *reason) {
+    pending_request->verdict = VERDICT_REFUSE;
+    pending_request->reason = reason;
+    return false;
+}
+
+static bool delay(struct pending_request *pending_request, const char *reason) {
+    pending_request->verdict = VERDICT_WAIT;
+    pending_request->reason = reason;
+    return false;
+}
+
+/* Stops the controller, because a storage node has shown that the placement cannot be trusted. */
+static bool placement_refuse(struct controller *controller, struct pending_request *pending_request,
+                             const char *finding) {
+    controller->stop_reason = arena_printf(
+        &controller->controller_arena,
+        "meta.sqlite is %s the directory of node %u has seen. No rows were changed. Put back this "
+        "cluster's newest meta.sqlite and meta.sqlite-wal. If they are lost, run `tessera down` "
+        "and `tessera recover`, which rebuilds them from the storage daemons.",
+        finding, pending_request->message->register_node.node);
+    return delay(pending_request, NULL);
+}
+
+bool verdict_is_ahead(const struct placement *placement, const struct register_node *request) {
+    static const struct meta_node unknown;
+    const struct meta_node *node = placement_node(placement, request->node);
+    if (node == NULL) node = &unknown;
+    if (request->seen_revision > MIN(node->revision_max, placement->revision)) return true;
+    if (request->recorded_incarnation > node->incarnation) return true;
+    /* Another placement has given the same number to another process. */
+    if (request->recorded_incarnation == 0) return false;
+    if (request->recorded_incarnation == node->recorded_incarnation)
+        return request->recorded_nonce != node->recorded_nonce;
+    return request->recorded_incarnation == node->incarnation &&
+           request->recorded_nonce != node->nonce;
+}
+
+/* Returns whether a new process may replace the node's present one (VERDICT-2). */
+static bool rival_check(struct controller *controller, const struct meta_node *node,
+                        struct pending_request *pending_request) {
+    const struct register_node *request = &pending_request->message->register_node;
+    struct member *member = member_of(controller, node->node);
+    if (member == NULL) return true;
+    struct member_directory *directory = &member->directory;
+    if (request->nonce == node->nonce) {
+        directory->is_rival_refuted = true;
+        return true;
+    }
+    if (pending_request->message->header.from_incarnation != 0)
+        return refuse(pending_request, "a later incarnation of this node is registered. Check that "
+                                       "no second process runs with the same --node.");
+    bool is_gone = !node->is_live || member->dead_incarnation == node->incarnation;
+    bool is_same_place =
+        slice_equal(node->address, request->address) && slice_equal(node->host, request->host);
+    if (is_gone || is_same_place || node->address.size == 0) return true;
+    if (directory->rival_nonce != request->nonce) {
+        directory->rival_nonce = request->nonce;
+        directory->rival_since_us = controller->now_us;
+        directory->is_rival_refuted = false;
+    }
+    if (directory->is_rival_refuted)
+        return refuse(pending_request,
+                      arena_printf(&pending_request->pending_request_arena,
+                                   "node %u is already running at %.*s. Two daemons cannot be the "
+                                   "same node, even with copies of one directory. Stop that one "
+                                   "first if you are moving it, and otherwise delete this copy.",
+                                   node->node, (int)MIN(node->address.size, 200),
+                                   (const char *)node->address.data));
+    uint64_t since_us = MAX(directory->rival_since_us, controller->resumed_us);
+    return controller->now_us >= since_us + RIVAL_US || delay(pending_request, NULL);
+}
+
+bool verdict_check(struct controller *controller, const struct placement *placement,
+                   struct pending_request *pending_request) {
+    const struct register_node *request = &pending_request->message->register_node;
+    const struct meta_node *node = placement_node(placement, request->node);
+    enum controller_fault fault = controller->options.fault;
+    bool is_foreign = request->cluster_id != 0 && request->cluster_id != placement->dictionary_id;
+    if (is_foreign && fault == CONTROLLER_ADMITS_FOREIGN) return true;
+    if (is_foreign && !placement->has_dictionary)
+        return placement_refuse(controller, pending_request, "not the one that");
+    if (is_foreign)
+        return refuse(
+            pending_request,
+            "this directory belongs to another cluster than the controller's meta.sqlite. "
+            "Check --data and --meta, and put back whichever files were exchanged. " EMPTY_REMEDY);
+    if (fault != CONTROLLER_TRUSTS_PLACEMENT && verdict_is_ahead(placement, request)) {
+        if (node == NULL || node->revision_max != REVISION_ANY)
+            return placement_refuse(controller, pending_request, "older than the one that");
+        /* This controller has already compared the placement with the node's true directory. */
+        return refuse(pending_request,
+                      "this directory comes from a copy of the cluster that has run on its own. "
+                      "Put back this daemon's own directory. " EMPTY_REMEDY);
+    }
+    return node == NULL || rival_check(controller, node, pending_request);
+}
+
+/* ---- the state of a directory ---- */
+
+static uint64_t reported_position(const struct register_node *request, uint16_t shard) {
+    struct reader stores = reader_of(request->stores);
+    for (struct member_store store; registration_next_store(&stores, &store);)
+        if (store.shard == shard) return store.position;
+    return 0;
+}
+
+static bool directory_is_empty(const struct register_node *request) {
+    struct reader stores = reader_of(request->stores);
+    for (struct member_store store; registration_next_store(&stores, &store);)
+        if (store.position != 0) return false;
+    return request->cluster_id == 0 && request->seen_revision == 0;
+}
+
+/* Returns whether a log in the directory is shorter than it has once been (N4b). */
+static bool directory_is_short(struct controller *controller, const struct placement *placement,
+                               const struct register_node *request) {
+    if (controller->options.fault == CONTROLLER_IGNORES_FLOORS) return false;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        const struct configuration_replica *replica =
+            configuration_replica_find(shard, request->node);
+        if (replica == NULL) continue;
+        if (reported_position(request, shard->shard) < log_floor_of(controller, shard, replica))
+            return true;
+    }
+    return false;
+}
+
+enum directory_state verdict_classify(struct controller *controller,
+                                      const struct placement *placement,
+                                      const struct register_node *request) {
+    const struct meta_node *node = placement_node(placement, request->node);
+    if (request->is_damaged) return DIRECTORY_DAMAGED;
+    if (node != NULL && node->nonce == request->nonce) {
+        if (meta_node_is_admitted(node) || request->recorded_incarnation == node->incarnation)
+            return DIRECTORY_USABLE;
+        /* The evidence may have been an in-sync set that the node has left since. */
+        if (verdict_state_of(controller, node) == DIRECTORY_STALE) return DIRECTORY_STALE;
+    }
+    if (directory_is_empty(request)) return DIRECTORY_EMPTY;
+    if (controller->options.fault == CONTROLLER_TRUSTS_DIRECTORY) return DIRECTORY_USABLE;
+    if (node != NULL && request->recorded_incarnation < node->recorded_incarnation)
+        return DIRECTORY_STALE; /* N4a */
+    return directory_is_short(controller, placement, request) ? DIRECTORY_STALE : DIRECTORY_USABLE;
+}
+
+enum directory_state verdict_state_of(struct controller *controller, const struct meta_node *node) {
+    const struct member *member = node == NULL ? NULL : member_of(controller, node->node);
+    bool is_known = member != NULL && member->directory.nonce == node->nonce;
+    return is_known ? member->directory.state : DIRECTORY_UNKNOWN;
+}
+
+const char *verdict_state_text(enum directory_state state) {
+    CHECK(state >= DIRECTORY_EMPTY);
+    if (state == DIRECTORY_EMPTY) return "is empty";
+    return state == DIRECTORY_STALE ? "is an old copy" : "is damaged";
+}
+
+/* ---- after the node has an incarnation ---- */
+
+/* Returns whether every in-sync replica of the shard has come back without its data. */
+static bool shard_is_lost(struct controller *controller, const struct configuration_shard *shard) {
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        const struct meta_node *node =
+            placement_node(&controller->state.placement, shard->replicas[i].node);
+        if (verdict_state_of(controller, node) < DIRECTORY_EMPTY) return false;
+    }
+    return true;
+}
+
+static const char *shard_lost_text(struct controller *controller,
+                                   const struct configuration_shard *shard) {
+    struct buffer text = buffer_of(controller->out->arena);
+    buffer_printf(&text, "no intact replica has all commits of shard %u", shard->shard);
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        const struct meta_node *node =
+            placement_node(&controller->state.placement, shard->replicas[i].node);
+        buffer_printf(&text, "%s the directory of %.*s %s", i == 0 ? ":" : ", and",
+                      (int)node->name.size, (const char *)node->name.data,
+                      verdict_state_text(verdict_state_of(controller, node)));
+    }
+    buffer_printf(&text, ". Put the newest files back if they exist. Otherwise run `tessera down` "
+                         "and `tessera recover`, which shows what is left, or restore a backup.");
+    return arena_text(text.arena, buffer_slice(&text));
+}
+
+/* Decides about a node whose directory lacks its data (VERDICT-3). */
+static enum node_verdict verdict_without_data(struct controller *controller,
+                                              const struct meta_node *node,
+                                              const char **reason_out) {
+    const struct placement *placement = &controller->state.placement;
+    enum directory_state state = verdict_state_of(controller, node);
+    uint16_t awaited_shard = 0;
+    bool has_replicas = false;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        if (shard->group != node->group || shard->term == 0) continue;
+        bool is_in_sync = configuration_replica_find(shard, node->node) != NULL;
+        if (is_in_sync && shard_is_lost(controller, shard)) {
+            *reason_out = shard_lost_text(controller, shard);
+            return VERDICT_REFUSE;
+        }
+        has_replicas = true;
+        bool is_served = replica_is_live(placement, shard->primary, shard->primary_incarnation);
+        if (awaited_shard == 0 && (is_in_sync || (!is_served && state != DIRECTORY_EMPTY)))
+            awaited_shard = shard->shard;
+    }
+    if (awaited_shard == 0 && state == DIRECTORY_EMPTY) return VERDICT_RECORD;
+    const char *next = "The daemon sets its files aside, and copies its rows from other replicas.";
+    struct arena *arena = controller->out->arena;
+    if (!has_replicas) next = "The cluster has no other copy of it. Put back the right files.";
+    if (awaited_shard != 0)
+        next = arena_printf(arena, "The daemon is rebuilt once another replica serves shard %u.",
+                            awaited_shard);
+    *reason_out = arena_printf(arena, "the directory %s. %s", verdict_state_text(state), next);
+    if (!has_replicas) return VERDICT_REFUSE;
+    return awaited_shard != 0 ? VERDICT_WAIT : VERDICT_REBUILD;
+}
+
+enum node_verdict verdict_of(struct controller *controller, const struct meta_node *node,
+                             const char **reason_out) {
+    *reason_out = NULL;
+    if (meta_node_is_admitted(node))
+        return node->revision_max == REVISION_ANY ? VERDICT_SERVE : VERDICT_RECORD;
+    enum directory_state state = verdict_state_of(controller, node);
+    if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
+    if (state == DIRECTORY_USABLE) return VERDICT_RECORD;
+    return verdict_without_data(controller, node, reason_out);
+}
