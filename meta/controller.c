@@ -53,6 +53,7 @@ struct controller *controller_open(const struct controller_options *options, uin
     list_open(&controller->free_pending_requests);
     dictionary_open(controller);
     dictionary_store_open(controller);
+    recover_open(controller);
     machine_open(&controller->machine, states, LOADING);
     controller_read(controller);
     return controller;
@@ -62,6 +63,7 @@ void controller_close(struct controller *controller) {
     list_append(&controller->free_pending_requests, &controller->inbox);
     dictionary_close(controller);
     dictionary_store_close(controller);
+    recover_close(controller);
     LIST_EACH(link, &controller->free_pending_requests)
     arena_close(&CONTAINER_OF(link, struct pending_request, link)->pending_request_arena);
     state_close(&controller->state);
@@ -146,6 +148,8 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     machine_move(&controller->machine, LEADING);
     controller->is_decision_wanted = true;
     controller->placement_changed_us = controller->now_us;
+    recover_on_load(controller);
+    if (controller->recover.is_active) return;
     controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
     members_on_load(controller);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
@@ -183,6 +187,10 @@ void pending_request_give(struct controller *controller, struct pending_request 
 /* Queues a REGISTER or PROPOSE message. A repeated REGISTER replaces the undecided one of the same
  * node. */
 static void inbox_add(struct controller *controller, const struct message *message) {
+    if (controller->recover.is_active) {
+        if (message->header.kind == MESSAGE_REGISTER) recover_on_register(controller, message);
+        return;
+    }
     LIST_EACH(link, &controller->inbox) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         const struct message_header *header = &pending_request->message->header;
@@ -287,13 +295,7 @@ void controller_take_decision_wish(struct controller *controller) {
     controller->is_decision_wanted = false;
 }
 
-static void controller_decide(struct controller *controller) {
-    controller_take_decision_wish(controller);
-    if (controller->machine.state != LEADING || !controller->is_placement_due) return;
-    controller->is_placement_due = false;
-    struct decision *decision = &controller->decision;
-    arena_reset(&controller->load_arena);
-    decision_open(decision, &controller->state, &controller->load_arena);
+static void decision_build(struct controller *controller, struct decision *decision) {
     if (!decision->proposed.is_formed) cluster_form(controller, decision);
     registration_decide_own(controller, decision);
     inbox_decide(controller, decision, MESSAGE_REGISTER);
@@ -302,6 +304,19 @@ static void controller_decide(struct controller *controller) {
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
+}
+
+static void controller_decide(struct controller *controller) {
+    controller_take_decision_wish(controller);
+    if (controller->machine.state != LEADING || !controller->is_placement_due) return;
+    controller->is_placement_due = false;
+    struct decision *decision = &controller->decision;
+    arena_reset(&controller->load_arena);
+    decision_open(decision, &controller->state, &controller->load_arena);
+    if (controller->recover.is_active)
+        recover_decide(controller, decision);
+    else
+        decision_build(controller, decision);
     bool has_write = decision_finish(decision);
     if (controller->stop_reason != NULL) {
         effects_stop_as(controller->out, STOP_REFUSED, controller->stop_reason);
@@ -332,9 +347,9 @@ static void log_store_full(struct controller *controller, enum status status) {
 static void on_changed(struct controller *controller, const struct config_store_done *done) {
     struct decision *decision = &controller->decision;
     log_store_full(controller, done->status);
-    if (done->status != STATUS_OK) {
+    if (done->status != STATUS_OK || controller->recover.is_active) {
         /* The write may or may not have committed, or another controller has changed the store.
-         * Reload it to find out (CONTROLLER-1). */
+         * Reload it to find out (CONTROLLER-1). A rebuilt placement is always loaded afresh. */
         controller_load_again(controller);
         if (done->status == STATUS_UNAVAILABLE || done->status == STATUS_FULL)
             controller->retry_at_us = controller->now_us + RETRY_US;
@@ -532,4 +547,5 @@ void controller_describe(const struct controller *controller, struct json_builde
     json_add_text(json, "dictionary_state",
                   machine_state_name(&controller->dictionary_store.machine));
     dictionary_describe(controller, json);
+    recover_describe(controller, json);
 }

@@ -11,6 +11,7 @@
 #include "base/machine.h"
 #include "meta/dictionary_store.h"
 #include "meta/reachability.h"
+#include "meta/recover.h"
 #include "meta/registration.h"
 #include "meta/state.h"
 
@@ -301,6 +302,7 @@ struct controller {
     uint64_t resumed_us;     /* When the controller last went on after such a stall. */
     const char *stop_reason; /* Why the placement must not be used, or NULL. */
     struct log_floors log_floors;
+    struct recover recover;
     uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
     uint64_t operation_tag; /* The tag of the store operation in flight, or 0. */
     uint64_t tag_last;

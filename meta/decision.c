@@ -157,6 +157,22 @@ void decision_put_floors(struct decision *decision, uint16_t node, struct slice 
     decision_put(decision, key_numbered(decision, "floor/%05" PRIu64, node), floors);
 }
 
+void decision_clear_placement(struct decision *decision) {
+    struct placement *proposed = &decision->proposed;
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        uint16_t node = proposed->nodes[i].node;
+        decision_put(decision, key_numbered(decision, "node/%05" PRIu64, node), SLICE_EMPTY);
+        decision_put_floors(decision, node, SLICE_EMPTY);
+    }
+    for (uint32_t i = 0; i < proposed->shard_count; i++)
+        decision_put(decision,
+                     key_numbered(decision, "shard/%05" PRIu64, proposed->shards[i].shard),
+                     SLICE_EMPTY);
+    proposed->node_count = proposed->shard_count = 0;
+    proposed->shard_capacity = SHARDS_TOTAL_MAX;
+    proposed->shards = arena_array(decision->arena, struct configuration_shard, SHARDS_TOTAL_MAX);
+}
+
 /* Adds a SQL daemon's registration number (incarnation) to the sorted list of those that are dead.
  * When the list is full, the oldest is dropped, on the assumption that no shard still has any state
  * of it. */

@@ -83,7 +83,8 @@ enum status log_floors_on_load(struct controller *controller,
 
 uint64_t log_floors_deadline(const struct controller *controller) {
     const struct log_floors *floors = &controller->log_floors;
-    return floors->are_unstored ? floors->store_at_us : UINT64_MAX;
+    return floors->are_unstored && !controller->recover.is_active ? floors->store_at_us
+                                                                  : UINT64_MAX;
 }
 
 void log_floors_decide(struct controller *controller, struct decision *decision) {
@@ -108,6 +109,7 @@ void log_floors_decide(struct controller *controller, struct decision *decision)
 void log_floors_forget(struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count; i++)
         controller->members[i].directory.floor_count = 0;
+    controller->log_floors.are_unstored = false;
 }
 
 uint64_t log_floor_of(struct controller *controller, const struct configuration_shard *shard,
@@ -145,5 +147,5 @@ bool controller_is_flushed(const struct controller *controller) {
         const struct member *member = &controller->members[i];
         if (member->directory.owes_floors && member->is_connected) return false;
     }
-    return !controller->log_floors.are_unstored && controller->operation_tag == 0;
+    return log_floors_deadline(controller) == UINT64_MAX && controller->operation_tag == 0;
 }

@@ -24,6 +24,8 @@ meta_sources = files(
     'reachability.c',
     'rebuild.c',
     'rebuild_online.c',
+    'recover.c',
+    'recover_plan.c',
     'registration.c',
     'foreign_key.c',
     'schema_run.c',

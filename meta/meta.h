@@ -53,6 +53,13 @@ struct controller_options {
     /* The size of the parts in which the dictionary is sent to a SQL daemon. Tests set it, and 0
      * selects the default. */
     uint32_t dictionary_part_bytes;
+    /* Starts the controller to rebuild the placement (R9). It only makes a plan, unless that plan
+     * has the id recover_plan_id. */
+    bool is_recovering;
+    uint32_t recover_plan_id;
+    /* A number that grows with the wall clock, faster than terms and incarnations do on average. A
+     * rebuilt placement continues them from here at least (RECOVER-2). */
+    uint32_t recover_clock;
 };
 
 /* Creates a controller, which starts by reading the configuration store through `out`. The options
@@ -69,6 +76,23 @@ bool controller_is_flushed(const struct controller *controller);
 /* Adds the nodes, the shards and a summary of the dictionary to a JSON object, for status requests.
  */
 void controller_describe(const struct controller *controller, struct json_builder *json);
+
+enum recover_state {
+    RECOVER_IMPOSSIBLE, /* The directories that have been reported so far are not enough. */
+    RECOVER_NEEDLESS,   /* The cluster can start as it is. */
+    RECOVER_LOSSLESS,   /* The plan keeps every acknowledged commit. */
+    RECOVER_LOSSY,      /* The plan may lose acknowledged commits. */
+    RECOVER_DONE,       /* The plan was confirmed and carried out. */
+};
+struct recover_plan {
+    enum recover_state state;
+    uint32_t id;           /* Identifies the plan, or is 0 before there is one. */
+    uint32_t report_count; /* The storage nodes whose directories it is based on. */
+    struct slice text;     /* Whole lines for the operator. */
+};
+/* Returns the present plan of a controller that was opened with is_recovering. It is valid until
+ * the next step. */
+const struct recover_plan *controller_recover_plan(const struct controller *controller);
 
 /* What a schema change job is waiting for. */
 enum job_stage {

@@ -201,10 +201,6 @@ static const struct member_store *member_store_find(const struct member *member,
     return NULL;
 }
 
-static bool store_is_higher(const struct member_store *a, const struct member_store *b) {
-    return a->term != b->term ? a->term > b->term : a->position > b->position;
-}
-
 /* Chooses a primary from the in-sync replicas that have restarted, if enough of them are back. */
 static void shard_restart(struct controller *controller, struct decision *decision,
                           struct configuration_shard *shard) {
@@ -227,7 +223,7 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         if (store == NULL && dictionary_store_knows_empty(controller, shard->shard))
             store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
-        if (best != NULL && !store_is_higher(store, best_store)) continue;
+        if (best != NULL && !member_store_is_higher(store, best_store)) continue;
         best = node;
         best_store = store;
     }
@@ -312,6 +308,7 @@ void placement_decide(struct controller *controller, struct decision *decision) 
 }
 
 uint64_t placement_deadline(const struct controller *controller) {
+    if (controller->recover.is_active) return UINT64_MAX;
     uint64_t quiet_us = MAX(controller->placement_changed_us, controller->balance_tried_us);
     uint64_t at_us = controller->is_unbalanced ? quiet_us + BALANCE_US : UINT64_MAX;
     const struct reachability *reachability = &controller->reachability;

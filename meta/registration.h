@@ -3,7 +3,6 @@
  *     registration.c   gives each starting process an incarnation, and answers it
  *     verdict.c        decides whether a storage node may serve from its directory
  *     log_floor.c      remembers how far each replica's log has been
- *     recover.c        rebuilds the placement from the directories (R9)
  */
 #ifndef META_REGISTRATION_H
 #define META_REGISTRATION_H
@@ -30,6 +29,10 @@ struct member_store {
     uint32_t term;
     uint64_t position;
 };
+static inline bool member_store_is_higher(const struct member_store *a,
+                                          const struct member_store *b) {
+    return a->term != b->term ? a->term > b->term : a->position > b->position;
+}
 /* A position up to which that incarnation of a replica had confirmed and synced its log. */
 struct log_floor {
     uint16_t shard;

@@ -213,6 +213,9 @@ void proposed_add_shard(struct decision *decision, const struct configuration_sh
 void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
 void decision_put_map(struct decision *decision, uint32_t number);
+/* Removes all nodes, shards and log floors from the proposed placement and from the store. The
+ * caller must reload the store afterwards, because state_apply cannot remove them. */
+void decision_clear_placement(struct decision *decision);
 void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors);
 void decision_end_incarnation(struct decision *decision, uint32_t incarnation);
 /* Raises the dictionary version and returns it. Call it before the functions below that write

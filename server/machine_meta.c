@@ -1,16 +1,36 @@
 /* machine_meta.c: runs the controller under the driver, with its SQLite configuration store and a
  * random seed from the operating system. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 #include "server/machines.h"
 
-#define FLUSH_US 1000000
+#define FLUSH_US       1000000
+#define CLOCK_ORIGIN_S 1735689600 /* 2025-01-01, from which recover_clock counts seconds. */
 
 static void step_controller(void *machine, const struct event *event, struct effects *out) {
     controller_step(machine, event, out);
 }
 static void describe_controller(const void *machine, struct json_builder *json) {
     controller_describe(machine, json);
+}
+
+/* Reads and removes the request for a recovery, if the directory has one (RECOVER_FILE). */
+static void recover_request_take(const char *directory, struct controller_options *options) {
+    char path[4096 + 16];
+    struct slice text;
+    snprintf(path, sizeof path, "%s/" RECOVER_FILE, directory);
+    enum status status = file_read_owned(path, 32, &text);
+    if (status == STATUS_NOT_FOUND) return;
+    if (status != STATUS_OK) die("cannot read %s: %s", path, file_status_text(status));
+    uint64_t now_s = MAX(clock_wall_us() / 1000000, (uint64_t)CLOCK_ORIGIN_S);
+    options->is_recovering = true;
+    options->recover_plan_id = (uint32_t)strtoul((const char *)text.data, NULL, 10);
+    options->recover_clock = (uint32_t)MIN(now_s - CLOCK_ORIGIN_S, (uint64_t)INT32_MAX);
+    free((void *)(uintptr_t)text.data);
+    if (unlink(path) != 0) die_errno("cannot remove %s", path);
+    log_warning("starting a recovery, in which no daemon serves until a plan is confirmed");
 }
 
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
@@ -26,7 +46,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
                                                      .describe = describe_controller,
                                                      .store_path = path,
                                                  });
-    const struct controller_options controller_options = {
+    struct controller_options controller_options = {
         .node = options->node,
         .node_name = slice_of_text(options->node_name),
         .node_address = daemon_address(daemon),
@@ -39,6 +59,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .shards_per_group = (uint16_t)options->shards_per_group,
         .durability = (enum durability)options->durability,
     };
+    recover_request_take(directory, &controller_options);
     struct controller *controller =
         controller_open(&controller_options, clock_monotonic_us(), driven_effects(driven));
     driven_start(driven, controller);

@@ -24,6 +24,7 @@ static const char usage[] =
     "  resume      Continue a paused daemon.\n"
     "  pid         Print a daemon's process id.\n"
     "  reset-root  Give root@localhost a new password, and unlock or recreate the account.\n"
+    "  recover     Repair a cluster whose controller or a needed replica has lost its files.\n"
     "  supervise   Run one daemon, and restart it whenever it exits.\n"
     "  demo        Kill a node of a temporary cluster under load, and check that nothing is lost.\n"
     "\n"
@@ -34,21 +35,14 @@ static const struct {
     const char *name;
     int (*run)(int argument_count, char **arguments);
 } commands[] = {
-    {"up", tool_up},
-    {"plan", tool_plan},
-    {"down", tool_down},
-    {"status", tool_status},
-    {"sql", tool_sql},
-    {"logs", tool_logs},
-    {"restart", tool_restart},
-    {"start", tool_start},
-    {"stop", tool_node},
-    {"kill", tool_node},
-    {"pause", tool_node},
-    {"resume", tool_node},
-    {"pid", tool_node},
-    {"reset-root", tool_reset_root},
-    {"supervise", tool_supervise},
+    {"up", tool_up},           {"plan", tool_plan},
+    {"down", tool_down},       {"status", tool_status},
+    {"sql", tool_sql},         {"logs", tool_logs},
+    {"restart", tool_restart}, {"start", tool_start},
+    {"stop", tool_node},       {"kill", tool_node},
+    {"pause", tool_node},      {"resume", tool_node},
+    {"pid", tool_node},        {"reset-root", tool_reset_root},
+    {"recover", tool_recover}, {"supervise", tool_supervise},
     {"demo", tool_demo},
 };
 

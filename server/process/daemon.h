@@ -10,6 +10,11 @@
 /* The text that a daemon writes to its pid file once it is ready to serve. */
 #define DAEMON_SERVES "serves"
 
+/* If the controller finds this file in its directory, it removes the file and starts to rebuild the
+ * placement (R9). The file is empty, or holds the id of the plan that the operator has
+ * confirmed. */
+#define RECOVER_FILE "recover"
+
 #define DAEMON_DURABILITY_HELP                                                                     \
     "sync (default): acknowledge a commit after fdatasync on every in-sync replica. replicated: "  \
     "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \

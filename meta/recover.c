@@ -1,0 +1,221 @@
+/* recover.c: rebuilds the placement from the directories of the storage nodes (R9).
+ *
+ *     storage nodes register -> plan -> the operator confirms its id -> one write -> normal work
+ *
+ * The new placement has no primaries. Each shard's only in-sync replica is the one that the plan
+ * has chosen, so the usual restart (R5) does the rest.
+ *
+ *   (RECOVER-1) Until that write, the controller changes nothing and gives out no incarnation. A
+ *       storage node that already has one must restart, so that no log grows during the survey.
+ *   (RECOVER-2) The lost placement may have given out numbers that no directory has seen. Terms,
+ *       incarnations and revisions therefore continue NUMBER_GAP above the highest known one, and
+ *       at least at a value from the clock. The clock separates two recoveries that start from
+ *       the same directories.
+ *   (RECOVER-3) Every SQL daemon's incarnation ends, including the next SQL_NODES_MAX numbers that
+ *       no directory knows. The shards then resolve the transactions that those daemons left open.
+ *   (RECOVER-4) Any directory of a node that the plan does without is stale from then on (N4a).
+ */
+#include "meta/controller_private.h"
+#include "row/json/json_build.h"
+
+#define NUMBER_GAP 65536
+/* The reported timestamps leave out the records that a replica has not applied yet. */
+#define TIMESTAMP_GAP ((uint64_t)1 << 32)
+#define TABLE_ID_GAP  4096
+
+void recover_open(struct controller *controller) {
+    controller->recover.is_active = controller->options.is_recovering;
+    controller->recover.plan.state = RECOVER_IMPOSSIBLE;
+    arena_open(&controller->recover.plan_arena, controller->options.source, 0);
+}
+
+static void reports_release(struct controller *controller, struct list *to) {
+    struct pending_request **reports = controller->recover.reports;
+    for (uint32_t i = 0; i < NODES_MAX; i++) {
+        if (reports[i] != NULL) list_push_last(to, &reports[i]->link);
+        reports[i] = NULL;
+    }
+}
+
+void recover_close(struct controller *controller) {
+    reports_release(controller, &controller->free_pending_requests);
+    arena_close(&controller->recover.plan_arena);
+}
+
+void recover_on_register(struct controller *controller, const struct message *message) {
+    const struct register_node *request = &message->register_node;
+    uint32_t index = (uint32_t)request->node - NODE_STORAGE_FIRST;
+    if (request->role != ROLE_STORAGE || index >= NODES_MAX) return;
+    if (message->header.from_incarnation != 0) { /* RECOVER-1 */
+        controller_message(controller, MESSAGE_REGISTERED, request->node)->registered =
+            (struct registered){
+                .status = STATUS_INVALID,
+                .nonce = request->nonce,
+                .verdict = VERDICT_RESTART,
+                .reason = SLICE_LITERAL("the controller is rebuilding the placement, for which "
+                                        "this daemon must start again")};
+        return;
+    }
+    struct pending_request **report = &controller->recover.reports[index];
+    if (*report != NULL) pending_request_give(controller, *report);
+    *report = pending_request_take(controller, message);
+    controller->is_decision_wanted = true;
+}
+
+void recover_on_load(struct controller *controller) {
+    struct recover *recover = &controller->recover;
+    const struct meta_node *own =
+        placement_node(&controller->state.placement, controller->options.node);
+    if (!recover->is_active || own == NULL || own->nonce != controller->options.registration_nonce)
+        return;
+    recover->is_active = false;
+    recover->plan.state = RECOVER_DONE;
+    log_floors_forget(controller);
+    reports_release(controller, &controller->inbox);
+    effects_log(controller->out, LOG_LEVEL_WARNING,
+                SLICE_LITERAL("the placement was rebuilt according to the confirmed plan"));
+}
+
+/* ---- the new placement ---- */
+
+/* Returns a number that has never been used, given the highest known one (RECOVER-2). */
+static uint64_t number_after(const struct controller *controller, uint64_t known) {
+    if (controller->options.fault == CONTROLLER_REUSES_NUMBERS) return known;
+    return MAX(known + NUMBER_GAP, controller->options.recover_clock);
+}
+
+static bool node_is_chosen(const struct survey *survey, uint16_t node) {
+    for (uint32_t i = 0; i < survey->shape->shard_count; i++)
+        if (survey->chosen[i] == node) return true;
+    return false;
+}
+
+static void storage_rebuild(struct decision *decision, const struct survey *survey,
+                            struct meta_node *node) {
+    struct placement *proposed = &decision->proposed;
+    const struct survey_node *found = &survey->nodes[node->node - NODE_STORAGE_FIRST];
+    proposed->storage_nodes = (uint16_t)(node->node - NODE_STORAGE_FIRST + 1);
+    node->revision_max = proposed->revision;
+    if (found->flaw != NULL && !node_is_chosen(survey, node->node)) {
+        node->incarnation = node->recorded_incarnation = proposed->incarnation_last; /* RECOVER-4 */
+        return;
+    }
+    node->incarnation = node->recorded_incarnation = found->report->recorded_incarnation;
+    node->nonce = node->recorded_nonce = found->report->recorded_nonce;
+}
+
+static void nodes_rebuild(struct decision *decision, const struct survey *survey) {
+    const struct cluster_configuration *shape = survey->shape;
+    struct placement *proposed = &decision->proposed;
+    proposed->ended_count = shape->ended_count;
+    for (uint32_t i = 0; i < shape->ended_count; i++) proposed->ended[i] = shape->ended[i];
+    for (uint32_t i = 0; i < shape->node_count; i++) {
+        const struct configuration_node *known = &shape->nodes[i];
+        if (known->role == ROLE_SQL) decision_end_incarnation(decision, known->incarnation);
+        if ((uint32_t)known->node - NODE_STORAGE_FIRST >= NODES_MAX) continue;
+        struct meta_node *node = proposed_add_node(decision, known->node);
+        node->role = ROLE_STORAGE;
+        node->group = known->group;
+        node->name = known->name;
+        storage_rebuild(decision, survey, node);
+        decision_put_node(decision, node);
+    }
+    /* RECOVER-3 */
+    uint32_t last = MIN(survey->incarnation_max + SQL_NODES_MAX, proposed->incarnation_last);
+    for (uint32_t unseen = survey->incarnation_max + 1; unseen <= last; unseen++)
+        decision_end_incarnation(decision, unseen);
+}
+
+static void shards_rebuild(struct decision *decision, const struct survey *survey, uint32_t term) {
+    for (uint32_t i = 0; i < survey->shape->shard_count; i++) {
+        const struct meta_node *node = proposed_node(decision, survey->chosen[i]);
+        const struct configuration_shard shard = {.shard = survey->shape->shards[i].shard,
+                                                  .group = survey->shape->shards[i].group,
+                                                  .term = term,
+                                                  .version = 1,
+                                                  .durability = DURABILITY_SYNC,
+                                                  .replica_count = 1,
+                                                  .replicas = {{node->node, node->incarnation}}};
+        proposed_add_shard(decision, &shard);
+        decision_put_shard(decision, &shard);
+    }
+    for (uint32_t i = 0; i < META_MAPS; i++) {
+        decision->proposed.maps[i] = survey->shape->maps[i];
+        decision_put_map(decision, i);
+    }
+}
+
+static void placement_rebuild(struct controller *controller, struct decision *decision,
+                              const struct survey *survey) {
+    struct placement *proposed = &decision->proposed;
+    uint64_t term = number_after(controller, survey->term_max);
+    uint64_t incarnation = number_after(controller, survey->incarnation_max);
+    if (MAX(term, incarnation) > UINT32_MAX - NUMBER_GAP) {
+        controller->stop_reason = "the cluster has used up its terms or incarnations, so it cannot "
+                                  "be recovered. Restore a dump into a new cluster.";
+        return;
+    }
+    decision_clear_placement(decision);
+    proposed->is_formed = true;
+    proposed->durability = survey->shape->durability;
+    proposed->replicas_wanted = survey->shape->replicas_wanted;
+    proposed->incarnation_last = (uint32_t)incarnation;
+    proposed->revision = number_after(controller, survey->revision_max);
+    /* Without this mark, a system shard that lacks the dictionary would get an empty one. */
+    proposed->has_dictionary |= !survey->is_placement_current;
+    proposed->dictionary_id = survey->cluster_id;
+    /* If the system shard has lost commits, the other shards may be ahead of its counters. */
+    proposed->timestamp_floor = survey->timestamp_max + TIMESTAMP_GAP;
+    proposed->table_id_floor =
+        survey->table_id_max + (controller->recover.plan.state == RECOVER_LOSSY ? TABLE_ID_GAP : 0);
+    nodes_rebuild(decision, survey);
+    shards_rebuild(decision, survey, (uint32_t)term);
+    registration_decide_own(controller, decision);
+}
+
+/* ---- the plan ---- */
+
+static bool plan_can_be_confirmed(const struct recover_plan *plan) {
+    return plan->state == RECOVER_LOSSLESS || plan->state == RECOVER_LOSSY;
+}
+
+static void plan_log(struct controller *controller, const struct recover_plan *plan) {
+    struct arena *arena = controller->out->arena;
+    const char *head = plan_can_be_confirmed(plan)
+                           ? arena_printf(arena, "the recovery plan has the id %u:", plan->id)
+                           : "there is nothing to recover so far:";
+    effects_log(controller->out, LOG_LEVEL_INFO, slice_of_text(head));
+    for (struct slice rest = arena_copy(arena, plan->text); rest.size > 0;) {
+        size_t size = (size_t)((const uint8_t *)memchr(rest.data, '\n', rest.size) - rest.data);
+        effects_log(controller->out, LOG_LEVEL_INFO, slice_part(rest, 0, size));
+        rest = slice_part(rest, size + 1, rest.size);
+    }
+}
+
+void recover_decide(struct controller *controller, struct decision *decision) {
+    struct recover *recover = &controller->recover;
+    struct survey *survey = arena_new(decision->arena, struct survey);
+    struct recover_plan plan;
+    recover_plan_make(controller, decision->arena, survey, &plan);
+    if (plan.id != recover->plan.id && plan.report_count > 0) plan_log(controller, &plan);
+    arena_reset(&recover->plan_arena);
+    recover->plan = plan;
+    recover->plan.text = arena_copy(&recover->plan_arena, plan.text);
+    if (plan_can_be_confirmed(&plan) && plan.id == controller->options.recover_plan_id)
+        placement_rebuild(controller, decision, survey);
+}
+
+const struct recover_plan *controller_recover_plan(const struct controller *controller) {
+    return &controller->recover.plan;
+}
+
+void recover_describe(const struct controller *controller, struct json_builder *json) {
+    const struct recover *recover = &controller->recover;
+    if (!controller->options.is_recovering) return;
+    struct json_builder plan = json_build_object(json->arena);
+    json_add_number(&plan, "state", recover->plan.state);
+    json_add_number(&plan, "id", recover->plan.id);
+    json_add_number(&plan, "report_count", recover->plan.report_count);
+    json_add_slice(&plan, "text", recover->plan.text);
+    json_add(json, "recover", &plan.value);
+}

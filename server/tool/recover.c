@@ -1,0 +1,246 @@
+/* tool/recover.c: `tessera recover`, which repairs the loss of the placement or a replica (R9).
+ *
+ *     start the controller and the storage daemons -> print the plan -> ask
+ *         -> restart the controller with the plan's id -> stop everything
+ *
+ * The controller makes the plan (meta/recover.c). This command passes its requests in a file of the
+ * controller's directory, which the controller removes when it starts (RECOVER_FILE). The cluster
+ * is down before and after the command, whatever its outcome.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "meta/meta.h"
+#include "row/json/json_build.h"
+#include "server/process/daemon.h"
+#include "server/tool/start.h"
+#include "server/tool/status_request.h"
+#include "server/tool/supervisor.h"
+#include "server/tool/tool.h"
+
+#define LOOK_NS  20000000
+#define QUIET_US 5000000
+/* The longest wait for daemons that neither report nor read their files. */
+#define TIMEOUT_US 60000000
+
+struct tool_recover {
+    struct deployment deployment;
+    /* The first entry runs the controller, and the others are the storage daemons. */
+    struct start starts[DEPLOYMENT_NODES_MAX];
+    uint32_t count;
+    struct heap heap;
+    struct arena arena; /* Holds the last status replies, and with them the text of the plan. */
+    struct recover_plan plan;
+};
+
+/* Lists the daemons that take part. Returns false after a message if any daemon is running. */
+static bool recover_list_nodes(struct tool_recover *recover) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    uint32_t count = deployment_nodes(&recover->deployment, nodes);
+    for (uint32_t i = 0; i < count; i++) {
+        struct supervisor_view supervisor;
+        supervisor_inspect(&recover->deployment, &nodes[i], &supervisor);
+        if (supervisor.pid != 0 || deployment_node_pid(&recover->deployment, &nodes[i]) != 0) {
+            log_error("%s is running. Run `tessera down` first.", nodes[i].name);
+            return false;
+        }
+        if (nodes[i].role != ROLE_SQL || recover->deployment.is_embedded)
+            recover->starts[recover->count++].node = nodes[i];
+    }
+    return true;
+}
+
+static bool recover_start(struct tool_recover *recover, struct start *start) {
+    const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
+    return start_begin(&recover->deployment, start, START_NODE, &inherited);
+}
+
+/* Starts the controller. With a plan id of 0 it only makes a plan. */
+static bool recover_start_controller(struct tool_recover *recover, uint32_t plan_id) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], text[16];
+    struct start *start = &recover->starts[0];
+    deployment_path(&recover->deployment, NULL, start->node.name, path);
+    enum status status = directory_make(path);
+    deployment_path(&recover->deployment, &start->node, RECOVER_FILE, path);
+    snprintf(text, sizeof text, "%u\n", plan_id);
+    if (status == STATUS_OK) status = file_write(path, slice_of_text(text));
+    if (status != STATUS_OK) log_error("cannot write %s: %s", path, file_status_text(status));
+    return status == STATUS_OK && recover_start(recover, start);
+}
+
+/* Returns whether a daemon has exited. It is then kept down, so that the plan stays the same. */
+static bool recover_has_ended(struct tool_recover *recover, struct start *start) {
+    struct supervisor_view supervisor;
+    if (start->supervisor_pid == 0) return true;
+    bool is_supervised = waitpid(start->supervisor_pid, NULL, WNOHANG) == 0;
+    supervisor_inspect(&recover->deployment, &start->node, &supervisor);
+    bool has_exited = supervisor.pid == start->supervisor_pid && supervisor.last_exit[0] != '\0';
+    if (is_supervised && !has_exited) return false;
+    supervisor_end(&recover->deployment, &start->node, SUPERVISOR_KILL_NODE);
+    start->supervisor_pid = 0;
+    log_error("%s has exited", start->node.name);
+    process_show_log(&recover->deployment, &start->node);
+    return true;
+}
+
+/* Returns the part `name` of a daemon's status, or NULL if the daemon does not answer. */
+static const struct json *recover_ask(struct tool_recover *recover, const struct start *start,
+                                      const char *name) {
+    const struct json *reply;
+    enum status status = request_state(&recover->deployment, &start->node, &recover->arena, &reply);
+    return status == STATUS_OK ? json_get(reply, name) : NULL;
+}
+
+static bool recover_fetch_plan(struct tool_recover *recover) {
+    const struct json *plan =
+        json_get(recover_ask(recover, &recover->starts[0], "meta"), "recover");
+    const struct json *text = json_get(plan, "text");
+    if (text == NULL || text->kind != JSON_STRING) return false;
+    recover->plan = (struct recover_plan){
+        .state = (enum recover_state)json_as_number(json_get(plan, "state")),
+        .id = (uint32_t)json_as_number(json_get(plan, "id")),
+        .report_count = (uint32_t)json_as_number(json_get(plan, "report_count")),
+        .text = text->text};
+    return recover->plan.id != 0;
+}
+
+/* Returns the first daemon that is still reading its files, or NULL. */
+static const struct start *recover_find_reader(struct tool_recover *recover) {
+    for (uint32_t i = 0; i < recover->count; i++) {
+        const struct json *store = recover_ask(recover, &recover->starts[i], "store");
+        if (json_is_text(json_get(store, "state"), "recovering")) return &recover->starts[i];
+    }
+    return NULL;
+}
+
+/* Waits until the plan covers every storage daemon that runs, and until it is carried out if it has
+ * the id `confirmed_id`. Returns false after a message if that does not happen. */
+static bool recover_await_plan(struct tool_recover *recover, uint32_t confirmed_id) {
+    const struct timespec pause = {.tv_nsec = LOOK_NS};
+    uint64_t end_us = clock_monotonic_us() + TIMEOUT_US,
+             say_at_us = clock_monotonic_us() + QUIET_US;
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGTERM);
+    while (clock_monotonic_us() < end_us) {
+        uint32_t running = recover->deployment.is_embedded;
+        arena_reset(&recover->arena);
+        if (recover_has_ended(recover, &recover->starts[0])) return false;
+        for (uint32_t i = 1; i < recover->count; i++)
+            running += !recover_has_ended(recover, &recover->starts[i]);
+        if (recover_fetch_plan(recover)) {
+            const struct recover_plan *plan = &recover->plan;
+            if (plan->state == RECOVER_DONE) return true;
+            if (plan->report_count >= running && plan->id != confirmed_id) return true;
+        }
+        if (clock_monotonic_us() >= say_at_us) {
+            const struct start *reader = recover_find_reader(recover);
+            say_at_us = clock_monotonic_us() + QUIET_US;
+            if (reader != NULL) end_us = say_at_us + TIMEOUT_US;
+            if (reader != NULL) printf("  %s is still reading its files\n", reader->node.name);
+            fflush(stdout);
+        }
+        if (sigtimedwait(&signals, NULL, &pause) > 0) return false;
+    }
+    log_error("the daemons did not report in time. Check their logs, and try again.");
+    return false;
+}
+
+/* Asks whether commits may be lost. An answer from a pipe does not count. */
+static bool recover_is_accepted(void) {
+    char answer[16] = "";
+    if (!isatty(STDIN_FILENO)) {
+        printf("To go on, run the command again with --accept-loss.\n");
+        return false;
+    }
+    printf("Type yes to go on, or press Enter to stop: ");
+    fflush(stdout);
+    return fgets(answer, sizeof answer, stdin) != NULL && strcmp(answer, "yes\n") == 0;
+}
+
+/* Carries out the plan that was printed. Returns false after a message if that fails. */
+static bool recover_confirm(struct tool_recover *recover) {
+    supervisor_end(&recover->deployment, &recover->starts[0].node, SUPERVISOR_END_NODE);
+    uint32_t id = recover->plan.id;
+    if (!recover_start_controller(recover, id) || !recover_await_plan(recover, id)) return false;
+    if (recover->plan.state == RECOVER_DONE) return true;
+    log_error("the directories have changed since the plan was made. Run the command again.");
+    return false;
+}
+
+struct recover_flags {
+    bool accepts_loss, is_dry_run;
+};
+
+/* Returns the exit status, and in *result_out the last line to print. */
+static int recover_run(struct tool_recover *recover, struct recover_flags flags,
+                       const char **result_out) {
+    *result_out = "Nothing was changed.";
+    if (!recover_start_controller(recover, 0)) return 1;
+    for (uint32_t i = 1; i < recover->count; i++)
+        if (!recover_start(recover, &recover->starts[i])) return 1;
+    if (!recover_await_plan(recover, 0)) return 1;
+    const struct recover_plan *plan = &recover->plan;
+    if (plan->state == RECOVER_NEEDLESS) {
+        *result_out = "There is nothing to recover. `tessera up` starts the cluster.";
+        return 0;
+    }
+    printf("%.*s", (int)plan->text.size, (const char *)plan->text.data);
+    fflush(stdout);
+    if (plan->state == RECOVER_IMPOSSIBLE) return 1;
+    if (flags.is_dry_run) return 0;
+    if (plan->state == RECOVER_LOSSY && !flags.accepts_loss && !recover_is_accepted()) return 1;
+    *result_out = "The recovery has not finished. Run the command again.";
+    if (!recover_confirm(recover)) return 1;
+    *result_out = "The cluster is recovered. `tessera up` starts it.";
+    return 0;
+}
+
+int tool_recover(int argument_count, char **arguments) {
+    struct recover_flags flags = {0};
+    struct node_call call = {
+        .name = "tessera recover",
+        .usage =
+            "tessera recover [--data DIR] [--dry-run] [--accept-loss]\n\n"
+            "Repairs a cluster that cannot start, because the controller's meta.sqlite is lost\n"
+            "or old, or because a replica that it needs is lost. The cluster must be down. The\n"
+            "command prints its plan, and asks first if acknowledged commits may be lost.",
+        .takes = CALL_WITHOUT_NODE,
+        .own = {{.name = "dry-run",
+                 .kind = SETTING_FLAG,
+                 .value = &flags.is_dry_run,
+                 .help = "Only print the plan."},
+                {.name = "accept-loss",
+                 .kind = SETTING_FLAG,
+                 .value = &flags.accepts_loss,
+                 .help = "Go on without asking, even if acknowledged commits may be lost."}}};
+    if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (!deployment_check_for_start(&call.deployment)) return 1;
+    struct tool_recover *recover = calloc(1, sizeof *recover);
+    if (recover == NULL) die_no_memory("the command");
+    recover->deployment = call.deployment;
+    /* An embedded server is also a SQL daemon, which must run no events meanwhile. */
+    recover->deployment.is_safe_mode = call.deployment.is_embedded;
+    heap_open(&recover->heap);
+    arena_open(&recover->arena, &recover->heap.source, 0);
+    int exit_status = 1;
+    if (recover_list_nodes(recover)) {
+        char path[DEPLOYMENT_PATH_BYTES_MAX];
+        const char *result;
+        starts_hold_signals();
+        exit_status = recover_run(recover, flags, &result);
+        starts_undo(&recover->deployment, recover->starts, recover->count);
+        deployment_path(&recover->deployment, &recover->starts[0].node, RECOVER_FILE, path);
+        (void)unlink(path); /* The controller may have failed before it read the file. */
+        printf("%s\n", result);
+    }
+    arena_close(&recover->arena);
+    heap_close(&recover->heap);
+    free(recover);
+    return exit_status;
+}
