@@ -102,12 +102,13 @@ static void count_message(struct checker *checker, const struct message *sent) {
     checker->copy_parts++;
 }
 
-/* Reports a violation if a node stops although it was neither replaced nor given a corrupted disk
- * (CHECKER-3). */
+/* Reports a violation if a node stops although its files are its own and intact (CHECKER-3). */
 static void check_stop(struct checker *checker, uint16_t node, const char *reason) {
-    static const char replaced[] = "a later incarnation of this node is registered";
-    bool is_corrupted = (checker->corrupted >> (node - NODE_STORAGE_FIRST) & 1) != 0;
-    if (is_corrupted || strncmp(reason, replaced, strlen(replaced)) == 0) return;
+    uint32_t process = node == NODE_META_FIRST ? 0 : 1u + node - NODE_STORAGE_FIRST;
+    bool is_corrupted = process > 0 && (checker->corrupted >> (process - 1) & 1) != 0;
+    bool may_stop = (checker->may_stop >> process & 1) != 0;
+    checker->may_stop &= ~((uint64_t)1 << process);
+    if (is_corrupted || may_stop) return;
     history_violation(checker->history, FOUND_ENDED, "node %u stopped by itself: %s", node, reason);
 }
 
@@ -177,12 +178,14 @@ static void check_size(struct checker *checker, uint16_t node, const struct effe
 void checker_observe(void *context, uint16_t node, const struct message *message,
                      const struct effects *effects) {
     struct checker *checker = context;
-    if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
+    if (node >= NODE_SQL_FIRST) return;
+    for (uint32_t i = 0; i < effects->count; i++)
+        if (effects->list[i].kind == EFFECT_STOP)
+            check_stop(checker, node, effects->list[i].stop_reason);
+    if (node < NODE_STORAGE_FIRST) return;
     if (message != NULL) count_xa_commit(checker, message);
     for (uint32_t i = 0; i < effects->count; i++) {
         check_size(checker, node, &effects->list[i]);
-        if (effects->list[i].kind == EFFECT_STOP)
-            check_stop(checker, node, effects->list[i].stop_reason);
         if (effects->list[i].kind != EFFECT_SEND) continue;
         const struct message *sent = effects->list[i].message;
         const struct message_header *header = &sent->header;

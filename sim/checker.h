@@ -5,8 +5,8 @@
  *   (CHECKER-1) Once a node has used a term of a shard, it serves no message of an earlier term
  *       (R2).
  *   (CHECKER-2) In each term, a shard has at most one primary, with one incarnation.
- *   (CHECKER-3) A storage node stops by itself only for an external reason: a later incarnation has
- *       replaced it, or its disk is corrupted.
+ *   (CHECKER-3) A storage node or the controller stops by itself only if the simulator has
+ *       corrupted or exchanged its files. A false alarm about a directory is thus a violation.
  *   (CHECKER-4) No step is long. A step touches at most as many allocations of row memory as
  *       STEP_ROWS_MAX rows can have.
  *   (CHECKER-5) No message and no disk write is larger than one batch plus one log record.
@@ -60,6 +60,7 @@ struct checker {
     /* Bit n is set if the simulator has corrupted the disk of node NODE_STORAGE_FIRST + n. That
      * node is then allowed to stop by itself (CHECKER-3). */
     uint64_t corrupted;
+    uint64_t may_stop;    /* Bit n is set if process n has the wrong files, and may stop once. */
     uint64_t failovers;   /* The number of terms after the first in which a shard had a primary. */
     uint64_t prepared;    /* The number of successful PREPARED replies. */
     uint16_t prepared_to; /* The SQL daemon to which the latest PREPARED reply was sent. */

@@ -118,6 +118,18 @@ static void entries_put(struct entries *entries, const struct config_store_pair 
     entry->revision = entries->revision;
 }
 
+void sim_config_store_copy(struct sim_config_store *to, const struct sim_config_store *from) {
+    entries_clear(&to->now);
+    for (uint32_t i = 0; i < from->now.count; i++) {
+        const struct entry *entry = &from->now.items[i];
+        const struct config_store_pair pair = {entry_key(entry),
+                                               slice_of(entry->value, entry->value_size), 0};
+        to->now.revision = entry->revision;
+        entries_put(&to->now, &pair);
+    }
+    to->now.revision = from->now.revision;
+}
+
 /* ---- Operations ---- */
 
 static bool has_prefix(struct slice key, struct slice prefix) {

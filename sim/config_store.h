@@ -7,6 +7,8 @@
 
 struct sim_config_store *sim_config_store_open(struct sim *sim);
 void sim_config_store_close(struct sim_config_store *store);
+/* Replaces the contents of `to` by a copy of those of `from`. */
+void sim_config_store_copy(struct sim_config_store *to, const struct sim_config_store *from);
 /* Copies an operation and queues the event at which it will take effect. */
 void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint32_t generation,
                              const struct config_store_op *op);

@@ -337,6 +337,20 @@ void sim_disk_wipe(struct sim_disk *disk) {
     disk->count = 0;
 }
 
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, enum sim_files files) {
+    for (uint32_t i = to->count; i > 0; i--)
+        if (files == SIM_ALL_FILES || to->files[i - 1]->name.kind == DISK_LOG) file_drop(to, i - 1);
+    for (uint32_t i = 0; i < from->count; i++) {
+        const struct file *file = from->files[i];
+        if (!file->is_published || file->is_removed) continue;
+        if (files == SIM_LOG_FILES && file->name.kind != DISK_LOG) continue;
+        struct file *copy = file_create(to, &file->name);
+        copy->is_published = true;
+        file_write(copy, 0, slice_of(file->bytes, file->size));
+        file_forget_unsynced(copy);
+    }
+}
+
 bool sim_disk_corrupt(struct sim_disk *disk) {
     if (disk->count == 0) return false;
     struct file *file = disk->files[random_below(sim_random(disk->sim), disk->count)];

@@ -23,6 +23,9 @@ enum sim_room { SIM_ROOM, SIM_FULL };
 void sim_disk_set_room(struct sim_disk *disk, enum sim_room room);
 /* Removes all files, as if the disk had been replaced. */
 void sim_disk_wipe(struct sim_disk *disk);
+/* Replaces these files of `to` by copies of those that a reader of `from` would see. */
+enum sim_files { SIM_ALL_FILES, SIM_LOG_FILES };
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, enum sim_files files);
 /* Flips one bit in a random file. Returns false if there is no file or the chosen one is empty. */
 bool sim_disk_corrupt(struct sim_disk *disk);
 

@@ -67,6 +67,7 @@ enum history_outcome {
     F(REST, "rest")               /* an idle cluster still has locks or work */                    \
     F(HOST, "host")               /* the loss of one host was not tolerated */                     \
     F(PARTITION, "partition")     /* a silent host or link was not worked around */                \
+    F(IDENTITY, "identity")       /* wrong files were used, or a number was reused */              \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */
 

@@ -65,6 +65,12 @@ static const struct {
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
     [FAULT_IGNORE_UNREACHED] = {"ignore-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
     [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
+    [FAULT_TRUST_DIRECTORY] = {"trust-directory", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_IGNORE_FLOORS] = {"ignore-floors", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_ADMIT_FOREIGN] = {"admit-foreign", FOUND_IDENTITY, SCENARIO_NARROW},
+    [FAULT_TRUST_PLACEMENT] = {"trust-placement", FOUND_IDENTITY, SCENARIO_NARROW},
+    [FAULT_RECOVER_FIRST] = {"recover-first", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_REUSE_NUMBERS] = {"reuse-numbers", FOUND_IDENTITY, SCENARIO_NARROW},
 };
 
 struct totals {
@@ -125,6 +131,10 @@ struct totals {
     T(alone, "node groups restarted alone")                                                        \
     T(alone_undecided, "transactions in doubt in those groups")                                    \
     T(empty, "empty replicas restarted first")                                                     \
+    T(mix_ups.stale, "old copies started first")                                                   \
+    T(mix_ups.foreign, "foreign directories")                                                      \
+    T(disasters.recovered, "placements rebuilt")                                                   \
+    T(disasters.without, "of those without a replica")                                             \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
     T(partitions.partial, "hosts isolated")                                                        \

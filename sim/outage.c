@@ -8,8 +8,7 @@
  *       groups. Its shards get primaries and their replicas get in sync, even if the outcome of
  *       some transactions is known only to a group that is down (X6).
  *   (OUTAGE-2) A replica that has lost its disk never becomes the primary, even if it still counts
- *       as in sync and is the only one running (R5). The audit would notice the lost commits. This
- *       check needs `sync` durability, because a `replicated` cluster would wait forever.
+ *       as in sync and is the only one running (R5). The audit would notice the lost commits.
  *   (OUTAGE-3) After the last fault, every replica gets back in sync, even if it needs one or more
  *       full copies and no client writes.
  *   (OUTAGE-4) In a cluster with several hosts, the permanent loss of one host and its disks loses
@@ -26,7 +25,7 @@
 #define EMPTY_ALONE_US 1500000
 #define RESYNC_US      10000000
 
-static void run_for(struct sim_cluster *sim_cluster, uint64_t us) {
+void outage_wait(struct sim_cluster *sim_cluster, uint64_t us) {
     uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + us;
     while (sim_step(sim_cluster_sim(sim_cluster), end_us)) {}
 }
@@ -44,7 +43,7 @@ static bool await_in_sync(struct sim_cluster *sim_cluster, uint32_t groups, uint
             *undecided_out += undecided;
         }
         if (whole == groups) return true;
-        run_for(sim_cluster, POLL_US);
+        outage_wait(sim_cluster, POLL_US);
     }
     return false;
 }
@@ -73,7 +72,7 @@ static void restart_first_group(struct sim_cluster *sim_cluster, struct outage_c
     uint32_t undecided;
     uint64_t first = sim_cluster_group(sim_cluster, 0);
     stores_kill(sim_cluster);
-    run_for(sim_cluster, POLL_US);
+    outage_wait(sim_cluster, POLL_US);
     stores_start(sim_cluster, first);
     if (!await_in_sync(sim_cluster, 1, ALONE_US, &undecided))
         history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,
@@ -101,17 +100,49 @@ static void restart_empty_first(struct sim_cluster *sim_cluster, struct random *
     sim_cluster_replace_disk(sim_cluster, store);
     sim_cut(sim_cluster_sim(sim_cluster), process, 0, SIM_HEAL);
     sim_start(sim_cluster_sim(sim_cluster), process);
-    run_for(sim_cluster, random_below(random, 50000));
+    outage_wait(sim_cluster, random_below(random, 50000));
     stores_kill(sim_cluster);
     cut_from_controller(sim_cluster, SIM_HEAL);
     sim_start(sim_cluster_sim(sim_cluster), process);
-    run_for(sim_cluster, EMPTY_ALONE_US);
+    outage_wait(sim_cluster, EMPTY_ALONE_US);
     counts->empty++;
 }
 
 static uint32_t group_count(const struct sim_cluster *sim_cluster) {
     return sim_cluster_options(sim_cluster)->store_count /
            sim_cluster_options(sim_cluster)->replica_count;
+}
+
+bool outage_is_in_sync(struct sim_cluster *sim_cluster) {
+    uint32_t undecided;
+    for (uint32_t group = 0; group < group_count(sim_cluster); group++)
+        if (!sim_cluster_group_is_in_sync(sim_cluster, group, &undecided)) return false;
+    return true;
+}
+
+bool outage_await_in_sync(struct sim_cluster *sim_cluster) {
+    uint32_t undecided;
+    return await_in_sync(sim_cluster, group_count(sim_cluster), IN_SYNC_US, &undecided);
+}
+
+bool outage_await_stop(struct sim_cluster *sim_cluster, uint32_t process, uint64_t us) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    uint64_t end_us = sim_now(sim) + us;
+    while (sim_state(sim, process) != SIM_DOWN)
+        if (!sim_step(sim, end_us)) return false;
+    return true;
+}
+
+void outage_kill_controller_and_stores(struct sim_cluster *sim_cluster) {
+    if (sim_state(sim_cluster_sim(sim_cluster), 0) == SIM_UP)
+        sim_kill(sim_cluster_sim(sim_cluster), 0);
+    stores_kill(sim_cluster);
+}
+
+void outage_start_all(struct sim_cluster *sim_cluster) {
+    for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++)
+        if (sim_state(sim_cluster_sim(sim_cluster), process) == SIM_DOWN)
+            sim_start(sim_cluster_sim(sim_cluster), process);
 }
 
 static void host_end(struct sim_cluster *sim_cluster, uint32_t host) {
@@ -133,10 +164,10 @@ static void lose_host(struct sim_cluster *sim_cluster, struct random *random,
     uint32_t deaths = sim_cluster_deaths(sim_cluster);
     host_end(sim_cluster, host);
     counts->hosts++;
-    run_for(sim_cluster, POLL_US);
+    outage_wait(sim_cluster, POLL_US);
     while (!sim_cluster_has_primaries(sim_cluster) &&
            sim_now(sim_cluster_sim(sim_cluster)) < end_us)
-        run_for(sim_cluster, POLL_US);
+        outage_wait(sim_cluster, POLL_US);
     if (!sim_cluster_has_primaries(sim_cluster))
         history_violation(sim_cluster_history(sim_cluster), FOUND_HOST,
                           "a shard has no primary after the loss of host %u", host);
@@ -144,9 +175,7 @@ static void lose_host(struct sim_cluster *sim_cluster, struct random *random,
         history_violation(sim_cluster_history(sim_cluster), FOUND_HOST,
                           "the loss of host %u took %u configuration changes instead of 1", host,
                           sim_cluster_deaths(sim_cluster) - deaths);
-    for (uint32_t process = 1; process < sim_cluster_process_count(sim_cluster); process++)
-        if (sim_state(sim_cluster_sim(sim_cluster), process) == SIM_DOWN)
-            sim_start(sim_cluster_sim(sim_cluster), process);
+    outage_start_all(sim_cluster);
 }
 
 enum outage { OUTAGE_NONE, OUTAGE_ONE_GROUP, OUTAGE_EMPTY_FIRST, OUTAGE_HOST };
@@ -155,13 +184,8 @@ static enum outage outage_choose(const struct sim_cluster_options *options, stru
     bool has_groups = options->store_count > options->replica_count;
     if (options->host_count > 1 && random_chance(random, 0.4)) return OUTAGE_HOST;
     if (has_groups && random_chance(random, 0.5)) return OUTAGE_ONE_GROUP;
-    bool has_others = options->replica_count > 1 && options->durability == DURABILITY_SYNC;
+    bool has_others = options->replica_count > 1;
     return has_others && random_chance(random, 0.3) ? OUTAGE_EMPTY_FIRST : OUTAGE_NONE;
-}
-
-bool outage_await_in_sync(struct sim_cluster *sim_cluster) {
-    uint32_t undecided;
-    return await_in_sync(sim_cluster, group_count(sim_cluster), IN_SYNC_US, &undecided);
 }
 
 void outage_run(struct sim_cluster *sim_cluster, uint64_t seed, struct outage_counts *counts) {
@@ -170,7 +194,7 @@ void outage_run(struct sim_cluster *sim_cluster, uint64_t seed, struct outage_co
     random_open(&random, seed ^ 0x7219);
     enum outage outage = outage_choose(sim_cluster_options(sim_cluster), &random);
     if (outage == OUTAGE_NONE || !outage_await_in_sync(sim_cluster)) return;
-    run_for(sim_cluster, LOAD_US);
+    outage_wait(sim_cluster, LOAD_US);
     /* Destroy a disk only if all replicas are still in sync. Otherwise it could hold the only copy
      * of a commit. */
     if (outage != OUTAGE_ONE_GROUP &&

@@ -23,4 +23,15 @@ void outage_check_resync(struct sim_cluster *sim_cluster);
 /* Runs until all replicas are in sync. Returns false if that takes more than a few seconds. */
 bool outage_await_in_sync(struct sim_cluster *sim_cluster);
 
+/* ---- Steps that other scripted faults share ---- */
+
+void outage_wait(struct sim_cluster *sim_cluster, uint64_t us);
+/* Returns whether all storage nodes run and are in sync. */
+bool outage_is_in_sync(struct sim_cluster *sim_cluster);
+/* Returns whether the process stops within `us`. */
+bool outage_await_stop(struct sim_cluster *sim_cluster, uint32_t process, uint64_t us);
+/* Kills these processes at one instant, so that no replica leaves an in-sync set. */
+void outage_kill_controller_and_stores(struct sim_cluster *sim_cluster);
+void outage_start_all(struct sim_cluster *sim_cluster);
+
 #endif

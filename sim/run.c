@@ -3,8 +3,8 @@
  *   1. The cluster starts, and the clients make their first commits.
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted.
- *   4. Some seeds run a long outage during a job, a scripted recovery check (sim/outage.c) or a
- *      partition (sim/partition.c).
+ *   4. Some seeds run scripted recovery checks (sim/outage.c, sim/mix_up.c, sim/disaster.c) or a
+ *      partition (sim/partition.c), or have a long outage during a job.
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive.
@@ -22,7 +22,9 @@
 #include <stdio.h>
 
 #include "sim/daemon_pause.h"
+#include "sim/disaster.h"
 #include "sim/link_cut.h"
+#include "sim/mix_up.h"
 #include "sim/outage.h"
 
 #define BUSY_US          1500000
@@ -49,6 +51,8 @@ struct run {
     struct link_cuts link_cuts;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
+    struct mix_up_counts mix_ups;
+    struct disaster_counts disasters;
 };
 
 /* ---- Faults at random times ---- */
@@ -171,8 +175,8 @@ static void copy_down(struct run *run) {
 /* ---- Targeted faults ---- */
 
 /* Flips bits on the disk of a node that is down, provided that the cluster does not need that disk.
- * If the node detects the corruption at its restart, it stops and is given an empty disk.
- * Corruption that it does not detect must be harmless. */
+ * If the node detects the corruption at its restart, it rebuilds itself. Corruption that it does
+ * not detect must be harmless. */
 static void corrupt_disk(struct run *run) {
     uint32_t store =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
@@ -187,11 +191,6 @@ static void corrupt_disk(struct run *run) {
     run->faults++;
     sim_start(run->sim, process);
     run_until(run, sim_now(run->sim) + RECOVERY_US);
-    bool is_refused = sim_state(run->sim, process) == SIM_DOWN;
-    if (!is_refused) return;
-    CHECK(sim_cluster_can_spare(run->sim_cluster, store));
-    sim_cluster_replace_disk(run->sim_cluster, store);
-    sim_start(run->sim, process);
 }
 
 static void fill_disk(struct run *run, uint64_t us) {
@@ -452,6 +451,8 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     result_out->migration_checks = migrations->check_count;
     result_out->resolved_changes = migrations->resolved_count;
     result_out->partitions = run->partitions;
+    result_out->mix_ups = run->mix_ups;
+    result_out->disasters = run->disasters;
     result_out->job_crashes = run->job_crashes;
     memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
@@ -483,6 +484,8 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     outage_run(run.sim_cluster, options->seed, &outages);
     if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run.random, 0.15))
         partition_run(run.sim_cluster, &run.partitions);
+    mix_up_run(run.sim_cluster, options->seed, &run.mix_ups);
+    disaster_run(run.sim_cluster, options->seed, &run.disasters);
     wait_for_audit(&run);
     outage_check_resync(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);

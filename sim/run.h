@@ -2,7 +2,9 @@
 #ifndef SIM_RUN_H
 #define SIM_RUN_H
 
+#include "sim/disaster.h"
 #include "sim/job_crash.h"
+#include "sim/mix_up.h"
 #include "sim/partition.h"
 #include "sim/seed_options.h"
 
@@ -46,6 +48,8 @@ struct seed_result {
     /* Counters of the migration workload (sim/migration_client.h). */
     uint64_t migration_checks, resolved_changes;
     struct job_crashes job_crashes;
+    struct mix_up_counts mix_ups;
+    struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */
     uint64_t hosts, hosts_lost;
     struct partition_counts partitions;

@@ -42,6 +42,7 @@ struct node {
     struct arena arena;
     struct effects effects;
     struct sim_disk *disk;
+    bool is_rebuild_due; /* The last step has ended with STOP_REBUILD. */
 };
 
 struct sim {
@@ -373,8 +374,11 @@ static void node_carry_out(struct sim *sim, struct node *node, const struct mess
         sim->observer(sim->observer_context, node->node, message, &node->effects);
     }
     bool stops = false;
+    node->is_rebuild_due = false;
     for (uint32_t i = 0; i < node->effects.count; i++) {
         stops |= node->effects.list[i].kind == EFFECT_STOP;
+        node->is_rebuild_due |= node->effects.list[i].kind == EFFECT_STOP &&
+                                node->effects.list[i].stop_kind == STOP_REBUILD;
         carry_out(sim, node, &node->effects.list[i]);
     }
     node_arm(sim, node);
@@ -386,6 +390,13 @@ static void node_carry_out(struct sim *sim, struct node *node, const struct mess
 static void node_step(struct sim *sim, struct node *node, const struct event *event) {
     node->machine.step(node->state, event, &node->effects);
     node_carry_out(sim, node, event->kind == EVENT_MESSAGE ? event->message : NULL);
+}
+
+void sim_act(struct sim *sim, uint16_t node_number,
+             void (*act)(void *machine, uint64_t now_us, struct effects *out)) {
+    struct node *node = node_find(sim, node_number);
+    act(node->state, sim->now_us, &node->effects);
+    node_carry_out(sim, node, NULL);
 }
 
 /* ---- Processes ---- */
@@ -550,6 +561,16 @@ void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_faul
         if (sim->nodes[i].process == process) inject_disk_fault(sim, sim->nodes[i].disk, fault);
 }
 
+struct sim_disk *sim_disk_of(const struct sim *sim, uint32_t process) {
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].process == process) return sim->nodes[i].disk;
+    UNREACHABLE();
+}
+
+struct sim_config_store *sim_config_store_of(const struct sim *sim) {
+    return sim->store;
+}
+
 void sim_stop_faults(struct sim *sim) {
     struct sim_faults no_faults = {.published_term_rate = sim->faults.published_term_rate,
                                    .delay_us_min = sim->faults.delay_us_min,
@@ -696,6 +717,10 @@ bool sim_step(struct sim *sim, uint64_t until_us) {
     print_message(sim, &event);
     deliver_node(sim, node, &event);
     free(event.payload);
+    if (node->is_rebuild_due) {
+        sim_inject_disk_fault(sim, node->process, SIM_DISK_IS_NEW);
+        sim_start(sim, node->process);
+    }
     return true;
 }
 

@@ -115,6 +115,9 @@ void sim_break_connections(struct sim *sim, uint32_t process);
  * one bit flipped, or be replaced by an empty disk. */
 enum sim_disk_fault { SIM_DISK_FILLS, SIM_DISK_HAS_ROOM, SIM_DISK_CORRUPTS, SIM_DISK_IS_NEW };
 void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_fault fault);
+/* Returns the disk of the first node of a process. */
+struct sim_disk *sim_disk_of(const struct sim *sim, uint32_t process);
+struct sim_config_store *sim_config_store_of(const struct sim *sim);
 /* Stops all random faults and heals all cuts. The latencies stay as they are. */
 void sim_stop_faults(struct sim *sim);
 
@@ -128,6 +131,10 @@ const struct sim_counts *sim_counts(const struct sim *sim);
 /* Returns the state machine of a node so that a checker can inspect it, or NULL if the node is
  * down. */
 void *sim_machine_of(const struct sim *sim, uint16_t node_number);
+/* Calls `act` for a running node outside of any event, and carries out its effects. It must set a
+ * deadline, which replaces the node's present one. */
+void sim_act(struct sim *sim, uint16_t node_number,
+             void (*act)(void *machine, uint64_t now_us, struct effects *out));
 /* Registers the observer, which is called after a node has started and after each of its steps. */
 void sim_observe(struct sim *sim, sim_observer *observer, void *context);
 /* Makes the simulation print every event to stderr. */

@@ -50,6 +50,9 @@ struct sim_cluster {
     bool is_audited;
     uint64_t revision; /* The newest configuration revision that the controller has sent. */
     uint32_t live_stores, deaths;
+    /* The options of the controller that sim_cluster_start_recovery is starting. */
+    bool is_recovering;
+    uint32_t recover_plan_id;
 };
 
 static uint64_t start_seed(struct sim_cluster_node *node) {
@@ -72,6 +75,17 @@ static void scratch_give(struct chunk_source *source, void *bytes, size_t size) 
 
 /* ---- The controller and the storage nodes ---- */
 
+static enum controller_fault controller_fault_of(enum planted_fault fault) {
+    static const enum controller_fault faults[FAULT_COUNT] = {
+        [FAULT_TRUST_DIRECTORY] = CONTROLLER_TRUSTS_DIRECTORY,
+        [FAULT_IGNORE_FLOORS] = CONTROLLER_IGNORES_FLOORS,
+        [FAULT_ADMIT_FOREIGN] = CONTROLLER_ADMITS_FOREIGN,
+        [FAULT_TRUST_PLACEMENT] = CONTROLLER_TRUSTS_PLACEMENT,
+        [FAULT_RECOVER_FIRST] = CONTROLLER_RECOVERS_FIRST,
+        [FAULT_REUSE_NUMBERS] = CONTROLLER_REUSES_NUMBERS};
+    return faults[fault];
+}
+
 static void *controller_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
                                      struct effects *out) {
     struct sim_cluster_node *node = context;
@@ -91,6 +105,9 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .forgets_owners = sim_cluster->fault == FAULT_FORGET_ENTRY_OWNERS,
         .ignores_unreached = sim_cluster->fault == FAULT_IGNORE_UNREACHED,
         .balances_to_unreached = sim_cluster->fault == FAULT_BALANCE_UNREACHED,
+        .is_recovering = node->sim_cluster->is_recovering,
+        .recover_plan_id = node->sim_cluster->recover_plan_id,
+        .fault = controller_fault_of(sim_cluster->fault),
         .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};
     return controller_open(&options, now_us, out);
 }
@@ -139,7 +156,8 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
     return store_open(&options, now_us, out);
 }
 
-#define HOT_US 400000
+#define HOT_US   400000
+#define FLUSH_US 1000000
 
 /* Steps a storage node. A simulated step takes no time, so a node would never look busy and its
  * backups would never serve reads for it (T11). Each node is therefore told that it is fully loaded
@@ -821,11 +839,13 @@ bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t grou
     struct shard_sets led = {0};
     *undecided_out = 0;
     if ((uint32_t)__builtin_popcountll(stores) < sim_cluster->options.replica_count) return false;
-    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++)
-        if ((stores >> i & 1) != 0)
-            collect_in_sync(sim_cluster,
-                            sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node), &led,
-                            undecided_out);
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
+        if ((stores >> i & 1) == 0) continue;
+        const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
+        /* A primary may still count the node's previous process as in sync. */
+        if (!inspect_is_in_sync(store)) return false;
+        collect_in_sync(sim_cluster, store, &led, undecided_out);
+    }
     return led.held != 0 && led.led == led.held;
 }
 
@@ -859,6 +879,29 @@ void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store) {
     sim_inject_disk_fault(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
                           SIM_DISK_IS_NEW);
     sim_cluster->checker.corrupted &= ~BIT(store);
+}
+
+void sim_cluster_allow_stop(struct sim_cluster *sim_cluster, uint32_t process) {
+    sim_cluster->checker.may_stop |= BIT(process);
+}
+
+void sim_cluster_start_recovery(struct sim_cluster *sim_cluster, uint32_t confirmed_id) {
+    sim_cluster->is_recovering = true;
+    sim_cluster->recover_plan_id = confirmed_id;
+    sim_start(sim_cluster->sim, 0);
+    sim_cluster->is_recovering = false;
+}
+
+static void controller_act_flush(void *machine, uint64_t now_us, struct effects *out) {
+    controller_flush(machine, now_us, out);
+}
+
+void sim_cluster_flush_controller(struct sim_cluster *sim_cluster) {
+    struct sim *sim = sim_cluster->sim;
+    const struct controller *controller = sim_machine_of(sim, NODE_META_FIRST);
+    uint64_t end_us = sim_now(sim) + FLUSH_US;
+    sim_act(sim, NODE_META_FIRST, controller_act_flush);
+    while (!controller_is_flushed(controller) && sim_step(sim, end_us)) {}
 }
 
 void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {

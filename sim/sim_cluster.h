@@ -124,6 +124,13 @@ bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t grou
  * (CHECKER-3). The second replaces the disk by an empty one, which ends that permission. */
 void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store);
 void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store);
+/* Allows the controller or a storage node to stop once, because it has the wrong files. */
+void sim_cluster_allow_stop(struct sim_cluster *sim_cluster, uint32_t process);
+/* Starts the controller, which must be down, to rebuild the placement. A `confirmed_id` of 0 lets
+ * it only make a plan. */
+void sim_cluster_start_recovery(struct sim_cluster *sim_cluster, uint32_t confirmed_id);
+/* Runs until the controller has stored what it stores before an orderly exit. */
+void sim_cluster_flush_controller(struct sim_cluster *sim_cluster);
 /* The first function makes the clients of a SQL daemon read-only. They finish their transactions,
  * and then each key-value client keeps reading one counter. The second function restores the full
  * workload. */

@@ -331,6 +331,21 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
     return true;
 }
 
+bool inspect_is_in_sync(const struct store *store) {
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        if (store->shards[i]->role.state < SHARD_BACKUP) return false;
+    return store->shard_count > 0;
+}
+
+uint64_t inspect_position_sum(const struct store *store, enum inspect_position which) {
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard_log *log = &store->shards[i]->log;
+        sum += which == INSPECT_APPENDED ? log->appended : log->applied;
+    }
+    return sum;
+}
+
 enum inspect_copy inspect_copy_of(const struct store *store) {
     static const enum inspect_copy seen[] = {
         [COPY_COMPLETE] = INSPECT_NONE,     [COPY_DISCARDING] = INSPECT_NONE,

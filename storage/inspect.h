@@ -84,6 +84,12 @@ struct inspect_store {
 /* Fills *store_out. Returns false while the store is still recovering. */
 bool inspect_store(const struct store *store, struct inspect_store *store_out);
 
+/* Returns whether the store has shards, and knows itself to be in sync in each of them. */
+bool inspect_is_in_sync(const struct store *store);
+/* Returns the sum of one kind of log position over all of the store's replicas. */
+enum inspect_position { INSPECT_APPENDED, INSPECT_APPLIED };
+uint64_t inspect_position_sum(const struct store *store, enum inspect_position which);
+
 /* The most advanced stage among the full copies of shards that this store is receiving from
  * primaries (enum copy_stage in storage/replica/copy.h). */
 enum inspect_copy { INSPECT_NONE, INSPECT_TAKING, INSPECT_FILLING, INSPECT_KEEPING };

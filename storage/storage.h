@@ -75,6 +75,12 @@ enum planted_fault {
     FAULT_HIDE_VIOLATIONS,   /* a write does not report that it violates a new constraint (V12) */
     FAULT_IGNORE_UNREACHED,  /* a primary stays although other hosts cannot reach it (N5) */
     FAULT_BALANCE_UNREACHED, /* balancing moves a primary back to such a node (N5) */
+    FAULT_TRUST_DIRECTORY,   /* the controller ignores the incarnation in a directory (N4a) */
+    FAULT_IGNORE_FLOORS,     /* the controller ignores how far a replica's log has been (N4b) */
+    FAULT_ADMIT_FOREIGN,     /* the controller ignores the cluster of a directory (N4) */
+    FAULT_TRUST_PLACEMENT,   /* the controller does not notice that its placement is old (R6) */
+    FAULT_RECOVER_FIRST,     /* a rebuilt placement takes any replica, and not the newest (R9) */
+    FAULT_REUSE_NUMBERS,     /* a rebuilt placement continues right after the known terms (R9) */
     FAULT_COUNT
 };
 

@@ -58,9 +58,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(bytes, name)                                                                                 \
     F(bytes, address)                                                                              \
     F(bytes, host)                                                                                 \
-    F(u64, seen_revision) F(bytes, stores) F(u64, cluster_id) F(u32, recorded_incarnation)         \
-        F(u64, recorded_nonce) F(u8, is_damaged) F(bytes, configuration) F(u64, timestamp_max)     \
-            F(u32, table_id_max)
+    F(u64, seen_revision)                                                                          \
+    F(bytes, stores) F(u64, cluster_id) F(u32, recorded_incarnation) F(u64, recorded_nonce)        \
+        F(u8, is_damaged) F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max)
 #define REGISTERED_FIELDS(F)                                                                       \
     F(u8, status)                                                                                  \
     F(u64, nonce)                                                                                  \

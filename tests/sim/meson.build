@@ -65,6 +65,12 @@ foreach fault : [
     'keep-dropped',
     'ignore-unreached',
     'balance-unreached',
+    'trust-directory',
+    'ignore-floors',
+    'admit-foreign',
+    'trust-placement',
+    'recover-first',
+    'reuse-numbers',
 ]
     test('fault/' + fault, sim_executable, args: ['--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)

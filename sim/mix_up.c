@@ -1,0 +1,134 @@
+/* sim/mix_up.c: starts storage nodes with stale and foreign directories, and checks the result.
+ *
+ *   (MIX-UP-1) An old copy of a directory, or of its redo log alone, never becomes a primary, even
+ *       if it is the only replica that runs after a full stop. The audit would notice the lost
+ *       commits. The node is rebuilt when the others return. It also accepts its true directory
+ *       again.
+ *   (MIX-UP-2) A node stops for good if it has the directory of another node or another cluster.
+ */
+#include "sim/mix_up.h"
+
+#include "sim/disk.h"
+#include "sim/outage.h"
+
+#define LOAD_US 30000
+/* The time within which the controller learns and stores the log floors (LOG-FLOOR-1). */
+#define FLOORS_US 1300000
+/* A restarted controller waits two seconds for the replicas that it believes to be alive. */
+#define ALONE_US  2500000
+#define REFUSE_US 1000000
+#define FORM_US   200000
+
+struct mix_up {
+    struct sim_cluster *sim_cluster;
+    struct sim *sim;
+    struct random random;
+    uint32_t store, process; /* The node that gets the wrong directory. */
+    struct sim_disk *disk, *wrong, *right;
+};
+
+/* Returns the sum of the positions that the node's replicas have appended or applied. */
+static uint64_t positions(const struct mix_up *mix_up, enum inspect_position which) {
+    const struct store *store =
+        sim_machine_of(mix_up->sim, (uint16_t)(NODE_STORAGE_FIRST + mix_up->store));
+    return store == NULL ? 0 : inspect_position_sum(store, which);
+}
+
+/* Copies the node's directory, and lets the cluster move on. Returns false if it has not. */
+static bool copy_take(struct mix_up *mix_up) {
+    struct sim_cluster *sim_cluster = mix_up->sim_cluster;
+    uint64_t copied = positions(mix_up, INSPECT_APPENDED);
+    sim_disk_copy(mix_up->wrong, mix_up->disk, SIM_ALL_FILES);
+    if (random_chance(&mix_up->random, 0.4)) { /* The copy is one of an earlier incarnation. */
+        sim_kill(mix_up->sim, mix_up->process);
+        sim_start(mix_up->sim, mix_up->process);
+        outage_wait(sim_cluster, LOAD_US);
+        return outage_await_in_sync(sim_cluster);
+    }
+    outage_wait(sim_cluster, LOAD_US);
+    if (positions(mix_up, INSPECT_APPLIED) <= copied) return false;
+    bool is_orderly = random_chance(&mix_up->random, 0.8);
+    outage_wait(sim_cluster, is_orderly ? LOAD_US : FLOORS_US);
+    if (is_orderly) sim_cluster_flush_controller(sim_cluster);
+    return true;
+}
+
+/* Stops the cluster, puts an old copy back, and starts that node first (MIX-UP-1). */
+static void start_stale_first(struct mix_up *mix_up, struct mix_up_counts *counts) {
+    struct sim_cluster *sim_cluster = mix_up->sim_cluster;
+    if (!copy_take(mix_up) || !outage_is_in_sync(sim_cluster)) return;
+    outage_kill_controller_and_stores(sim_cluster);
+    sim_disk_copy(mix_up->right, mix_up->disk, SIM_ALL_FILES);
+    sim_disk_copy(mix_up->disk, mix_up->wrong,
+                  random_chance(&mix_up->random, 0.3) ? SIM_LOG_FILES : SIM_ALL_FILES);
+    sim_cluster_allow_stop(sim_cluster, mix_up->process);
+    sim_start(mix_up->sim, 0);
+    sim_start(mix_up->sim, mix_up->process);
+    outage_wait(sim_cluster, ALONE_US);
+    counts->stale++;
+    bool is_only_copy = sim_cluster_options(sim_cluster)->replica_count == 1;
+    bool is_up = sim_state(mix_up->sim, mix_up->process) == SIM_UP;
+    /* A deliberate bug may have made the node a primary, and the audit must see the result. */
+    if (is_up && sim_cluster_is_primary(sim_cluster, mix_up->store)) return;
+    if (!is_only_copy && random_chance(&mix_up->random, 0.7)) return;
+    if (is_up) sim_kill(mix_up->sim, mix_up->process);
+    sim_disk_copy(mix_up->disk, mix_up->right, SIM_ALL_FILES);
+}
+
+/* Forms a second cluster, and copies the directory of its node with the same number. */
+static void copy_from_other_cluster(struct mix_up *mix_up) {
+    struct sim_cluster_options options = *sim_cluster_options(mix_up->sim_cluster);
+    options.seed = ~options.seed;
+    options.sql_node_count = 0;
+    options.faults = *sim_faults(mix_up->sim);
+    struct sim_cluster *other = sim_cluster_open(&options);
+    sim_cluster_start(other);
+    outage_wait(other, FORM_US);
+    sim_disk_copy(mix_up->wrong, sim_disk_of(sim_cluster_sim(other), mix_up->process),
+                  SIM_ALL_FILES);
+    sim_cluster_close(other);
+}
+
+/* Restarts a node with a foreign directory, and then with its own (MIX-UP-2). */
+static void start_foreign(struct mix_up *mix_up, struct mix_up_counts *counts) {
+    struct sim_cluster *sim_cluster = mix_up->sim_cluster;
+    uint32_t store_count = sim_cluster_options(sim_cluster)->store_count;
+    uint32_t neighbour =
+        sim_cluster_process_of_store(sim_cluster, (mix_up->store + 1) % store_count);
+    if (store_count > 1 && random_chance(&mix_up->random, 0.5))
+        sim_disk_copy(mix_up->wrong, sim_disk_of(mix_up->sim, neighbour), SIM_ALL_FILES);
+    else
+        copy_from_other_cluster(mix_up);
+    sim_kill(mix_up->sim, mix_up->process);
+    sim_disk_copy(mix_up->right, mix_up->disk, SIM_ALL_FILES);
+    sim_disk_copy(mix_up->disk, mix_up->wrong, SIM_ALL_FILES);
+    sim_cluster_allow_stop(sim_cluster, mix_up->process);
+    sim_start(mix_up->sim, mix_up->process);
+    counts->foreign++;
+    if (!outage_await_stop(sim_cluster, mix_up->process, REFUSE_US)) {
+        history_violation(sim_cluster_history(sim_cluster), FOUND_IDENTITY,
+                          "node %u runs with a foreign directory",
+                          NODE_STORAGE_FIRST + mix_up->store);
+        return;
+    }
+    sim_disk_copy(mix_up->disk, mix_up->right, SIM_ALL_FILES);
+}
+
+void mix_up_run(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts) {
+    struct mix_up mix_up = {.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
+    random_open(&mix_up.random, seed ^ 0x1de7);
+    if (!random_chance(&mix_up.random, 0.2) || !outage_await_in_sync(sim_cluster)) return;
+    mix_up.store =
+        (uint32_t)random_below(&mix_up.random, sim_cluster_options(sim_cluster)->store_count);
+    mix_up.process = sim_cluster_process_of_store(sim_cluster, mix_up.store);
+    mix_up.disk = sim_disk_of(mix_up.sim, mix_up.process);
+    mix_up.wrong = sim_disk_open(mix_up.sim);
+    mix_up.right = sim_disk_open(mix_up.sim);
+    if (random_chance(&mix_up.random, 0.7))
+        start_stale_first(&mix_up, counts);
+    else
+        start_foreign(&mix_up, counts);
+    outage_start_all(sim_cluster);
+    sim_disk_close(mix_up.wrong);
+    sim_disk_close(mix_up.right);
+}

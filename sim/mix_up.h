@@ -1,0 +1,16 @@
+/* sim/mix_up.h: an operator's mistakes with the directories of storage nodes (N4). */
+#ifndef SIM_MIX_UP_H
+#define SIM_MIX_UP_H
+
+#include "sim/sim_cluster.h"
+
+struct mix_up_counts {
+    uint64_t stale;   /* Old copies that were started first after a full stop. */
+    uint64_t foreign; /* Directories of another node or cluster that were started. */
+};
+
+/* Makes one such mistake in some seeds. Call it after the random faults have stopped. All processes
+ * are running again when it returns. */
+void mix_up_run(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts);
+
+#endif
