@@ -261,6 +261,6 @@ def test_a_new_daemon_stops_cleanly_while_it_generates_its_keys(tmp_path_factory
         assert daemon.returncode == 0, said
 
 
-@pytest.mark.parametrize("command", "up plan down status sql logs restart start stop kill pause resume pid supervise reset-root demo".split())
+@pytest.mark.parametrize("command", "up plan down status sql logs restart start stop kill pause resume pid supervise reset-root recover demo".split())
 def test_command_has_a_help_text(command):
     succeeds(TOOL, command, "--help", saying=f"tessera {command}")

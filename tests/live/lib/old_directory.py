@@ -44,8 +44,12 @@ STATEMENTS = (
 
 def old_cluster():
     """Returns a Cluster with a copy of the old directory. It is not started yet."""
-    cluster = Cluster(*EMBEDDED)
-    with tarfile.open(ARCHIVE) as archive:
+    return unpack(ARCHIVE, Cluster(*EMBEDDED))
+
+
+def unpack(archive_path, cluster):
+    """Fills the directory of a cluster that is not started yet from an archive, and returns the cluster."""
+    with tarfile.open(archive_path) as archive:
         for member in archive:
             path = os.path.join(cluster.data, member.name)
             os.makedirs(os.path.dirname(path), exist_ok=True)
@@ -69,6 +73,17 @@ def run_until_killed(cluster, statement):
         run(cluster, statement)
 
 
+def pack(cluster, archive_path):
+    with tarfile.open(archive_path, "w:xz") as archive:
+        for folder, _, names in os.walk(cluster.data):
+            for name in filter(re.compile(r"cluster\.conf|meta\.sqlite(-wal)?|checkpoint-.*|.*\.redo").fullmatch, names):
+                path = os.path.join(folder, name)
+                member = tarfile.TarInfo(os.path.relpath(path, cluster.data))
+                member.size = os.path.getsize(path)
+                with open(path, "rb") as file:
+                    archive.addfile(member, file)
+
+
 def write_archive(build):
     with Cluster(*EMBEDDED, "--memory", "256M", build=build) as cluster:
         for statement in STATEMENTS:
@@ -80,14 +95,7 @@ def write_archive(build):
             assert wait_until(lambda: (statement,) in run(cluster, "SELECT info FROM information_schema.processlist"))
         assert wait_until(lambda: '"schema_change":true' in cluster.tool("status", "--json").replace(" ", ""))
         os.kill(cluster.pid("sql1"), signal.SIGSTOP)
-        with tarfile.open(ARCHIVE, "w:xz") as archive:
-            for folder, _, names in os.walk(cluster.data):
-                for name in filter(re.compile(r"cluster\.conf|meta\.sqlite(-wal)?|checkpoint-.*|.*\.redo").fullmatch, names):
-                    path = os.path.join(folder, name)
-                    member = tarfile.TarInfo(os.path.relpath(path, cluster.data))
-                    member.size = os.path.getsize(path)
-                    with open(path, "rb") as file:
-                        archive.addfile(member, file)
+        pack(cluster, ARCHIVE)
         os.kill(cluster.pid("sql1"), signal.SIGKILL)
 
 

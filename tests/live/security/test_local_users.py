@@ -21,7 +21,7 @@ from live import BUILD, ROOT, VERDICTS, wait_until
 
 OWNER, STRANGER = 65534, 65533
 DAEMONS = ("tessera-sqld", "tessera-stored", "tessera-metad")
-COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("supervise", "sql1"), ("restart",), ("sql",), ("logs",),
+COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("recover",), ("supervise", "sql1"), ("restart",), ("sql",), ("logs",),
             *((name, "sql1") for name in ("stop", "kill", "pause", "resume", "pid")))
 UP_EMBEDDED = ("up", "--background", "--port", "0", "--embedded", "--memory", "256M")
 

@@ -1,0 +1,122 @@
+"""Tests `tessera recover`, which rebuilds a lost placement or goes on without a replica (R9)."""
+import os
+import pty
+import shutil
+import subprocess
+
+import pytest
+
+from directories import Directories
+from live import TOOL, wait_until
+
+DEFINITIONS = """CREATE USER ann IDENTIFIED BY 'secret'; GRANT SELECT, EXECUTE ON d.* TO ann;
+CREATE TABLE d.u (id INT AUTO_INCREMENT PRIMARY KEY, name CHAR(3) UNIQUE); INSERT INTO d.u (name) VALUES ('one');
+CREATE VIEW d.v AS SELECT name FROM d.u; CREATE FUNCTION d.f() RETURNS INT DETERMINISTIC RETURN 7"""
+
+
+def numbers(cluster):
+    meta = cluster.node("sql1" if "--embedded" in cluster.options else "meta1")["detail"]["meta"]
+    return [shard["term"] for shard in meta["shards"]], [node["incarnation"] for node in meta["nodes"]]
+
+
+def assert_has_everything(cluster):
+    assert cluster.has_all_rows()
+    assert cluster.mysql("SELECT name, d.f() FROM d.v", "-N", "-uann", "-psecret") == "one\t7\n"
+    cluster.mysql("CREATE TABLE d.fresh (id INT PRIMARY KEY); INSERT INTO d.u (name) VALUES ('two')")
+    assert cluster.mysql("SELECT COUNT(*) FROM d.fresh; SELECT COUNT(*) FROM d.u", "-N").split() == ["0", "2"]
+
+
+@pytest.mark.parametrize("options", [("--embedded",), ("--storage", "4", "--hosts", "2")], ids=["embedded", "two groups"])
+def test_a_lost_placement_is_rebuilt(options):
+    with Directories(*options) as cluster:
+        cluster.mysql(DEFINITIONS)
+        before = numbers(cluster)
+        assert "Run `tessera down` first" in cluster.fails("recover")
+        cluster.tool("down")
+        assert "nothing to recover" in cluster.tool("recover")
+        for path in cluster.path("").glob("*/meta.sqlite*"):
+            path.unlink()
+        assert "tessera recover" in cluster.fails("up", "--background")
+        assert "No acknowledged commit is lost" in cluster.tool("recover", "--dry-run")
+        assert "The cluster is recovered" in cluster.tool("recover")
+        cluster.up()
+        assert all(min(new) > max(old) for new, old in zip(numbers(cluster), before))
+        assert_has_everything(cluster)
+
+
+def test_an_old_placement_does_not_promote_a_replica_that_has_left():
+    with Directories() as cluster:
+        cluster.down_in_sync()
+        old = cluster.copy("meta1")
+        cluster.up()
+        cluster.tool("stop", "store1")
+        cluster.mysql(DEFINITIONS)
+        cluster.insert()
+        cluster.tool("down")
+        cluster.put(old, "meta1")
+        for _ in range(3):
+            assert "meta.sqlite is older" in cluster.fails("up", "--background")
+        assert "Shard 1 continues from store2" in cluster.tool("recover")
+        cluster.up()
+        assert_has_everything(cluster)
+
+
+def recover_on_a_terminal(cluster, answer):
+    leader, follower = pty.openpty()
+    try:
+        os.write(leader, answer)
+        return subprocess.run([TOOL, "recover", "--data", cluster.data], stdin=follower, stdout=subprocess.PIPE, text=True,
+                              timeout=120).stdout
+    finally:
+        os.close(leader)
+        os.close(follower)
+
+
+def test_going_on_without_the_last_in_sync_replica_needs_a_confirmation():
+    with Directories() as cluster:
+        cluster.mysql(DEFINITIONS)
+        assert wait_until(cluster.are_all_in_sync)
+        cluster.tool("stop", "store1")
+        cluster.mysql("INSERT INTO d.t (id) VALUES (-1), (-2), (-3), (-4)")
+        cluster.tool("down")
+        lost = cluster.copy("store2")
+        shutil.rmtree(cluster.path("store2"))
+        assert "the directory of store2 is empty" in cluster.fails("up", "--background")
+        said = cluster.fails("recover")
+        assert "that only store2 had" in said and "certainly lost" in said and "--accept-loss" in said
+        assert "Nothing was changed" in recover_on_a_terminal(cluster, b"no\n")
+        assert "The cluster is recovered" in recover_on_a_terminal(cluster, b"yes\n")
+        # The lost directory turns up again. Its rows must not mix with the new history.
+        cluster.put(lost, "store2")
+        cluster.up()
+        assert cluster.path("store2/discarded").is_dir()
+        assert_has_everything(cluster)
+
+
+def test_other_groups_keep_their_rows_when_the_system_shard_goes_back():
+    with Directories("--storage", "2", "--replicas", "1") as cluster:
+        cluster.tool("down")
+        old = cluster.copy("store1")
+        # Each restart advances the snapshot counter, which the old copy then lacks.
+        for _ in range(3):
+            cluster.up()
+            cluster.tool("down")
+        cluster.up()
+        kept = cluster.row_count
+        cluster.insert()
+        cluster.mysql("CREATE TABLE d.later (id INT PRIMARY KEY) SELECT id FROM d.t")
+        cluster.tool("down")
+        cluster.put(old, "store1")
+        assert "is an old copy" in cluster.fails("up", "--background")
+        cluster.tool("recover", "--accept-loss")
+        cluster.up()
+        ids = cluster.ids()
+        assert ids[:kept] == list(range(1, kept + 1)) and kept < len(ids) < cluster.row_count
+        assert cluster.mysql("CREATE TABLE d.fresh (id INT PRIMARY KEY); SELECT COUNT(*) FROM d.fresh", "-N") == "0\n"
+
+
+def test_a_shard_without_any_replica_cannot_be_recovered():
+    with Directories("--storage", "2", "--replicas", "1") as cluster:
+        cluster.tool("down")
+        shutil.rmtree(cluster.path("store2"))
+        assert "No replica of shard 2 is left" in cluster.fails("recover", "--accept-loss")
