@@ -10,15 +10,6 @@
 #define NO_TABLE_ID 0
 #define RETRY_US    50000
 
-/* Returns whether commits in the shard wait for a backup that is unreachable. Only the controller
- * can end that wait, by removing the backup from the in-sync set (R1). */
-static bool probe_finds_stuck(const struct cluster *cluster, uint16_t shard) {
-    const struct route_shard *route = route_shard_find(&cluster->route, shard);
-    if (route == NULL) return true;
-    return route->configured->replica_count > 1 && !route->has_all_backups &&
-           !cluster_has_controller(cluster);
-}
-
 /* Asks each primary once. Returns the first shard that has failed, or 0. */
 static uint16_t probe_shards(struct cluster *cluster, struct waiter *waiter, uint32_t timeout_ms) {
     struct call_arena *call = call_arena_take(cluster);
@@ -34,7 +25,7 @@ static uint16_t probe_shards(struct cluster *cluster, struct waiter *waiter, uin
     (void)!rpc_wait_all(rpcs, count, waiter, timeout_ms); /* A cancelled wait leaves RPCs open. */
     for (uint32_t i = count; i-- > 0;) {
         bool serves = rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_NOT_FOUND;
-        if (!serves || probe_finds_stuck(cluster, shards[i])) failed = shards[i];
+        if (!serves || reach_is_blocked(cluster, shards[i])) failed = shards[i];
         rpc_forget(cluster, &rpcs[i]);
     }
     call_arena_give(cluster, call);

@@ -33,6 +33,10 @@ static bool shard_is_blocked(const struct cluster *cluster, const struct route_s
     return shard != NULL && (shard->node == 0 || shard_obstacle(cluster, shard) != 0);
 }
 
+bool reach_is_blocked(const struct cluster *cluster, uint16_t shard) {
+    return shard_is_blocked(cluster, route_shard_find(&cluster->route, shard));
+}
+
 /* ---- explanations ---- */
 
 static PRINTF_LIKE(2, 3) void reason_add(struct cluster_reason *reason, const char *format, ...) {
@@ -179,6 +183,11 @@ static uint8_t ticks_next(uint8_t ticks) { return ticks < TIMEOUT_TICKS ? ticks 
 
 bool reach_is_controller_mute(const struct reach *reach) {
     return reach->mute_ticks == TIMEOUT_TICKS;
+}
+
+bool reach_withholds(const struct cluster *cluster, enum message_kind kind, uint16_t shard) {
+    return (kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE) && shard <= SHARDS_TOTAL_MAX &&
+           cluster->reach.blocked_ticks[shard] == TIMEOUT_TICKS && reach_is_blocked(cluster, shard);
 }
 
 /* Returns whether any shard is blocked. */

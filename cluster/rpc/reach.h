@@ -16,6 +16,7 @@
 #ifndef CLUSTER_RPC_REACH_H
 #define CLUSTER_RPC_REACH_H
 
+#include "wire/message.h"
 #include "wire/unreached.h"
 
 struct cluster;
@@ -42,6 +43,10 @@ static inline uint64_t reach_due_us(const struct reach *reach) {
     return MIN(reach->tick_us, reach->unreached.tick_us);
 }
 void reach_on_deadline(struct cluster *cluster);
+bool reach_is_blocked(const struct cluster *cluster, uint16_t shard);
+/* Returns whether a request must not even be sent. A write to a shard that has long been blocked
+ * could only end with an unknown outcome, whereas an unsent one fails with a clear error. */
+bool reach_withholds(const struct cluster *cluster, enum message_kind kind, uint16_t shard);
 bool reach_is_controller_mute(const struct reach *reach);
 /* Returns when to give up a request that has found no primary since `since_us`. A daemon that has
  * long been cut off does not make each new statement wait again. */

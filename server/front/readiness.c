@@ -23,7 +23,7 @@ struct readiness {
     uint32_t waiting_count;
     /* The result of the last probe. */
     enum http_code code;
-    char line[64];
+    char line[64 + sizeof(struct cluster_reason)];
     uint64_t fresh_until_us;
 };
 
@@ -33,13 +33,17 @@ static void readiness_probe(struct task *task, void *argument) {
     enum status status =
         cluster_probe(readiness->front->options.cluster, task->waiter, PROBE_TIMEOUT_MS, &shard);
     readiness->code = status == STATUS_OK ? HTTP_CODE_OK : HTTP_CODE_UNAVAILABLE;
+    struct cluster_reason reason;
     if (status == STATUS_OK)
         snprintf(readiness->line, sizeof readiness->line, "ready");
     else if (shard == 0)
         snprintf(readiness->line, sizeof readiness->line, "not ready: cut off from the controller");
-    else
+    else if (cluster_reaches_all_data(readiness->front->options.cluster, &reason))
         snprintf(readiness->line, sizeof readiness->line, "not ready: shard %u does not serve",
                  shard);
+    else
+        snprintf(readiness->line, sizeof readiness->line, "not ready: shard %u does not serve (%s)",
+                 shard, reason.text);
     readiness->fresh_until_us = task->waiter->now_us + FRESH_US;
 }
 

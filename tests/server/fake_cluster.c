@@ -25,6 +25,12 @@ enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
     return waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
 
+bool cluster_reaches_all_data(const struct cluster *cluster, struct cluster_reason *reason_out) {
+    (void)cluster;
+    (void)reason_out;
+    return true;
+}
+
 enum status cluster_probe(struct cluster *cluster, struct waiter *waiter, uint32_t timeout_ms,
                           uint16_t *shard_out) {
     *shard_out = 0;

@@ -64,6 +64,7 @@ def test_a_lost_shard_makes_the_daemon_unready_until_it_returns(cluster):
     for node in shard_nodes(cluster, 2):
         cluster.tool("kill", node)
     becomes(cluster, "503 not ready: shard 2 does not serve")
+    assert wait_until(lambda: ", the primary of shard 2, is down" in ready(cluster)), ready(cluster)
     cluster.tool("start")
     becomes(cluster, "200")
 
