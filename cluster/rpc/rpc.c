@@ -100,7 +100,8 @@ static struct message *rpc_to_replica(struct cluster *cluster, struct rpc *rpc,
     rpc->answer_kind = (uint8_t)answer_of(kind);
     rpc->shard = shard;
     if (route == NULL || !route->is_reachable || cluster->incarnation == 0 ||
-        rpc_table_is_full(&cluster->rpcs)) {
+        rpc_table_is_full(&cluster->rpcs) ||
+        (cluster->reach.tick_us != UINT64_MAX && reach_withholds(cluster, kind, shard))) {
         CHECK(rpc->state != RPC_SENT);
         rpc->state = RPC_LOST;
         rpc->node = 0;

@@ -55,3 +55,24 @@ Test(reach, a_request_to_a_silent_controller_ends_and_the_data_stays_reachable) 
     cr_assert(cluster_has_controller(cluster));
     test_cluster_close(test_cluster);
 }
+
+static void expect_unsent_write(struct test_cluster_fiber *fiber) {
+    struct rpc rpc = {.waiter = &fiber->waiter};
+    rpc_to_shard(fiber->cluster, &rpc, MESSAGE_WRITE, SHARD_SYSTEM);
+    CHECK(rpc.state == RPC_LOST);
+}
+
+Test(reach, no_write_is_sent_to_a_primary_that_has_long_waited_for_its_backup) {
+    struct cluster_reason reason;
+    struct test_cluster *test_cluster = test_cluster_open(&(struct test_cluster_options){
+        .storage_nodes = 2, .replicas = 2, .shards_per_node = 1, .sql_nodes = 1});
+    const struct cluster *cluster = test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster;
+    test_cluster_kill(test_cluster, NODE_META_FIRST);
+    test_cluster_kill(test_cluster, NODE_STORAGE_FIRST + 1);
+    test_cluster_run_for(test_cluster, REQUEST_TIMEOUT_US + 1000000);
+    cr_assert(route_shard_find(&cluster->route, SHARD_SYSTEM)->is_reachable);
+    cr_assert(cluster_is_cut_off(cluster, &reason));
+    cr_assert_not_null(strstr(reason.text, "a backup of shard 1"), "%s", reason.text);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_unsent_write, NULL);
+    test_cluster_close(test_cluster);
+}

@@ -85,3 +85,14 @@ def test_a_client_connection_has_keep_alive():
         hosts.start_cluster(stores=(1,), sql=(1,))
         with hosts[1].connect():
             assert wait_until(lambda: "keepalive" in hosts[1].run("ss", "-tno", "state", "established", f"sport = {SQL_PORT}"))
+
+
+def test_clients_go_on_after_the_host_of_the_controller_and_of_a_primary_is_power_cycled(check):
+    with Hosts(3) as hosts:
+        hosts.start_cluster(stores=(1, 2, 3), sql=(2, 3))
+        with HostLoad(hosts, (2, 3), check) as load:
+            hosts[1].power_off()
+            assert wait_until(lambda: "is cut off from the controller meta1, and store1" in hosts[2].log("sql1"))
+            hosts[1].power_on()
+            load.expect_progress("until the host is back", seconds=6)
+            check("all replicas are in sync", wait_until(lambda: all(in_sync == STORES for *_, in_sync in hosts.shards().values())))
