@@ -23,6 +23,7 @@ def fill(path, mark):
 
 
 def test_the_logs_of_all_nodes_are_merged_by_time(cluster):
+    assert wait_until(lambda: cluster.tool("logs", "--lines", "1000").count("ready to serve") >= 4)
     lines = cluster.tool("logs", "--lines", "1000").splitlines()
     assert [line[:24] for line in lines] == sorted(line[:24] for line in lines)
     assert {line.split()[2] for line in lines if "ready to serve" in line} == {"meta1:", "store1:", "store2:", "sql1:"}

@@ -65,7 +65,8 @@ def test_restart_replaces_one_daemon_or_all(cluster):
 def test_a_service_is_ready_when_it_serves_and_keeps_its_daemons(cluster):
     cluster.tool("down")
     with service(cluster, TOOL, "up", "--data", cluster.data) as (up, journal):
-        assert all(has_line(journal, f"^<6>{node}: ready to serve$") for node in cluster.nodes())
+        assert all(node["detail"]["ready"] for node in cluster.status() if node["detail"])
+        assert wait_until(lambda: all(has_line(journal, f"^<6>{node}: ready to serve$") for node in cluster.nodes()))
         assert "store1: ready to serve" in cluster.tool("logs", "store1")
         for command in (["restart"], ["stop", "sql1"], ["up", "--background"], ["start", "--safe-mode"]):
             cluster.tool(*command)

@@ -140,6 +140,18 @@ def test_a_host_without_daemons_sees_another_lose_power():
         becomes(at, DEGRADED, "The cluster is degraded: store2 is down", tool)
 
 
+@needs_hosts
+def test_a_daemon_behind_a_unix_socket_of_another_host_is_no_alarm():
+    with Hosts(2) as hosts:
+        hosts[1].add("meta1")
+        for name in ("store1", "sql1"):
+            hosts[1].add(name, "--listen", f"unix:{DISK}/{name}/peer.sock")
+        at, tool = ("--meta", "10.0.1.1:7000", "--secret-file", f"{DISK}/secret"), hosts[2].namespaces.command(TOOL)
+        becomes(at, HEALTHY, "The cluster is healthy: all rows have 1 copy", tool)
+        hosts[1].kill("store1")
+        becomes(at, UNAVAILABLE, "The cluster is unavailable: store1 is down", tool)
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="a second user needs root")
 def test_root_may_use_the_secret_of_the_daemons_user(remote):
     at = remote[0]
