@@ -51,6 +51,7 @@ struct up {
     const char *directory;
     uint64_t port;
     struct up_clients clients;
+    struct client_options clients_before; /* Those of an existing cluster, before this command. */
     bool is_in_background, is_new, is_directory_new, generates_root_password;
     bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
         gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
@@ -414,7 +415,12 @@ static bool up_start_all(struct up *up) {
  * (TOOL-UP-2). */
 static void up_undo(struct up *up) {
     starts_undo(&up->deployment, up->starts, up->node_count);
-    if (!up->is_new) return;
+    if (!up->is_new) {
+        /* A new socket or HTTP port may be the cause, and must not fail the next start too. */
+        up->deployment.clients = up->clients_before;
+        (void)!deployment_write(&up->deployment);
+        return;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
         char path[DEPLOYMENT_PATH_BYTES_MAX];
         up_path(up, i, path);
@@ -523,6 +529,7 @@ static int up_again(struct up *up, struct deployment *kept) {
         return 1;
     if (!up_check_secret(up)) return 1;
     bool all_run = up_all_run(up);
+    up->clients_before = up->deployment.clients;
     if (!up_clients_apply(&up->clients, &up->deployment)) return 1;
     if (all_run) {
         printf("the cluster in %s is already running\n", kept->directory);

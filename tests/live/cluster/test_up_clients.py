@@ -97,6 +97,13 @@ def test_a_socket_that_another_user_could_replace_is_refused(tmp_path):
     fails(*up, "/a\nport = 1", saying="no spaces")
 
 
+def test_an_option_that_makes_the_start_fail_is_not_remembered():
+    with Cluster(*SMALL) as cluster:
+        cluster.tool("down")
+        assert "exited before it was ready" in cluster.tool("up", "--background", "--socket", "/no/such/mysql.sock", check=False)
+        cluster.tool("up", "--background")
+
+
 def test_up_applies_the_sqld_group_of_a_file_and_forgets_a_removed_line(tmp_path_factory):
     home, port = tmp_path_factory.mktemp("file"), free_port()
     tool = lambda *words: succeeds(TOOL, *words, "--data", home / "data")  # noqa: E731
