@@ -26,11 +26,17 @@ static bool is_recovering(const struct node_state *node) {
     return json_is_text(json_get(json_get(node->reply, "store"), "state"), "recovering");
 }
 
+static bool is_cut_off(const struct node_state *node) {
+    const struct json *answer = json_get(json_get(node->reply, "cluster"), "cut_off");
+    return node->serves && answer != NULL && answer->kind == JSON_TRUE;
+}
+
 static const char *state_of(const struct status_report *report, const struct node_state *node) {
     if (!node->is_running) return node->supervisor.pid == 0 ? "down" : "exited";
     if (node->is_paused) return "paused";
     if (node->reply == NULL && !node->is_out_of_reach) return "no-reply";
     if (is_recovering(node)) return "recovering";
+    if (is_cut_off(node)) return "cut-off";
     if (node->node.role == ROLE_STORAGE)
         return node->serves && shards_in_sync(report, node->node.node) > 0 ? "serving" : "joining";
     if (node->node.role == ROLE_META || node->is_out_of_reach) return "serving";
@@ -135,6 +141,8 @@ static void report_note(struct status_report *report, struct node_state *node) {
                   report->is_remote ? "" : " Run `tessera down`, then `tessera up`.");
     else if (is_up && !node->is_paused && !node->serves)
         note_of_waiting(report, node);
+    else if (is_cut_off(node))
+        node_note(node, "is cut off from the controller, and admits only administrators");
     else if (is_up && has_full_config_store(node))
         node_note(node, "cannot record failovers or schema changes, because its disk is full. Free "
                         "space on that disk.");

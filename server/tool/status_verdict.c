@@ -20,6 +20,7 @@ enum problem {
     PROBLEM_DOWN,
     PROBLEM_PAUSED,
     PROBLEM_SILENT,
+    PROBLEM_CUT_OFF,
     PROBLEM_NOT_READY,
     PROBLEM_MEMORY_FULL,
     PROBLEM_UNSUPERVISED,
@@ -41,6 +42,8 @@ static const struct {
     [PROBLEM_DOWN] = {"is down", "are down", "start", "start"},
     [PROBLEM_PAUSED] = {"is paused", "are paused", "resume", "resume"},
     [PROBLEM_SILENT] = {"does not answer", "do not answer", "logs", "check the network path to"},
+    [PROBLEM_CUT_OFF] = {"is cut off", "are cut off", "logs",
+                         "check the network path between the controller and"},
     [PROBLEM_NOT_READY] = {"is not ready yet", "are not ready yet", "logs", "follow the log of"},
     [PROBLEM_MEMORY_FULL] = {"has no memory left for new rows", "have no memory left for new rows",
                              NULL, "delete rows, or raise --memory and restart"},
@@ -74,6 +77,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
         return node->supervisor.last_exit[0] != '\0' ? PROBLEM_EXITED : PROBLEM_DOWN;
     if (node->is_paused) return PROBLEM_PAUSED;
     if (node->reply == NULL && node->serves && !node->is_out_of_reach) return PROBLEM_SILENT;
+    if (strcmp(node->state, "cut-off") == 0) return PROBLEM_CUT_OFF;
     if (!node_is_serving(node)) return PROBLEM_NOT_READY;
     /* Writes fail at 90%, so the memory in use stays just below that. */
     if (node_store_number(node, "memory_used") >

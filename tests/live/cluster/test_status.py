@@ -141,6 +141,17 @@ def test_a_host_without_daemons_sees_another_lose_power():
 
 
 @needs_hosts
+def test_a_sql_daemon_that_is_cut_off_does_not_count_as_serving():
+    with Hosts(3) as hosts:
+        hosts.start_cluster(stores=[1], sql=[2])
+        at, tool = ("--meta", "10.0.1.1:7000", "--secret-file", f"{DISK}/secret"), hosts[3].namespaces.command(TOOL)
+        hosts.cut(1, 2)
+        becomes(at, UNAVAILABLE, "The cluster is unavailable: sql1 is cut off, and no SQL daemon accepts clients", tool)
+        hosts.heal()
+        becomes(at, HEALTHY, "The cluster is healthy", tool)
+
+
+@needs_hosts
 def test_a_daemon_behind_a_unix_socket_of_another_host_is_no_alarm():
     with Hosts(2) as hosts:
         hosts[1].add("meta1")
