@@ -9,6 +9,8 @@
  *   (IO-CONFIG-STORE-2) No other process can open the database while this one has it open
  *       (locking_mode=EXCLUSIVE). This lock keeps a second controller from starting.
  *   (IO-CONFIG-STORE-3) A failed sync ends the process, because a retry could falsely succeed (D3).
+ *   (IO-CONFIG-STORE-4) A change that finds the disk full takes space from the directory's reserve,
+ *       so that failovers and restarts still work (D6).
  *
  * A removed pair stays as a row with an empty value, and reads skip it. Each dropped object leaves
  * only a few such rows, so they are not collected.
@@ -29,6 +31,11 @@
 #include "io/distrust.h"
 #include "io/file.h"
 #include "io/ownership.h"
+#include "io/reserve.h"
+
+/* SQLite's write-ahead log grows to about 4 MiB, and is then reused. */
+#define RESERVE_BYTES       ((uint64_t)5 << 20)
+#define RESERVE_PIECE_BYTES ((uint64_t)64 << 10)
 
 enum { QUERY_PREFIX, QUERY_REVISION_OF, QUERY_PUT, QUERY_REVISION, QUERY_RAISE, QUERY_COUNT };
 
@@ -221,7 +228,7 @@ static enum status config_change_inside(struct config_store *store, const struct
     return status;
 }
 
-static void config_change(struct config_store *store, struct config_job *job) {
+static enum status config_commit(struct config_store *store, const struct config_job *job) {
     enum status status = config_run(store, "BEGIN IMMEDIATE");
     if (status == STATUS_OK) {
         status = config_change_inside(store, job);
@@ -234,7 +241,15 @@ static void config_change(struct config_store *store, struct config_job *job) {
                 "and start this node again.",
                 sqlite3_errmsg(store->database));
     }
+    return status;
+}
+
+static void config_change(struct config_store *store, struct config_job *job) {
+    enum status status = config_commit(store, job);
+    while (status == STATUS_FULL && reserve_release(store->directory, RESERVE_PIECE_BYTES, 0))
+        status = config_commit(store, job);
     if (status == STATUS_OK) store->revision++;
+    (void)reserve_resize(store->directory, RESERVE_BYTES);
     struct config_answer *answer = answer_open(store, job);
     answer->status = status;
     answer_post(store, answer);

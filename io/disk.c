@@ -13,7 +13,9 @@
  *   (IO-DISK-3) A list, publish or remove job first finishes the batch before it, to keep the
  *       order. A read sees all earlier writes, synced or not, and completes at once. It does not
  *       keep its file open, because another disk thread may remove that file.
- *   (IO-DISK-4) Any failure of a write or a sync ends the process (D3).
+ *   (IO-DISK-4) Any failure of a sync ends the process (D3). So does that of a write, unless the
+ *       disk is full. Such a write can be repeated safely, because no data was accepted and then
+ *       lost.
  *   (IO-DISK-5) A removed file is truncated in pieces, with a sync after each. Freeing a whole
  *       checkpoint at once keeps the device busy for 30 to 70 ms, which would delay the syncs of
  *       the redo log.
@@ -54,6 +56,11 @@ enum { OPEN_FILES_MAX = 3 };
 /* Written data is dropped from the page cache in pieces of this size, and this much stays cached
  * before the write position (IO-DISK-6). */
 #define CACHED_BYTES ((uint64_t)2 << 20)
+
+/* A write on a full disk takes space from the reserve in pieces of this size, which leaves little
+ * to a program that keeps filling the disk. With an empty reserve, it tries again after a pause. */
+#define RESERVE_PIECE_BYTES ((uint64_t)256 << 10)
+#define FULL_PAUSE_US       50000
 
 /* The event loop's thread may do a write of up to INLINE_BYTES_MAX itself. If one takes longer than
  * INLINE_US_MAX, all writes go to the disk thread for INLINE_BACKOFF times that duration
@@ -219,26 +226,39 @@ static struct open_file *disk_file(struct disk *disk, const char *name,
     return file;
 }
 
-static void disk_write_bytes(const struct disk *disk, int fd, const struct disk_job *job) {
-    size_t at = 0;
-    while (at < job->bytes.size) {
+/* Writes the job's bytes from *at on, and advances *at. Returns false with errno set on failure. */
+static bool disk_write_bytes(int fd, const struct disk_job *job, size_t *at) {
+    while (*at < job->bytes.size) {
         ssize_t written =
-            pwrite(fd, job->bytes.data + at, job->bytes.size - at, (off_t)(job->offset + at));
+            pwrite(fd, job->bytes.data + *at, job->bytes.size - *at, (off_t)(job->offset + *at));
         if (written < 0 && errno == EINTR) continue;
-        /* A failed write is fatal (IO-DISK-4). */
-        if (written <= 0) die_errno("cannot write %s/%s", disk->directory, job->name);
-        at += (size_t)written;
+        if (written <= 0) return false;
+        *at += (size_t)written;
     }
+    return true;
+}
+
+/* Handles the failure in errno of the job's system call. Returns true if the call is to be
+ * repeated, and false if the job fails with STATUS_FULL. Other failures are fatal (IO-DISK-4). */
+static bool disk_find_space(const struct disk *disk, const struct disk_job *job) {
+    if (errno != ENOSPC && errno != EDQUOT)
+        die_errno("cannot write %s/%s", disk->directory, job->name);
+    if (reserve_release(disk->directory, RESERVE_PIECE_BYTES, job->may_fail ? job->size : 0))
+        return true;
+    if (!job->may_fail) usleep(FULL_PAUSE_US);
+    return !job->may_fail;
 }
 
 /* Executes a write job. Its sync, if it has one, is left to the end of the batch. */
-static void disk_write(struct disk *disk, struct disk_job *job) {
-    struct open_file *file = disk_file(disk, job->name, FILE_MAY_BE_CREATED);
-    if (file == NULL) die_errno("cannot open %s/%s", disk->directory, job->name);
-    disk_write_bytes(disk, file->fd, job);
+static enum status disk_write(struct disk *disk, struct disk_job *job) {
+    struct open_file *file;
+    size_t at = 0;
+    while ((file = disk_file(disk, job->name, FILE_MAY_BE_CREATED)) == NULL ||
+           !disk_write_bytes(file->fd, job, &at))
+        if (!disk_find_space(disk, job)) return STATUS_FULL;
     file->writing_at = job->offset;
     if (job->kind == DISK_JOB_WRITE_SYNC) file->needs_sync = true;
-    job->status = STATUS_OK;
+    return STATUS_OK;
 }
 
 static enum status disk_read_at(int fd, struct disk_job *job) {
@@ -294,8 +314,8 @@ static enum status disk_publish(struct disk *disk, struct disk_job *job) {
     file->needs_sync = true;
     disk_forget_file(disk, file);
     disk_forget_name(disk, job->name);
-    if (renameat(disk->directory_fd, unpublished, disk->directory_fd, job->name) != 0)
-        die_errno("cannot rename %s/%s", disk->directory, unpublished);
+    while (renameat(disk->directory_fd, unpublished, disk->directory_fd, job->name) != 0)
+        if (!disk_find_space(disk, job)) return STATUS_FULL;
     disk_sync_directory(disk, job->name);
     return STATUS_OK;
 }
@@ -377,7 +397,7 @@ static enum status disk_list(struct disk *disk, struct disk_job *job) {
 static void disk_do(struct disk *disk, struct disk_job *job) {
     switch (job->kind) {
     case DISK_JOB_WRITE:
-    case DISK_JOB_WRITE_SYNC: disk_write(disk, job); break;
+    case DISK_JOB_WRITE_SYNC: job->status = disk_write(disk, job); break;
     case DISK_JOB_SYNC: job->status = disk_sync(disk, job); break;
     case DISK_JOB_LIST:
         disk_end_batch(disk); /* Keep the order of the jobs (IO-DISK-3). */
@@ -386,6 +406,10 @@ static void disk_do(struct disk *disk, struct disk_job *job) {
     case DISK_JOB_READ:
         job->status = disk_read(disk, job);
         disk_answer(disk, job); /* A read does not wait for the batch's syncs (IO-DISK-3). */
+        return;
+    case DISK_JOB_RESERVE:
+        job->reserve = reserve_resize(disk->directory, job->size);
+        disk_answer(disk, job);
         return;
     case DISK_JOB_PUBLISH:
         disk_end_batch(disk);
@@ -434,6 +458,7 @@ static void inline_writes_close(struct inline_writes *inline_writes) {
 static void inline_writes_on_written(struct inline_writes *inline_writes,
                                      const struct disk_job *job) {
     inline_writes->thread_writes--;
+    if (job->status != STATUS_OK) return;
     inline_writes->writing_at = job->offset;
     if (strcmp(inline_writes->name, job->name) == 0) return;
     inline_writes_close(inline_writes);
@@ -451,7 +476,12 @@ bool disk_write_inline(struct disk *disk, const struct disk_job *job) {
         inline_writes->fd =
             ownership_open_at(disk->directory_fd, disk->directory, job->name, O_WRONLY);
     if (inline_writes->fd < 0) return false;
-    disk_write_bytes(disk, inline_writes->fd, job);
+    size_t at = 0;
+    /* On a full disk, the disk thread repeats the write (IO-DISK-4). */
+    if (!disk_write_bytes(inline_writes->fd, job, &at)) {
+        if (errno == ENOSPC || errno == EDQUOT) return false;
+        die_errno("cannot write %s/%s", disk->directory, job->name);
+    }
     inline_writes->writing_at = job->offset;
     uint64_t took_us = clock_monotonic_us() - begin_us;
     if (took_us > INLINE_US_MAX) inline_writes->rest_until_us = begin_us + INLINE_BACKOFF * took_us;

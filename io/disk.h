@@ -2,7 +2,8 @@
  *
  * A `struct disk` is one such thread. Files that must not wait for each other use separate ones,
  * even in the same directory. So fdatasync never blocks the event loop (D2). A failed write or sync
- * ends the process, because the redo log could no longer be trusted (D3).
+ * ends the process, because the redo log could no longer be trusted (D3). The exception is a write
+ * that finds the disk full, which continues with space from the directory's reserve (D6).
  *
  * A name is a file in the directory, or "subdirectory/file" in a subdirectory that the caller has
  * created and checked. A name that ends in ".new" is not published yet, and DISK_JOB_LIST skips it.
@@ -15,6 +16,7 @@
 #include "io/liveness.h"
 #include "io/loop.h"
 #include "io/mailbox.h"
+#include "io/reserve.h"
 
 struct disk;
 
@@ -29,6 +31,7 @@ enum disk_job_kind {
     DISK_JOB_SYNC,
     DISK_JOB_PUBLISH, /* Syncs name.new, renames it to `name`, and syncs the directory. */
     DISK_JOB_REMOVE,  /* Removes `name` and name.new. */
+    DISK_JOB_RESERVE, /* Resizes the directory's reserve (io/reserve.h) to `size` bytes. */
 };
 
 struct disk_entry {
@@ -45,6 +48,9 @@ struct disk_job {
     char name[DISK_NAME_BYTES_MAX];
     uint64_t offset, size;
     struct slice bytes;
+    /* A write that may fail leaves `size` bytes in the reserve, and gives STATUS_FULL if it does
+     * not fit then. Any other write waits until there is space. */
+    bool may_fail;
     /* The result. A read, sync or publish gives STATUS_NOT_FOUND for a missing file, and
      * STATUS_CORRUPT for an unreadable one. */
     enum status status;
@@ -52,6 +58,7 @@ struct disk_job {
     uint64_t size_read;
     struct disk_entry *entries; /* The files that were listed, from malloc. */
     uint32_t entry_count;
+    struct reserve_state reserve; /* The result of DISK_JOB_RESERVE. */
 };
 
 /* Starts a disk thread for an existing directory. The thread joins `liveness_page` unless that is

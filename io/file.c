@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/limits.h"
 #include "io/distrust.h"
 #include "io/ownership.h"
@@ -137,6 +138,21 @@ bool file_exists(const char *path) { return access(path, F_OK) == 0; }
 bool file_disk_is_full(const char *path) {
     struct statvfs disk;
     return statvfs(path, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < MIB;
+}
+
+struct disk_identity disk_identity_of(const char *path) {
+    struct disk_identity identity = {0};
+    struct statvfs disk;
+    struct stat file;
+    if (statvfs(path, &disk) == 0) identity.total_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
+    char boot_id[40];
+    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return identity;
+    ssize_t size = read(fd, boot_id, sizeof boot_id);
+    close(fd);
+    if (size > 0 && stat(path, &file) == 0)
+        identity.id = hash_bytes_seeded(slice_of(boot_id, (size_t)size), file.st_dev);
+    return identity;
 }
 
 /* A lock file has two locked bytes. The first excludes other processes, and the second is locked

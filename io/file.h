@@ -33,6 +33,12 @@ MUST_USE enum status file_write(const char *path, struct slice bytes);
 bool file_exists(const char *path);
 /* Returns whether the file system of `path` has less than 1 MiB free. */
 bool file_disk_is_full(const char *path);
+/* The file system of a path. `id` differs between file systems and between hosts, and also after a
+ * reboot. Both fields are 0 if they are unknown. */
+struct disk_identity {
+    uint64_t id, total_bytes;
+};
+struct disk_identity disk_identity_of(const char *path);
 
 /* Takes an exclusive lock on a file, and writes this process's id into it. The lock lasts until
  * file_unlock(*fd_out) or the end of the process. Returns STATUS_BUSY if another process holds it.

@@ -20,6 +20,7 @@
 #include "base/utf8.h"
 #include "base/version.h"
 #include "io/log_file.h"
+#include "io/log_writer.h"
 #include "io/service.h"
 
 enum { NAME_BYTES_MAX = 64, MESSAGE_BYTES_MAX = 2048, LINE_BYTES_MAX = 4096 };
@@ -40,15 +41,14 @@ static const char *level_name(enum log_level level) {
     UNREACHABLE();
 }
 
-/* Writes the time, the level and the name, and returns their length. */
-static size_t prefix_format(enum log_level level, char line_out[LINE_BYTES_MAX]) {
+size_t log_prefix_format(enum log_level level, char line_out[LOG_PREFIX_BYTES_MAX]) {
     struct timespec now;
     struct tm parts;
     char seconds[32];
     clock_gettime(CLOCK_REALTIME, &now);
     strftime(seconds, sizeof seconds, "%Y-%m-%dT%H:%M:%S", gmtime_r(&now.tv_sec, &parts));
     const char *name = process_name[0] != '\0' ? process_name : program_invocation_short_name;
-    return (size_t)snprintf(line_out, LINE_BYTES_MAX, "%s.%03ldZ %s %.64s: ", seconds,
+    return (size_t)snprintf(line_out, LOG_PREFIX_BYTES_MAX, "%s.%03ldZ %s %.64s: ", seconds,
                             now.tv_nsec / 1000000, level_name(level), name);
 }
 
@@ -76,7 +76,7 @@ static void journal_write(int fd, enum log_level level, char *name, const char *
     write_once(fd, start, (size_t)(end - start));
 }
 
-static void line_send(enum log_level level, char *line, size_t size) {
+void log_line_send(enum log_level level, char *line, size_t size) {
     char *name = strchr(strchr(line, ' ') + 1, ' ') + 1;
     if (service_is_journal(STDERR_FILENO)) {
         journal_write(STDERR_FILENO, level, name, line + size);
@@ -89,7 +89,7 @@ static void line_send(enum log_level level, char *line, size_t size) {
 
 static void line_write(enum log_level level, const char *message) {
     char line[LINE_BYTES_MAX];
-    size_t size = prefix_format(level, line);
+    size_t size = log_prefix_format(level, line);
     /* A message can contain a name that a SQL user has chosen. Control characters and invalid
      * UTF-8 are escaped, so that such a name cannot forge a line or send commands to the operator's
      * terminal. */
@@ -107,7 +107,7 @@ static void line_write(enum log_level level, const char *message) {
         }
     }
     line[size++] = '\n';
-    line_send(level, line, size);
+    log_writer_put(level, line, size);
 }
 
 void log_print(enum log_level level, const char *format, ...) {

@@ -26,6 +26,12 @@ enum exit_status {
  * Call it before the process starts any thread. */
 void log_set_name(const char *name);
 
+/* These two are for log_writer.c. The first formats the time, the level and the name with which a
+ * line begins, and returns their length. The second writes a whole line, and may overwrite it. */
+#define LOG_PREFIX_BYTES_MAX 160
+size_t log_prefix_format(enum log_level level, char line_out[LOG_PREFIX_BYTES_MAX]);
+void log_line_send(enum log_level level, char *line, size_t size);
+
 /* Writes one line and leaves errno unchanged. A message of more than 2 KiB is cut. */
 void log_print(enum log_level level, const char *format, ...) PRINTF_LIKE(2, 3);
 #define log_info(...)    log_print(LOG_LEVEL_INFO, __VA_ARGS__)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "io/log.h"
+#include "io/log_writer.h"
 
 enum { TIME_BYTES = sizeof "2026-03-14T09:26:53.589Z " - 1 };
 
@@ -36,6 +37,19 @@ static void warn(void) { log_warning("%d\n\033x", 7); }
 Test(log, a_line_has_a_level_and_a_name_and_no_control_characters) {
     run(warn);
     cr_expect_str_eq(output + TIME_BYTES, "WARNING store1: 7\\x0a\\x1bx\n");
+}
+
+/* The pipe of stderr is not read meanwhile, so it soon blocks like a stalled disk. */
+static void warn_more_than_fits(void) {
+    alarm(30);
+    log_writer_start();
+    for (int i = 0; i < 20000; i++) log_warning("line %d", i);
+    log_print(LOG_LEVEL_FATAL, "this line waits longest");
+}
+
+Test(log, a_blocked_log_does_not_block_its_callers) {
+    cr_expect_eq(run(warn_more_than_fits), 0);
+    cr_expect_not_null(strstr(output, "WARNING store1: line 0\n"));
 }
 
 static void warn_in_unicode(void) { log_warning("\u00e9 \xc2\x9b \xe2\x80\xa8 \xff \xe2\x80"); }
