@@ -35,7 +35,8 @@
     S(TRUNCATED, 25, "data was cut or rounded to fit")                                             \
     S(WRONG_ORDER, 26, "a request number repeats, leaves a gap or belongs to an undone statement") \
     S(END, 27, "nothing more")                                                                     \
-    S(SNAPSHOT_ENDED, 28, "old rows that the transaction sees were given up for memory")
+    S(SNAPSHOT_ENDED, 28, "old rows that the transaction sees were given up for memory")           \
+    S(DISK_FULL, 29, "the disk of a storage daemon is full")
 
 #define STATUS_ENUM(name, number, text) STATUS_##name = (number),
 enum status { STATUS_LIST(STATUS_ENUM) };

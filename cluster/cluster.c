@@ -376,6 +376,14 @@ static void on_status_request(struct cluster *cluster, const struct message *mes
         (struct status_reply){message->status_request.nonce, json_build_text(&json)};
 }
 
+static void on_disk_full(struct cluster *cluster, const struct disk_full *disk_full) {
+    size_t size = MIN(disk_full->description.size, sizeof cluster->full_disk - 1);
+    if (size > 0) memcpy(cluster->full_disk, disk_full->description.data, size);
+    cluster->full_disk[size] = '\0';
+}
+
+const char *cluster_full_disk(const struct cluster *cluster) { return cluster->full_disk; }
+
 static void on_message(struct cluster *cluster, const struct message *message) {
     switch (message->header.kind) {
     case MESSAGE_PEER: on_peer(cluster, &message->peer); return;
@@ -383,6 +391,7 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     case MESSAGE_CONFIGURATION: on_configuration(cluster, message); return;
     case MESSAGE_DICTIONARY: on_dictionary(cluster, message); return;
     case MESSAGE_BEAT: on_beat(cluster, message); return;
+    case MESSAGE_DISK_FULL: on_disk_full(cluster, &message->disk_full); return;
     case MESSAGE_STATUS_REQUEST: on_status_request(cluster, message); return;
     }
     /* Drop replies and queries that were addressed to this daemon before it was declared dead and

@@ -18,6 +18,7 @@
  *     SNAPSHOT_ENDED      ER_TABLE_DEF_CHANGED (1412).
  *     UNAVAILABLE         A shard or the controller could not be reached in time.
  *     FULL                Memory is exhausted: ER_RECORD_FILE_FULL (1114).
+ *     DISK_FULL           The disk of a replica is full: ER_RECORD_FILE_FULL (1114).
  */
 #ifndef CLUSTER_CLUSTER_H
 #define CLUSTER_CLUSTER_H
@@ -445,6 +446,8 @@ struct txn_error {
     struct slice row;
 };
 const struct txn_error *txn_error(const struct txn *txn);
+/* Names the disk that has caused the latest STATUS_DISK_FULL. It is empty if that is unknown. */
+const char *cluster_full_disk(const struct cluster *cluster);
 /* Chooses what the non-locking reads of the current statement see. Each statement begins with
  * READS_SNAPSHOT, and txn_leave_statement restores the choice of the outer statement. */
 enum statement_reads {

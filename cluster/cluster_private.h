@@ -37,6 +37,7 @@ struct cluster {
     /* The largest transaction timestamp in any reply so far. Every request carries it, so that the
      * receiving shard learns of it too (T4). */
     uint64_t timestamp_seen;
+    char full_disk[DISK_DESCRIPTION_BYTES_MAX + 1]; /* See cluster_full_disk. */
     struct route route;
     struct reach reach;
     struct rpc_table rpcs;

@@ -381,6 +381,25 @@ static bool shard_needs_backup(struct controller *controller, const struct place
     return is_remote_backup && reachability_keeps_backup(controller, shard->primary, propose->node);
 }
 
+/* Makes an in-sync backup the primary, because it reports that the primary's disk has stalled
+ * (R10). The old primary leaves the in-sync set, as in any failover. */
+static enum status propose_take_over(struct decision *decision, struct configuration_shard *shard,
+                                     const struct message *message) {
+    const struct message_header *header = &message->header;
+    const struct configuration_replica *backup =
+        configuration_replica_find(shard, header->from_node);
+    bool is_backup = backup != NULL && backup->incarnation == header->from_incarnation &&
+                     backup->node != shard->primary &&
+                     replica_is_live(&decision->proposed, backup->node, backup->incarnation);
+    if (!is_backup || message->propose.node != shard->primary) return STATUS_INVALID;
+    for (uint32_t i = 0; i < shard->replica_count; i++)
+        if (shard->replicas[i].node == shard->primary)
+            shard->replicas[i] = shard->replicas[--shard->replica_count];
+    shard_remove_dead_from_in_sync(decision, shard);
+    shard_elect(decision, shard, header->from_node, header->from_incarnation);
+    return STATUS_OK;
+}
+
 enum status placement_propose(struct controller *controller, struct decision *decision,
                               const struct message *message) {
     const struct propose *propose = &message->propose;
@@ -388,7 +407,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
     if (shard == NULL) return STATUS_NOT_FOUND;
     bool is_primary = shard->primary == message->header.from_node &&
                       shard->primary_incarnation == message->header.from_incarnation;
-    if (!is_primary) return STATUS_WRONG_PRIMARY;
+    if (!is_primary && propose->proposal_kind != PROPOSAL_TAKE_OVER) return STATUS_WRONG_PRIMARY;
     if (shard->term != message->header.term || shard->version != message->header.config_version)
         return STATUS_OLD_TERM; /* The proposal is based on an outdated configuration (R2). */
     switch ((enum proposal_kind)propose->proposal_kind) {
@@ -396,6 +415,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
     case PROPOSAL_REMOVE_IN_SYNC:
         if (shard_needs_backup(controller, &decision->proposed, shard, propose)) return STATUS_BUSY;
         return propose_remove_in_sync(decision, shard, propose);
+    case PROPOSAL_TAKE_OVER: return propose_take_over(decision, shard, message);
     case PROPOSAL_SYNC:
         if (shard->durability == DURABILITY_SYNC) return STATUS_OK;
         shard->durability = DURABILITY_SYNC;

@@ -2,6 +2,14 @@
  * random seed from the operating system. */
 #include "server/machines.h"
 
+#define COMPARE_PAUSE_US ((uint64_t)600 * 1000000)
+
+/* Returns the reserve for the redo log (D6). A small disk gets a smaller one, so that most of it
+ * stays usable. */
+static uint64_t reserve_bytes_for(struct disk_identity disk) {
+    return disk.total_bytes == 0 ? 16 * MIB : MAX(MIN(disk.total_bytes / 32, 16 * MIB), MIB);
+}
+
 static void step_store(void *machine, const struct event *event, struct effects *out) {
     store_step(machine, event, out);
 }
@@ -25,12 +33,17 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
      * address space until it is used. */
     size_t spare_bytes =
         store_spare_bytes(memory_bytes) / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
+    const struct disk_identity disk = disk_identity_of(directory);
     const struct store_options store_options = {
         .node = node,
         .meta_node = NODE_META_FIRST,
         .node_name = slice_of_text(node_name),
         .node_address = daemon_address(daemon),
         .node_host = daemon_host(daemon),
+        .directory = slice_of_text(directory),
+        .disk_id = disk.id,
+        .disk_reserve_bytes = reserve_bytes_for(disk),
+        .compare_pause_us = COMPARE_PAUSE_US,
         .registration_nonce = entropy_u64(),
         .memory = memory_reserve(memory_bytes + spare_bytes),
         .memory_bytes = memory_bytes,

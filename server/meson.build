@@ -38,6 +38,7 @@ server_sources = files(
     'tool/demo.c',
     'tool/demo_client.c',
     'tool/demo_ledger.c',
+    'tool/disk_note.c',
     'tool/foreground.c',
     'tool/logs.c',
     'tool/node.c',

@@ -9,6 +9,9 @@
  *   - A checkpoint file or node file becomes visible only when it is published. Publishing is
  *     atomic and durable, like a sync followed by a rename.
  *   - A removed file disappears at once, but it may come back after a power loss.
+ *   - On a full disk, a write that extends a file takes space from the reserve. If that is not
+ *     enough, a write of a checkpoint fails, and a write of the log waits.
+ *   - A stalled disk performs only reads, like a frozen file system.
  *   - If sync_ns_per_byte is set, the duration of a sync depends on the dirty bytes, and operations
  *     wait in queues called lanes. A lane models one disk thread of server/. Reads, log writes and
  *     all other operations each have their own lane.
@@ -17,7 +20,9 @@
 
 #include <stdlib.h>
 
-#define SECTOR 512
+#define SECTOR      512
+#define AMPLE_BYTES ((uint64_t)1 << 40)
+#define RETRY_US    10000 /* An operation that must wait is tried again after this time. */
 
 struct unsynced {
     uint64_t offset, size;
@@ -43,7 +48,9 @@ struct sim_disk {
     uint32_t count, capacity;
     uint8_t *read_bytes;
     struct disk_listed *listed;
+    uint64_t free_bytes, reserved_bytes;
     enum sim_room room;
+    bool is_stalled;
     struct dirty *dirty; /* For each file, the bytes submitted since its last sync. */
     uint32_t dirty_count, dirty_capacity;
     /* For each queue of disk operations (enum lane), the time at which it becomes empty. */
@@ -59,6 +66,7 @@ struct sim_disk *sim_disk_open(struct sim *sim) {
     struct sim_disk *disk = calloc(1, sizeof *disk);
     CHECK(disk != NULL);
     disk->sim = sim;
+    disk->free_bytes = AMPLE_BYTES;
     return disk;
 }
 
@@ -175,7 +183,8 @@ static struct dirty *dirty_of(struct sim_disk *disk, const struct disk_file *nam
 }
 
 static enum lane lane_of(const struct disk_op *op) {
-    if (op->kind == DISK_READ || op->kind == DISK_LIST) return LANE_READS;
+    if (op->kind == DISK_READ || op->kind == DISK_LIST || op->kind == DISK_RESERVE)
+        return LANE_READS;
     return op->file.kind == DISK_LOG && op->kind != DISK_REMOVE ? LANE_LOG : LANE_REST;
 }
 
@@ -245,27 +254,66 @@ static void perform_sync(struct sim_disk *disk, struct file *file) {
     file_forget_unsynced(file);
 }
 
-static bool perform_write(struct sim_disk *disk, const struct payload *payload) {
-    struct file *file = file_find(disk, &payload->op.file);
-    uint64_t end = payload->op.offset + payload->byte_count;
-    if (disk->room == SIM_FULL && (file == NULL || end > file->size)) return false;
-    if (file == NULL) file = file_create(disk, &payload->op.file);
-    file_write(file, payload->op.offset, slice_of(payload->bytes, payload->byte_count));
-    sim_counts_mutable(disk->sim)->disk_writes++;
-    if (payload->op.kind == DISK_WRITE_SYNC) perform_sync(disk, file);
+static void space_give(struct sim_disk *disk, uint64_t bytes) {
+    if (disk->room != SIM_KEPT_FULL) disk->free_bytes += bytes;
+}
+
+/* Takes free space, and then space from the reserve, of which `kept_bytes` must stay. Returns false
+ * if there is not enough. */
+static bool space_take(struct sim_disk *disk, uint64_t bytes, uint64_t kept_bytes) {
+    uint64_t lacking = bytes - MIN(bytes, disk->free_bytes);
+    if (lacking > 0 && lacking + kept_bytes > disk->reserved_bytes) return false;
+    disk->free_bytes -= bytes - lacking;
+    disk->reserved_bytes -= lacking;
     return true;
 }
 
-bool sim_disk_perform(struct sim_disk *disk, const void *data, struct disk_done *done_out) {
-    const struct payload *payload = data;
+static void perform_reserve(struct sim_disk *disk, const struct disk_op *op,
+                            struct disk_done *done) {
+    uint64_t size = MIN(op->size, disk->reserved_bytes + disk->free_bytes);
+    if (size < disk->reserved_bytes)
+        space_give(disk, disk->reserved_bytes - size);
+    else
+        disk->free_bytes -= size - disk->reserved_bytes;
+    done->reserved_bytes = disk->reserved_bytes = size;
+    done->free_bytes = disk->free_bytes;
+}
+
+/* Returns false if the write must wait for space. */
+static bool perform_write(struct sim_disk *disk, const struct payload *payload,
+                          struct disk_done *done) {
     const struct disk_op *op = &payload->op;
-    *done_out = (struct disk_done){.tag = op->tag, .kind = op->kind, .status = STATUS_OK};
     struct file *file = file_find(disk, &op->file);
+    uint64_t end = op->offset + payload->byte_count, size = file == NULL ? 0 : file->size;
+    bool is_log = op->file.kind == DISK_LOG;
+    if (end > size && !space_take(disk, end - size, is_log ? 0 : op->size)) {
+        struct sim_counts *counts = sim_counts_mutable(disk->sim);
+        counts->space_waits += is_log;
+        counts->unfit_blocks += !is_log;
+        done->status = STATUS_FULL;
+        return !is_log;
+    }
+    if (file == NULL) file = file_create(disk, &op->file);
+    file_write(file, op->offset, slice_of(payload->bytes, payload->byte_count));
+    sim_counts_mutable(disk->sim)->disk_writes++;
+    if (op->kind == DISK_WRITE_SYNC) perform_sync(disk, file);
+    return true;
+}
+
+/* Returns false if the operation must wait. */
+static bool perform(struct sim_disk *disk, const struct payload *payload, struct disk_done *done) {
+    const struct disk_op *op = &payload->op;
+    struct file *file = file_find(disk, &op->file);
+    if (disk->is_stalled && lane_of(op) != LANE_READS) {
+        sim_counts_mutable(disk->sim)->stall_waits += lane_of(op) == LANE_LOG;
+        return false;
+    }
     switch (op->kind) {
-    case DISK_LIST: perform_list(disk, done_out); return true;
-    case DISK_READ: perform_read(disk, op, done_out); return true;
+    case DISK_LIST: perform_list(disk, done); return true;
+    case DISK_READ: perform_read(disk, op, done); return true;
+    case DISK_RESERVE: perform_reserve(disk, op, done); return true;
     case DISK_WRITE:
-    case DISK_WRITE_SYNC: return perform_write(disk, payload);
+    case DISK_WRITE_SYNC: return perform_write(disk, payload, done);
     case DISK_SYNC:
         if (file != NULL) perform_sync(disk, file);
         return true;
@@ -276,10 +324,26 @@ bool sim_disk_perform(struct sim_disk *disk, const void *data, struct disk_done 
         sim_counts_mutable(disk->sim)->checkpoints += file->name.kind == DISK_CHECKPOINT;
         return true;
     case DISK_REMOVE:
-        if (file != NULL) file->is_removed = true;
+        if (file == NULL) return true;
+        file->is_removed = true;
+        space_give(disk, file->size);
         return true;
     }
     UNREACHABLE();
+}
+
+bool sim_disk_perform(struct sim_disk *disk, const struct sim_event *event,
+                      struct disk_done *done_out) {
+    const struct payload *payload = event->payload;
+    *done_out = (struct disk_done){.tag = payload->op.tag, .kind = payload->op.kind};
+    if (perform(disk, payload, done_out)) return true;
+    struct sim_event again = *event;
+    again.at_us = sim_now(disk->sim) + RETRY_US;
+    again.payload = malloc(event->payload_size);
+    CHECK(again.payload != NULL);
+    memcpy(again.payload, payload, event->payload_size);
+    sim_push(disk->sim, again);
+    return false;
 }
 
 /* ---- Crashes ---- */
@@ -330,11 +394,19 @@ void sim_disk_crash(struct sim_disk *disk) {
     }
 }
 
-void sim_disk_set_room(struct sim_disk *disk, enum sim_room room) { disk->room = room; }
+void sim_disk_set_room(struct sim_disk *disk, enum sim_room room) {
+    disk->room = room;
+    disk->free_bytes = room == SIM_ROOM ? AMPLE_BYTES : 0;
+}
+
+void sim_disk_stall(struct sim_disk *disk) { disk->is_stalled = true; }
+
+void sim_disk_resume(struct sim_disk *disk) { disk->is_stalled = false; }
 
 void sim_disk_wipe(struct sim_disk *disk) {
     for (uint32_t i = 0; i < disk->count; i++) file_free(disk->files[i]);
     disk->count = 0;
+    disk->reserved_bytes = 0;
 }
 
 void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, enum sim_files files) {

@@ -13,14 +13,17 @@ void sim_disk_close(struct sim_disk *disk);
 void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
                      const struct disk_op *op);
 /* Performs an operation that is due and fills in *done_out, whose bytes are valid until the next
- * call. Returns false if a write failed because the disk is full. The caller must then end the
- * process, because a failed write is never retried (D3). */
-bool sim_disk_perform(struct sim_disk *disk, const void *payload, struct disk_done *done_out);
+ * call. Returns false if the disk is stalled or full, and has queued the operation again. */
+bool sim_disk_perform(struct sim_disk *disk, const struct sim_event *event,
+                      struct disk_done *done_out);
 /* Simulates a power loss. Each unsynced write is kept, lost or torn. */
 void sim_disk_crash(struct sim_disk *disk);
-/* While a disk is SIM_FULL, every write that would create or extend a file fails. */
-enum sim_room { SIM_ROOM, SIM_FULL };
+/* With SIM_FULL, another program takes all space that is free now. With SIM_KEPT_FULL, it also
+ * takes all space that is freed later. */
+enum sim_room { SIM_ROOM, SIM_FULL, SIM_KEPT_FULL };
 void sim_disk_set_room(struct sim_disk *disk, enum sim_room room);
+void sim_disk_stall(struct sim_disk *disk);
+void sim_disk_resume(struct sim_disk *disk);
 /* Removes all files, as if the disk had been replaced. */
 void sim_disk_wipe(struct sim_disk *disk);
 /* Replaces these files of `to` by copies of those that a reader of `from` would see. */

@@ -542,7 +542,16 @@ bool sim_can_reach(const struct sim *sim, uint16_t from_node, uint16_t to_node) 
 
 static void inject_disk_fault(struct sim *sim, struct sim_disk *disk, enum sim_disk_fault fault) {
     switch (fault) {
-    case SIM_DISK_FILLS: sim_disk_set_room(disk, SIM_FULL); return;
+    case SIM_DISK_FILLS:
+    case SIM_DISK_STAYS_FULL:
+        sim_disk_set_room(disk, fault == SIM_DISK_FILLS ? SIM_FULL : SIM_KEPT_FULL);
+        sim->counts.full_disks++;
+        return;
+    case SIM_DISK_STALLS:
+        sim_disk_stall(disk);
+        sim->counts.stalled_disks++;
+        return;
+    case SIM_DISK_RESUMES: sim_disk_resume(disk); return;
     case SIM_DISK_HAS_ROOM: sim_disk_set_room(disk, SIM_ROOM); return;
     case SIM_DISK_CORRUPTS: sim->counts.bit_flips += sim_disk_corrupt(disk); return;
     case SIM_DISK_IS_NEW:
@@ -554,8 +563,13 @@ static void inject_disk_fault(struct sim *sim, struct sim_disk *disk, enum sim_d
 }
 
 void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_fault fault) {
-    static const char *const words[] = {"has a full disk", "has free disk space",
-                                        "has a corrupted disk", "gets an empty disk"};
+    static const char *const words[] = {[SIM_DISK_FILLS] = "has a full disk",
+                                        [SIM_DISK_STAYS_FULL] = "has a disk that stays full",
+                                        [SIM_DISK_HAS_ROOM] = "has free disk space",
+                                        [SIM_DISK_STALLS] = "has a stalled disk",
+                                        [SIM_DISK_RESUMES] = "has a working disk",
+                                        [SIM_DISK_CORRUPTS] = "has a corrupted disk",
+                                        [SIM_DISK_IS_NEW] = "gets an empty disk"};
     print_process(sim, process, words[fault]);
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (sim->nodes[i].process == process) inject_disk_fault(sim, sim->nodes[i].disk, fault);
@@ -632,12 +646,7 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
         return;
     case SIM_DISK:
         step.kind = EVENT_DISK_DONE;
-        if (sim_disk_perform(node->disk, event->payload, &step.disk_done)) {
-            node_step(sim, node, &step);
-        } else {
-            sim->counts.full_disks++;
-            process_stop(sim, node->process);
-        }
+        if (sim_disk_perform(node->disk, event, &step.disk_done)) node_step(sim, node, &step);
         return;
     case SIM_STORE:
         step.kind = EVENT_CONFIG_STORE_DONE;

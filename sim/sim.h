@@ -70,6 +70,10 @@ struct sim_counts {
     uint64_t disk_writes, disk_syncs, checkpoints, writes_lost, writes_torn, lost_answers, stops,
         death_notices;
     uint64_t changes_asked, orphan_changes, full_disks, bit_flips, wipes, published_terms;
+    uint64_t stalled_disks;
+    /* How often a write of the log has waited for space or for a stalled disk, and how many blocks
+     * of checkpoints did not fit. */
+    uint64_t space_waits, stall_waits, unfit_blocks;
 };
 
 /* Observes one step of a node, before its effects are carried out. `message` is the message that
@@ -111,9 +115,17 @@ bool sim_can_reach(const struct sim *sim, uint16_t from_node, uint16_t to_node);
 void sim_break_link(struct sim *sim, uint32_t a, uint32_t b);
 /* Breaks all connections of a process. They reopen after a few milliseconds. */
 void sim_break_connections(struct sim *sim, uint32_t process);
-/* Injects a fault into the disks of a process. A disk can become full, get free space again, have
- * one bit flipped, or be replaced by an empty disk. */
-enum sim_disk_fault { SIM_DISK_FILLS, SIM_DISK_HAS_ROOM, SIM_DISK_CORRUPTS, SIM_DISK_IS_NEW };
+/* Injects a fault into the disks of a process. A disk can become full once or be kept full, get
+ * free space again, stall and resume, have one bit flipped, or be replaced by an empty disk. */
+enum sim_disk_fault {
+    SIM_DISK_FILLS,
+    SIM_DISK_STAYS_FULL,
+    SIM_DISK_HAS_ROOM,
+    SIM_DISK_STALLS,
+    SIM_DISK_RESUMES,
+    SIM_DISK_CORRUPTS,
+    SIM_DISK_IS_NEW,
+};
 void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_fault fault);
 /* Returns the disk of the first node of a process. */
 struct sim_disk *sim_disk_of(const struct sim *sim, uint32_t process);

@@ -30,8 +30,8 @@ void agent_close(struct agent *agent) {
     arena_close(&agent->arenas[1]);
 }
 
-static struct message *agent_message(struct store *store, enum message_kind kind, uint16_t to_node,
-                                     struct effects *out) {
+struct message *agent_message(struct store *store, enum message_kind kind, uint16_t to_node,
+                              struct effects *out) {
     struct message *message = effects_message(out, kind);
     message->header.from_node = store->common.options.node;
     message->header.from_incarnation = store->common.incarnation;
@@ -137,7 +137,7 @@ static void agent_on_registered(struct store *store, const struct registered *re
 
 /* ---- configuration ---- */
 
-static struct agent_peer *agent_peer_find(struct agent *agent, uint16_t node) {
+struct agent_peer *agent_peer_find(struct agent *agent, uint16_t node) {
     for (uint32_t i = 0; i < agent->peer_count; i++)
         if (agent->peers[i].node == node) return &agent->peers[i];
     return NULL;
@@ -287,6 +287,7 @@ static void agent_beat(struct store *store, struct effects *out) {
                        store->common.now_us >= peer->suspected_us + AGENT_SUSPECT_US;
         if (is_late) agent_suspect(store, peer, SUSPECT_SILENT, out);
     }
+    store_on_beat(store, out);
 }
 
 /* ---- dispatch ---- */
@@ -298,6 +299,7 @@ void agent_on_message(struct store *store, const struct message *message, struct
     case MESSAGE_CONFIGURATION: agent_on_configuration(store, message, out); return;
     case MESSAGE_PEER: agent_on_peer(store, message, out); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
+    case MESSAGE_DISK_REPORT: disk_watch_on_report(store, message, out); return;
     case MESSAGE_STATUS_REQUEST: {
         struct json_builder json = json_build_object(out->arena);
         store_describe(store, &json);

@@ -74,5 +74,10 @@ void agent_on_deadline(struct store *store, struct effects *out);
 uint64_t agent_deadline(const struct store *store);
 /* Continues the registration if the redo log has synced the new incarnation (AGENT-6). */
 void agent_on_log_moved(struct store *store, struct effects *out);
+/* Emits a message from this node itself to another node. */
+struct message *agent_message(struct store *store, enum message_kind kind, uint16_t to_node,
+                              struct effects *out);
+/* Returns another live node of this node group, or NULL. */
+struct agent_peer *agent_peer_find(struct agent *agent, uint16_t node);
 
 #endif

@@ -84,15 +84,6 @@ static void count_parts(const struct fragment *fragment, struct arena *scratch,
     }
 }
 
-/* Returns a row in the newest row version, or nothing for a part of a dropped column. Replicas free
- * dropped columns at their own pace, so only this form is the same on all of them. */
-static struct slice newest_form(const struct fragment *fragment, struct slice key,
-                                struct slice stored, struct arena *scratch) {
-    const struct row_layout *layout = fragment->schema->row;
-    if (row_is_part(stored)) return stub_part_is_dropped(layout, key) ? SLICE_EMPTY : stored;
-    return row_is_outdated(layout, stored) ? stub_renew(layout, stored, scratch) : stored;
-}
-
 uint64_t inspect_fragment_digest(const struct fragment *fragment) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     const struct memory *memory = fragment_memory(fragment);
@@ -110,7 +101,8 @@ uint64_t inspect_fragment_digest(const struct fragment *fragment) {
         const struct version *version = version_at(memory, at);
         if (version_is_tombstone(version)) continue;
         arena_reset(&scratch);
-        struct slice bytes = newest_form(fragment, row_key(anchor), version_row(version), &scratch);
+        struct slice bytes =
+            fragment_newest_form(fragment, row_key(anchor), version_row(version), &scratch);
         if (bytes.size == 0) continue;
         digest = hash_bytes_seeded(row_key(anchor), digest);
         digest = hash_bytes_seeded(bytes, digest);

@@ -10,7 +10,9 @@ endforeach
 # The state machines of a shard and of a storage node use all the modules above.
 storage_lib = static_library('tessera_storage',
     'agent.c',
+    'compare.c',
     'directory.c',
+    'disk_watch.c',
     'inspect.c',
     'shard.c',
     'shard_apply.c',

@@ -10,6 +10,7 @@
 #include "storage/shard.h"
 
 #include "base/deadline.h"
+#include "storage/compare.h"
 #include "storage/replica/backup.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
@@ -67,6 +68,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->backup_reads = backup_reads_open(shard);
     shard->leader_check = leader_check_open(shard);
     shard->orphan_resolver = orphan_resolver_open(shard);
+    shard->comparison = compare_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
     shard_service_open(shard);
     return shard;
@@ -77,6 +79,7 @@ void shard_close(struct shard *shard) {
     log_tail_reset(&shard->log.tail, 0);
     shard_service_close(shard);
     system_shard_close(shard->system);
+    compare_close(shard->comparison);
     orphan_resolver_close(shard->orphan_resolver);
     leader_check_close(shard->leader_check);
     backup_reads_close(shard->backup_reads);
@@ -234,6 +237,8 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
             backup_on_part(shard, message, shard_take_part(shard, &message->copy, out), out);
         return;
     case MESSAGE_COPIED: replica_on_copied(shard, message, out); return;
+    case MESSAGE_COMPARE: compare_on_compare(shard, message, out); return;
+    case MESSAGE_COMPARED: compare_on_compared(shard, message, out); return;
     case MESSAGE_INQUIRED:
         if (shard_leads(shard)) orphan_resolver_on_inquired(shard, message, out);
         return;

@@ -5,6 +5,7 @@
  * position, and finishes its own work when the position is confirmed. Every other record is applied
  * from its bytes, as on a backup.
  */
+#include "storage/compare.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/replica.h"
 #include "storage/shard.h"
@@ -84,6 +85,7 @@ static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
         list_remove(&waiter->link);
         log_waiter_notify(shard, waiter, out);
     }
+    if (position == shard->compare_position) compare_on_applied(shard, out);
     return true;
 }
 

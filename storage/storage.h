@@ -67,20 +67,24 @@ enum planted_fault {
     FAULT_SKIP_CHANGES, /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     /* In the `replicated` mode, a dictionary change counts as stored before its sync (V7). */
     FAULT_UNSYNCED_DICTIONARY,
-    FAULT_KEEP_DROPPED,      /* a backup never frees the values of dropped columns (V8) */
-    FAULT_IGNORE_PINS,       /* a schema change does not wait for statements with old plans (V3) */
-    FAULT_SKIP_MIRROR,       /* a pushed-down write is not mirrored in an online rebuild (V10) */
-    FAULT_SKIP_ROW_COUNTS,   /* an online rebuild ends without comparing the row counts (V10) */
-    FAULT_ABANDON_JOB,       /* a statement leaves its job if the controller stays away (V11) */
-    FAULT_HIDE_VIOLATIONS,   /* a write does not report that it violates a new constraint (V12) */
-    FAULT_IGNORE_UNREACHED,  /* a primary stays although other hosts cannot reach it (N5) */
-    FAULT_BALANCE_UNREACHED, /* balancing moves a primary back to such a node (N5) */
-    FAULT_TRUST_DIRECTORY,   /* the controller ignores the incarnation in a directory (N4a) */
-    FAULT_IGNORE_FLOORS,     /* the controller ignores how far a replica's log has been (N4b) */
-    FAULT_ADMIT_FOREIGN,     /* the controller ignores the cluster of a directory (N4) */
-    FAULT_TRUST_PLACEMENT,   /* the controller does not notice that its placement is old (R6) */
-    FAULT_RECOVER_FIRST,     /* a rebuilt placement takes any replica, and not the newest (R9) */
-    FAULT_REUSE_NUMBERS,     /* a rebuilt placement continues right after the known terms (R9) */
+    FAULT_KEEP_DROPPED,       /* a backup never frees the values of dropped columns (V8) */
+    FAULT_IGNORE_PINS,        /* a schema change does not wait for statements with old plans (V3) */
+    FAULT_SKIP_MIRROR,        /* a pushed-down write is not mirrored in an online rebuild (V10) */
+    FAULT_SKIP_ROW_COUNTS,    /* an online rebuild ends without comparing the row counts (V10) */
+    FAULT_ABANDON_JOB,        /* a statement leaves its job if the controller stays away (V11) */
+    FAULT_HIDE_VIOLATIONS,    /* a write does not report that it violates a new constraint (V12) */
+    FAULT_IGNORE_UNREACHED,   /* a primary stays although other hosts cannot reach it (N5) */
+    FAULT_BALANCE_UNREACHED,  /* balancing moves a primary back to such a node (N5) */
+    FAULT_TRUST_DIRECTORY,    /* the controller ignores the incarnation in a directory (N4a) */
+    FAULT_IGNORE_FLOORS,      /* the controller ignores how far a replica's log has been (N4b) */
+    FAULT_ADMIT_FOREIGN,      /* the controller ignores the cluster of a directory (N4) */
+    FAULT_TRUST_PLACEMENT,    /* the controller does not notice that its placement is old (R6) */
+    FAULT_RECOVER_FIRST,      /* a rebuilt placement takes any replica, and not the newest (R9) */
+    FAULT_REUSE_NUMBERS,      /* a rebuilt placement continues right after the known terms (R9) */
+    FAULT_IGNORE_FULL_BACKUP, /* a primary accepts writes while a backup's disk is full (D6) */
+    FAULT_KEEP_STALLED,       /* a primary whose disk has stalled is not replaced (R10) */
+    FAULT_SKIP_PROBES,        /* a slow disk counts as stalled even if all are as slow (R10) */
+    FAULT_DIVERGE,            /* a backup silently omits some row changes (R11) */
     FAULT_COUNT
 };
 
@@ -88,6 +92,15 @@ struct store_options {
     uint16_t node;      /* this storage node's id */
     uint16_t meta_node; /* the controller's node id */
     struct slice node_name, node_address, node_host;
+    struct slice directory; /* names the disk in messages */
+    /* Stores with the same id share a file system, so one cannot help the other when it stalls. 0
+     * means that the file system is unknown. */
+    uint64_t disk_id;
+    /* The disk space that is reserved for the redo log (D6). With 0, the store neither reserves nor
+     * measures space. */
+    uint64_t disk_reserve_bytes;
+    /* The pause between two comparisons of a shard's replicas (R11). With 0, there are none. */
+    uint64_t compare_pause_us;
     /* random and new at each start; identifies this process to the controller */
     uint64_t registration_nonce;
     /* the region for rows and indexes; the caller reserves it, and pages are touched on use */

@@ -18,7 +18,9 @@
 
 #include "row/json/json_build.h"
 #include "row/table/dictionary_table.h"
+#include "storage/compare.h"
 #include "storage/log/recovery.h"
+#include "storage/log/space.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
@@ -60,6 +62,8 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store->common.options.node_address =
         arena_copy(&store->common.store_arena, options->node_address);
     store->common.options.node_host = arena_copy(&store->common.store_arena, options->node_host);
+    store->common.options.directory = arena_copy(&store->common.store_arena, options->directory);
+    disk_watch_open(store);
     uint64_t region_bytes = (uint64_t)options->memory_bytes + options->memory_spare_bytes;
     if (region_bytes > MEMORY_REGION_BYTES_MAX)
         effects_log(out, LOG_LEVEL_WARNING,
@@ -84,6 +88,9 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                             options->part_bytes, options->checkpoint_log_bytes};
     store->common.checkpoint = checkpoint_open(&store->common.store_arena, &checkpoint);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
+    struct space_options space = {store->common.redo, store->common.checkpoint,
+                                  options->disk_reserve_bytes};
+    store->space = space_open(&store->common.store_arena, &space);
     agent_open(&store->agent, store);
     directory_open(&store->directory, options->source);
     if (redo_shard_add(store->common.redo, 0) != STATUS_OK) UNREACHABLE();
@@ -187,7 +194,13 @@ void store_on_peer(struct store *store, const struct peer *peer, struct effects 
     for (uint32_t i = 0; i < store->shard_count; i++) shard_on_peer(store->shards[i], peer, out);
 }
 
-/* ---- checkpoints ---- */
+void store_on_beat(struct store *store, struct effects *out) {
+    if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
+    disk_watch_on_beat(store, out);
+    for (uint32_t i = 0; i < store->shard_count; i++) compare_on_beat(store->shards[i], out);
+}
+
+/* ---- checkpoints and disk space ---- */
 
 /* Supplies the next items of a checkpoint: first the store's own, and then those of each shard in
  * turn. */
@@ -229,13 +242,28 @@ static void store_drive_checkpoint(struct store *store, const struct event *even
     if (checkpoint_is_running(store->common.checkpoint)) return;
     checkpoint_scan_close(store);
     bool is_due = checkpoint_is_due(store->common.checkpoint) || store->common.is_checkpoint_wanted;
-    if (!is_due || store_has_copy_under_way(store)) return;
+    if (!is_due && !space_has_plan(store->space)) return;
+    if (store_has_copy_under_way(store)) return;
+    if (!space_begins_checkpoint(store->space, store->common.now_us)) return;
     store->common.is_checkpoint_wanted = false;
     struct checkpoint_scan *scan = store->checkpoint_scan;
     *scan = (struct checkpoint_scan){.store = store, .is_open = true};
     arena_open(&scan->scan_arena, store->common.options.source, 0);
     struct checkpoint_source source = {scan, checkpoint_next};
     checkpoint_begin(store->common.checkpoint, &source, store->common.now_us, out);
+}
+
+static void store_measure_space(struct store *store, struct effects *out) {
+    struct space_rows rows = {.memory_bytes = store->common.memory.used_bytes};
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        rows.has_unlogged |= !backup_is_complete(store->shards[i]);
+    space_measure(store->space, rows, store->common.now_us, out);
+}
+
+static void store_on_space(struct store *store, const struct event *event, struct effects *out) {
+    space_on_measured(store->space, event, out);
+    disk_watch_set_level(store, space_level(store->space), out);
+    if (space_has_plan(store->space)) store_want_turn_end(&store->common);
 }
 
 /* ---- recovery ---- */
@@ -298,6 +326,7 @@ static void store_recovered(struct store *store, struct effects *out) {
     store->written_lsn = redo_written_lsn(store->common.redo);
     store->synced_lsn = redo_synced_lsn(store->common.redo);
     agent_begin(store, out);
+    if (space_is_due(store->space, store->common.now_us)) store_measure_space(store, out);
 }
 
 static void store_recover(struct store *store, const struct event *event, struct effects *out) {
@@ -384,6 +413,7 @@ static void store_on_disk_done(struct store *store, const struct event *event,
             replica_on_log_read(store->shards[i], out);
         return;
     case DISK_TAG_CHECKPOINT: store_drive_checkpoint(store, event, out); return;
+    case DISK_TAG_SPACE: store_on_space(store, event, out); return;
     case DISK_TAG_RECOVERY: return; /* a late completion from the finished recovery */
     }
 }
@@ -401,6 +431,7 @@ static void store_on_deadline(struct store *store, const struct event *event, st
     redo_step(store->common.redo, event, out);
     store_drive_checkpoint(store, event, out);
     redo_flush(store->common.redo, store->common.now_us, out);
+    if (space_is_due(store->space, store->common.now_us)) store_measure_space(store, out);
 }
 
 static void store_set_deadline(struct store *store, struct effects *out) {
@@ -486,7 +517,7 @@ static uint64_t shard_row_count(const struct shard *shard) {
     return count;
 }
 
-static void shard_describe(const struct shard *shard, struct json_builder *shards) {
+static void shard_describe(struct shard *shard, struct json_builder *shards) {
     const struct shard_log *log = &shard->log;
     struct json_builder json = json_build_object(shards->arena);
     struct json_builder in_sync = json_build_array(shards->arena);
@@ -515,6 +546,7 @@ static void shard_describe(const struct shard *shard, struct json_builder *shard
     json_add_number(&json, "garbage_bytes", fragments_garbage_bytes(shard->fragments));
     json_add_number(&json, "backup_reads", backup_read_count(shard));
     orphan_resolver_describe(shard, &json);
+    compare_describe(shard, &json);
     json_add(&json, "in_sync", &in_sync.value);
     json_add(shards, NULL, &json.value);
 }
@@ -536,5 +568,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     }
     redo_describe(store->common.redo, json);
     checkpoint_describe(store->common.checkpoint, json);
+    space_describe(store->space, json);
+    disk_watch_describe(store, json);
     json_add(json, "shards", &shards.value);
 }

@@ -1,19 +1,23 @@
-/* storage/store_private.h: the internal structure of a store, shared by store.c, agent.c,
- * directory.c and inspect.c. */
+/* storage/store_private.h: the internal structure of a store, shared by the files
+ * directly in storage/. */
 #ifndef STORAGE_STORE_PRIVATE_H
 #define STORAGE_STORE_PRIVATE_H
 
 #include "storage/agent.h"
 #include "storage/directory.h"
+#include "storage/disk_watch.h"
 #include "storage/shard.h"
 
 struct recovery;
 struct checkpoint_scan;
+struct space;
 
 struct store {
     struct store_common common; /* the part of the store that its shards can see */
     struct agent agent;
     struct directory directory;
+    struct disk_watch disk_watch;
+    struct space *space;
     struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
     uint32_t shard_count;
     uint64_t written_lsn, synced_lsn; /* the redo log's progress as last reported to the shards */
@@ -28,6 +32,8 @@ struct shard *store_shard_take(struct store *store, uint16_t id);
 void store_on_configuration(struct store *store, const struct cluster_configuration *configuration,
                             struct effects *out);
 void store_on_peer(struct store *store, const struct peer *peer, struct effects *out);
+/* Does the periodic work that needs no timer of its own. The agent calls it with each heartbeat. */
+void store_on_beat(struct store *store, struct effects *out);
 /* Returns the shard with this id, or NULL if this store has none. */
 struct shard *store_shard(const struct store *store, uint16_t id);
 

@@ -59,8 +59,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(bytes, address)                                                                              \
     F(bytes, host)                                                                                 \
     F(u64, seen_revision)                                                                          \
-    F(bytes, stores) F(u64, cluster_id) F(u32, recorded_incarnation) F(u64, recorded_nonce)        \
-        F(u8, is_damaged) F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max)
+    F(bytes, stores)                                                                               \
+    F(u64, cluster_id) F(u32, recorded_incarnation) F(u64, recorded_nonce) F(u8, is_damaged)       \
+        F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max)
 #define REGISTERED_FIELDS(F)                                                                       \
     F(u8, status)                                                                                  \
     F(u64, nonce)                                                                                  \
@@ -100,8 +101,16 @@ enum node_verdict {
 
 /* PROPOSE: a shard's primary -> controller. It asks to add a replica to the in-sync set, to remove
  * one, or to change the shard's durability mode (R1, R2, R7). The reply is DECIDED. The controller
- * also pushes the resulting configuration in a CONFIGURATION message. */
-enum proposal_kind { PROPOSAL_ADD_IN_SYNC = 1, PROPOSAL_REMOVE_IN_SYNC = 2, PROPOSAL_SYNC = 3 };
+ * also pushes the resulting configuration in a CONFIGURATION message.
+ *
+ * PROPOSAL_TAKE_OVER comes from an in-sync backup instead. It asks to replace the primary `node`,
+ * whose disk has stalled (R10). */
+enum proposal_kind {
+    PROPOSAL_ADD_IN_SYNC = 1,
+    PROPOSAL_REMOVE_IN_SYNC = 2,
+    PROPOSAL_SYNC = 3,
+    PROPOSAL_TAKE_OVER = 4,
+};
 #define PROPOSE_FIELDS(F) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 #define DECIDED_FIELDS(F) F(u8, status) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 

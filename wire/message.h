@@ -78,6 +78,10 @@
     M(69, LEADER_CHECKED, leader_checked, LEADER_CHECKED_FIELDS)                                   \
     M(70, READ_INDEX, read_index, READ_INDEX_FIELDS)                                               \
     M(71, READ_INDEX_REPLY, read_index_reply, READ_INDEX_REPLY_FIELDS)                             \
+    M(72, COMPARE, compare, COMPARE_FIELDS)                                                        \
+    M(73, COMPARED, compared, COMPARED_FIELDS)                                                     \
+    M(74, DISK_REPORT, disk_report, DISK_REPORT_FIELDS)                                            \
+    M(75, DISK_FULL, disk_full, DISK_FULL_FIELDS)                                                  \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \

@@ -58,6 +58,48 @@
 #define READ_INDEX_FIELDS(F)       F(u64, snapshot)
 #define READ_INDEX_REPLY_FIELDS(F) F(u8, status) F(u64, position)
 
+/* COMPARE: primary -> in-sync backup. It carries the checksums of a range of the shard's rows as of
+ * the log position `position` (R11). The range begins in the table first_table, after the key
+ * `after`, and ends with the key `last` of the table last_table. An empty key stands for the
+ * beginning or the end of its table. `checksums` has a u32 table id and a u64 checksum for each
+ * table with rows in the range, and row_count counts those rows.
+ *
+ * The reply is COMPARED. Its status is OK, CORRUPT if the rows of table_id differ, or BUSY if the
+ * backup could not read its rows as of that position. */
+#define COMPARE_FIELDS(F)                                                                          \
+    F(u64, position)                                                                               \
+    F(u32, first_table)                                                                            \
+    F(bytes, after) F(u32, last_table) F(bytes, last) F(u32, row_count) F(bytes, checksums)
+#define COMPARED_FIELDS(F) F(u8, status) F(u32, table_id)
+
+/* How little space is left on the disk of a storage daemon (D6). Each level refuses what the
+ * previous one refuses. Schema changes are never refused, because DROP and TRUNCATE free space. */
+enum disk_level {
+    DISK_AMPLE,
+    DISK_SHORT,     /* Inserts and updates are refused. */
+    DISK_SCARCE,    /* Deletes are refused if their transaction needs several log records. */
+    DISK_EXHAUSTED, /* All deletes are refused. */
+};
+#define DISK_DESCRIPTION_BYTES_MAX 256
+
+/* DISK_REPORT: storage daemon -> the other nodes of its group. It accompanies each heartbeat while
+ * the sender's disk is full or slow, and is sent once more when that has ended (D6, R10).
+ *
+ *     level         An enum disk_level.
+ *     waited_beats  For how many heartbeats the redo log has waited for one operation of the disk.
+ *     wait_number   Identifies that operation.
+ *     has_stalled   The disk has stalled, and has not yet shown that it works again.
+ *     disk_id       Equal for daemons that use the same file system.
+ *     description   Names the disk in messages for people.
+ */
+#define DISK_REPORT_FIELDS(F)                                                                      \
+    F(u8, level)                                                                                   \
+    F(u32, waited_beats)                                                                           \
+    F(u64, wait_number) F(u8, has_stalled) F(u64, disk_id) F(bytes, description)
+/* DISK_FULL: primary -> SQL daemon. It precedes a refusal with STATUS_DISK_FULL, and names the disk
+ * for the client's error message. */
+#define DISK_FULL_FIELDS(F) F(bytes, description)
+
 MESSAGE_STRUCT(append, APPEND_FIELDS)
 MESSAGE_STRUCT(confirm, CONFIRM_FIELDS)
 MESSAGE_STRUCT(join, JOIN_FIELDS)
@@ -68,5 +110,9 @@ MESSAGE_STRUCT(check_leader, CHECK_LEADER_FIELDS)
 MESSAGE_STRUCT(leader_checked, LEADER_CHECKED_FIELDS)
 MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)
 MESSAGE_STRUCT(read_index_reply, READ_INDEX_REPLY_FIELDS)
+MESSAGE_STRUCT(compare, COMPARE_FIELDS)
+MESSAGE_STRUCT(compared, COMPARED_FIELDS)
+MESSAGE_STRUCT(disk_report, DISK_REPORT_FIELDS)
+MESSAGE_STRUCT(disk_full, DISK_FULL_FIELDS)
 
 #endif

@@ -49,23 +49,32 @@ enum disk_op_kind {
      * from its temporary name, and syncs the directory. */
     DISK_PUBLISH,
     DISK_REMOVE, /* Unlinks the file. After a crash the file may exist again. */
+    /* Resizes the reserve to `size` bytes, as far as the free space allows, and measures the free
+     * space. The reserve is disk space that other programs cannot take. A write that finds the disk
+     * full takes the space that it needs from the reserve (D6). */
+    DISK_RESERVE,
 };
 struct disk_op {
     enum disk_op_kind kind;
     uint64_t tag; /* Chosen by the state machine and returned in struct disk_done. */
     struct disk_file file;
     uint64_t offset;
-    uint64_t size; /* The number of bytes for DISK_READ. */
+    /* The number of bytes for DISK_READ and DISK_RESERVE. For a write of a checkpoint, the bytes
+     * that it must leave in the reserve. */
+    uint64_t size;
     /* The data to write. It must stay unchanged until the write is done (STEP-2). */
     struct slice bytes;
+    /* Commits wait for this DISK_WRITE, so the driver may do it on the event loop's thread. */
+    bool is_awaited;
 };
 struct disk_listed {
     struct disk_file file;
     uint64_t size;
 };
 /* The completion of a disk operation. The status is OK, NOT_FOUND for a read of a missing file, or
- * CORRUPT for unreadable data. A failed write or sync is never reported, because the driver ends
- * the process instead (D3). */
+ * CORRUPT for unreadable data. If the disk and the reserve have no space left, a write of a
+ * checkpoint completes with FULL, and a write of the log waits until there is space. Any other
+ * failed write or sync is never reported, because the driver ends the process instead (D3). */
 struct disk_done {
     uint64_t tag;
     enum disk_op_kind kind;
@@ -73,6 +82,7 @@ struct disk_done {
     struct slice bytes;               /* The result of DISK_READ. */
     const struct disk_listed *listed; /* The result of DISK_LIST, sorted by kind and number. */
     uint32_t listed_count;
+    uint64_t free_bytes, reserved_bytes; /* The result of DISK_RESERVE. */
 };
 
 /* ---- the configuration store, a key-value store for the controller's durable state ---- */

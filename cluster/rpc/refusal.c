@@ -18,6 +18,7 @@ enum refusal refusal_of(enum status status) {
     case STATUS_OK:
     case STATUS_CORRUPT:
     case STATUS_FULL:
+    case STATUS_DISK_FULL:
     case STATUS_NOT_FOUND:
     case STATUS_DUPLICATE:
     case STATUS_TOO_LARGE:

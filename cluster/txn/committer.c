@@ -328,14 +328,14 @@ static bool shard_said_ok(const struct committer_shard *shard) {
            rpc_status(rpc) == STATUS_OK;
 }
 
-/* Passes TOO_LARGE on to the waiting fiber, so that the client does not retry a transaction that
- * will never fit into the log. */
+/* Passes TOO_LARGE or DISK_FULL on to the waiting fiber, so that the client does not retry a
+ * transaction that does not fit into the log. */
 static void committer_note_reason(struct committer *committer,
                                   const struct committer_shard *shard) {
-    bool is_answered = shard->rpc.state == RPC_ANSWERED;
-    if (committer->result == NULL || !is_answered || rpc_status(&shard->rpc) != STATUS_TOO_LARGE)
-        return;
-    committer->result->reason = STATUS_TOO_LARGE;
+    if (committer->result == NULL || shard->rpc.state != RPC_ANSWERED) return;
+    enum status status = rpc_status(&shard->rpc);
+    if (status == STATUS_TOO_LARGE || status == STATUS_DISK_FULL)
+        committer->result->reason = status;
 }
 
 static void on_commit_answer(struct committer *committer, struct committer_shard *shard) {

@@ -7,18 +7,21 @@
  * for the redo log, and a replica that catches up waits for reads. Neither should queue after a
  * checkpoint of several gigabytes, so each has its own thread.
  *
- *     LANE_READS   DISK_READ and DISK_LIST
+ *     LANE_READS   DISK_READ, DISK_LIST and DISK_RESERVE
  *     LANE_LOG     writes and syncs of the redo log
  *     LANE_REST    checkpoints, and the removal of files, which is slow for large ones
  *
  * There is no order between the lanes. A state machine that needs one waits for the completion of
- * the earlier operation (STEP-1). A small log write without a sync usually bypasses the thread, and
- * is reported in the same turn of the event loop.
+ * the earlier operation (STEP-1). With `replicated` durability, a small log write for which commits
+ * wait usually bypasses the thread, and is reported in the same turn of the event loop.
  */
 #include "server/driver/disk_files.h"
 
+#include <dirent.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/list.h"
 #include "server/driver/discard.h"
@@ -100,11 +103,23 @@ static void disk_files_on_done(struct disk_job *job) {
         .status = job->status,
         .bytes = slice_of(job->read_bytes, job->size_read),
     };
+    done.free_bytes = job->reserve.free_bytes;
+    done.reserved_bytes = job->reserve.reserved_bytes;
     if (job->kind == DISK_JOB_LIST) done_list(files, job, &done);
     files->options.done(files->options.context, &done);
     free(job->read_bytes);
     free(job->entries);
     list_push_last(&files->idle, &file_job->link);
+}
+
+/* Removes the checkpoints that a crash has left unfinished, because they only take space. */
+static void remove_unpublished(const char *directory) {
+    DIR *entries = opendir(directory);
+    if (entries == NULL) return;
+    for (struct dirent *entry; (entry = readdir(entries)) != NULL;)
+        if (fnmatch("checkpoint-0-*.new", entry->d_name, 0) == 0)
+            (void)unlinkat(dirfd(entries), entry->d_name, 0);
+    closedir(entries);
 }
 
 struct disk_files *disk_files_open(const struct disk_files_options *options) {
@@ -116,6 +131,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     directory_drop_unsynced_pages(options->directory, REDO_DIRECTORY);
     discard_if_requested(options->directory);
     redo_directory_prepare(options->directory);
+    remove_unpublished(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
         files->lanes[lane] = disk_open(options->loop, options->directory, options->liveness_page);
     return files;
@@ -147,6 +163,7 @@ static enum disk_job_kind job_kind_of(enum disk_op_kind kind) {
     case DISK_SYNC: return DISK_JOB_SYNC;
     case DISK_PUBLISH: return DISK_JOB_PUBLISH;
     case DISK_REMOVE: return DISK_JOB_REMOVE;
+    case DISK_RESERVE: return DISK_JOB_RESERVE;
     }
     UNREACHABLE();
 }
@@ -157,7 +174,8 @@ static bool op_is_before_publish(const struct disk_op *op) {
 }
 
 static enum lane lane_of(const struct disk_op *op) {
-    if (op->kind == DISK_READ || op->kind == DISK_LIST) return LANE_READS;
+    if (op->kind == DISK_READ || op->kind == DISK_LIST || op->kind == DISK_RESERVE)
+        return LANE_READS;
     return op->file.kind == DISK_LOG && op->kind != DISK_REMOVE ? LANE_LOG : LANE_REST;
 }
 
@@ -179,13 +197,14 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
     job->bytes = op->bytes;
     if (op->kind == DISK_LIST) {
         snprintf(job->name, sizeof job->name, REDO_DIRECTORY);
-    } else {
+    } else if (op->kind != DISK_RESERVE) {
+        job->may_fail = op_is_before_publish(op);
         memcpy(job->name, name_of(files, &op->file), sizeof job->name);
         size_t size = strlen(job->name);
-        if (op_is_before_publish(op)) snprintf(job->name + size, sizeof job->name - size, ".new");
+        if (job->may_fail) snprintf(job->name + size, sizeof job->name - size, ".new");
     }
     enum lane lane = lane_of(op);
-    if (lane == LANE_LOG && disk_write_inline(files->lanes[lane], job))
+    if (op->is_awaited && disk_write_inline(files->lanes[lane], job))
         list_push_last(&files->made, &file_job->link);
     else
         disk_submit(files->lanes[lane], job);

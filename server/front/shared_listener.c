@@ -22,6 +22,7 @@
  * thus land on three daemons, and the queue of a daemon that exits is lost. */
 #include "server/front/shared_listener.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdatomic.h>
@@ -228,7 +229,8 @@ static void shared_listener_map(struct shared_listener *shared_listener) {
     char path[PATH_MAX];
     shared_listener_path(shared_listener, "load", path);
     int fd = ownership_open(path, O_RDWR | O_CREAT);
-    if (fd < 0 || ftruncate(fd, sizeof *shared_listener->page) != 0)
+    /* Allocate all blocks now, because a store into a hole would raise SIGBUS on a full disk. */
+    if (fd < 0 || (errno = posix_fallocate(fd, 0, sizeof *shared_listener->page)) != 0)
         die_errno("cannot create %s", path);
     shared_listener->page =
         mmap(NULL, sizeof *shared_listener->page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);

@@ -201,8 +201,10 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
      */
     descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS);
     daemon_claim_directory(daemon);
+    reserve_release_for_start(options->data);
     daemon_lock(daemon);
     log_file_rotate_in(options->data);
+    log_writer_start();
     daemon->loop = loop_open();
     loop_catch_signals(daemon->loop);
     heap_open(&daemon->heap);

@@ -360,5 +360,12 @@ enum status deployment_write(const struct deployment *deployment) {
     }
     clients_write(deployment->clients, text, sizeof text);
     deployment_path(deployment, NULL, "cluster.conf", path);
+    /* An unchanged file is not written again, so that a cluster can start on a full disk. */
+    struct slice stored;
+    if (file_read_owned(path, sizeof text, &stored) == STATUS_OK) {
+        bool is_same = slice_equal(stored, slice_of_text(text));
+        free((void *)stored.data);
+        if (is_same) return STATUS_OK;
+    }
     return file_write(path, slice_of_text(text));
 }

@@ -8,6 +8,7 @@
  *   (STATUS-VERDICT-3) The verdict names the daemons that are the likely cause, which are those
  *       with the first problem in enum problem. A daemon that only waits for them is not named.
  */
+#include "server/tool/disk_note.h"
 #include "server/tool/foreground.h"
 #include "server/tool/status_report.h"
 
@@ -15,6 +16,7 @@ enum { NAMES_MAX = 3, MEMORY_FULL_PERCENT = 89, DISK_FREE_BYTES_MIN = 1 << 20 };
 
 enum problem {
     PROBLEM_DISK_FULL,
+    PROBLEM_DISK_STALLED,
     PROBLEM_MISMATCH,
     PROBLEM_EXITED,
     PROBLEM_DOWN,
@@ -36,6 +38,8 @@ static const struct {
 } problems[] = {
     [PROBLEM_DISK_FULL] = {"has a full disk", "have a full disk", NULL,
                            "free space on the disk of"},
+    [PROBLEM_DISK_STALLED] = {"has a stalled disk", "have a stalled disk", NULL,
+                              "check the disk of"},
     [PROBLEM_MISMATCH] = {"has another secret or release", "have another secret or release", "logs",
                           "check the secret and the release of"},
     [PROBLEM_EXITED] = {"has exited", "have exited", "logs", "read the log of"},
@@ -71,7 +75,9 @@ static bool node_has_full_disk(const struct status_report *report, const struct 
 }
 
 static enum problem problem_of(const struct status_report *report, const struct node_state *node) {
-    if (node_has_full_disk(report, node)) return PROBLEM_DISK_FULL;
+    const struct json *store = json_get(node->reply, "store");
+    if (node_has_full_disk(report, node) || disk_note_is_full(store)) return PROBLEM_DISK_FULL;
+    if (disk_note_is_stalled(store)) return PROBLEM_DISK_STALLED;
     if (node->mismatch != NULL) return PROBLEM_MISMATCH;
     if (!node->is_running)
         return node->supervisor.last_exit[0] != '\0' ? PROBLEM_EXITED : PROBLEM_DOWN;

@@ -327,7 +327,8 @@ enum status image_report_duplicate(struct image_maker *maker, const struct txn_e
 bool image_is_refusal(const struct txn *txn, enum status status) {
     if (txn_is_over(txn)) return false;
     return status == STATUS_LOCK_NOWAIT || status == STATUS_DUPLICATE || status == STATUS_FULL ||
-           status == STATUS_TOO_LARGE || status == STATUS_NOT_FOUND || status == STATUS_OLD_SCHEMA;
+           status == STATUS_DISK_FULL || status == STATUS_TOO_LARGE || status == STATUS_NOT_FOUND ||
+           status == STATUS_OLD_SCHEMA;
 }
 
 enum status image_mark_stale(struct cluster *cluster, struct waiter *waiter,

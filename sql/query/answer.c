@@ -23,6 +23,20 @@ static uint16_t warning_count(const struct session *session) {
     return (uint16_t)MIN(session->frame->diagnostics->warning_count, (uint32_t)UINT16_MAX);
 }
 
+/* Replaces the error for a full disk by one that names the disk, which only the cluster knows. */
+static void name_full_disk(struct session *session) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (diagnostics->cause != STATUS_DISK_FULL || diagnostics->error.number != ER_RECORD_FILE_FULL)
+        return;
+    const char *disk = cluster_full_disk(session_cluster(session));
+    if (disk[0] == '\0') return;
+    diagnostics_clear(diagnostics);
+    (void)!diagnostics_error_text(
+        diagnostics, ER_RECORD_FILE_FULL,
+        "The disk of %s is full; free space on it, or delete rows or drop tables", disk);
+    diagnostics->cause = STATUS_DISK_FULL;
+}
+
 static void send_error(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (diagnostics->error.number == 0) {
@@ -31,6 +45,7 @@ static void send_error(struct session *session, enum status status) {
     }
     transaction_explain_failure(session);
     memory_explain_failure(session);
+    name_full_disk(session);
     const struct condition *error = &diagnostics->error;
     session->frame->sink->error(session->frame->sink, error->number, error->sqlstate,
                                 error->message);

@@ -18,7 +18,8 @@
  *       the log has caught up. end_lsn records how far a replay must get.
  *   (CHECKPOINT-3) A new checkpoint is published first. Then the log is trimmed to the start of the
  *       previous checkpoint, and older checkpoints are removed. If the newest checkpoint is
- *       damaged, recovery still has the previous one and all of its log.
+ *       damaged, recovery still has the previous one and all of its log. A nearly full disk
+ *       gives up that redundancy (space.c).
  *   (CHECKPOINT-4) The file is synced every few blocks. Syncing a gigabyte at once would delay the
  *       log's syncs, and with them all commits. Only a few more blocks are made during a sync, so a
  *       slow disk slows the checkpoint down.
@@ -59,7 +60,7 @@ struct block_slot {
     bool is_writing;
 };
 struct kept_checkpoint {
-    uint64_t number, start_lsn;
+    uint64_t number, start_lsn, bytes;
 };
 
 struct checkpoint {
@@ -81,6 +82,9 @@ struct checkpoint {
     uint64_t settle_positions[REDO_SLOTS_MAX];
     uint64_t last_begin_lsn, last_bytes;
     uint64_t published_count;
+    uint64_t failed_count;       /* checkpoints that did not fit on the disk */
+    uint64_t reserve_kept_bytes; /* the part of the disk's reserve that blocks must leave */
+    uint64_t obsolete_bytes;
     struct kept_checkpoint kept[KEPT_MAX]; /* newest first */
     uint32_t kept_count, obsolete_count;
     struct disk_file *obsolete;
@@ -271,6 +275,7 @@ static void write_block(struct checkpoint *checkpoint, enum block_place place,
                          .tag = checkpoint_tag(TAG_BLOCK, (uint32_t)(slot - checkpoint->slots)),
                          .file = checkpoint_file(checkpoint->number),
                          .offset = checkpoint->bytes,
+                         .size = checkpoint->reserve_kept_bytes,
                          .bytes = slice_of(slot->bytes, size)};
     effects_disk(out, &op);
     slot->is_writing = true;
@@ -329,10 +334,24 @@ static void publish(struct checkpoint *checkpoint, struct effects *out) {
     machine_move(&checkpoint->machine, PUBLISHING);
 }
 
-static void remove_file(struct disk_file file, struct effects *out) {
+static void remove_file(struct checkpoint *checkpoint, struct disk_file file, struct effects *out) {
     CHECK(file.number > 0);
     struct disk_op op = {.kind = DISK_REMOVE, .tag = checkpoint_tag(TAG_REMOVE, 0), .file = file};
     effects_disk(out, &op);
+    checkpoint->options.redo->removals_begun++;
+}
+
+/* Removes the obsolete files, and all complete checkpoints but the newest that is kept. */
+static void remove_older(struct checkpoint *checkpoint, struct effects *out) {
+    if (checkpoint->kept_count == KEPT_MAX) {
+        uint64_t oldest = checkpoint->kept[--checkpoint->kept_count].number;
+        remove_file(checkpoint, checkpoint_file(oldest), out);
+    }
+    for (uint32_t i = 0; i < checkpoint->obsolete_count; i++) {
+        remove_file(checkpoint, checkpoint->obsolete[i], out);
+    }
+    checkpoint->obsolete_count = 0;
+    checkpoint->obsolete_bytes = 0;
 }
 
 static void add_kept(struct checkpoint *checkpoint, struct kept_checkpoint kept) {
@@ -358,17 +377,10 @@ static uint64_t trim_lsn(const struct checkpoint *checkpoint) {
 
 static void on_published(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(checkpoint->machine.state == PUBLISHING);
-    struct kept_checkpoint kept = {checkpoint->number, checkpoint->start_lsn};
+    struct kept_checkpoint kept = {checkpoint->number, checkpoint->start_lsn, checkpoint->bytes};
     redo_trim(checkpoint->options.redo, trim_lsn(checkpoint), out);
-    if (checkpoint->kept_count == KEPT_MAX) {
-        uint64_t oldest = checkpoint->kept[--checkpoint->kept_count].number;
-        remove_file(checkpoint_file(oldest), out);
-    }
+    remove_older(checkpoint, out);
     add_kept(checkpoint, kept);
-    for (uint32_t i = 0; i < checkpoint->obsolete_count; i++) {
-        remove_file(checkpoint->obsolete[i], out);
-    }
-    checkpoint->obsolete_count = 0;
     checkpoint->last_bytes = checkpoint->bytes;
     checkpoint->published_count++;
     machine_move(&checkpoint->machine, IDLE);
@@ -380,7 +392,7 @@ static void on_published(struct checkpoint *checkpoint, struct effects *out) {
 static void abandon(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(checkpoint->machine.state == ABANDONING);
     if (is_any_writing(checkpoint)) return;
-    if (checkpoint->bytes > 0) remove_file(checkpoint_file(checkpoint->number), out);
+    if (checkpoint->bytes > 0) remove_file(checkpoint, checkpoint_file(checkpoint->number), out);
     machine_move(&checkpoint->machine, IDLE);
     CHECK(!checkpoint_is_running(checkpoint));
 }
@@ -408,10 +420,13 @@ static void on_done(struct checkpoint *checkpoint, const struct disk_done *done,
         uint32_t which = (uint32_t)done->tag;
         CHECK(which < CHECKPOINT_BLOCKS_MAX && checkpoint->slots[which].is_writing);
         checkpoint->slots[which].is_writing = false;
+        if (done->status == STATUS_OK || checkpoint->machine.state == ABANDONING) break;
+        checkpoint->failed_count++; /* the disk is full (D6) */
+        checkpoint_abandon(checkpoint, out);
         break;
     }
     case TAG_PUBLISH: on_published(checkpoint, out); break;
-    case TAG_REMOVE: break;
+    case TAG_REMOVE: checkpoint->options.redo->removals_done++; break;
     }
 }
 
@@ -444,23 +459,56 @@ uint64_t checkpoint_published_count(const struct checkpoint *checkpoint) {
     return checkpoint->published_count;
 }
 
+/* ---- disk space ---- */
+
+static uint64_t newest_start_lsn(const struct checkpoint *checkpoint) {
+    return checkpoint->kept_count > 0 ? checkpoint->kept[0].start_lsn : 0;
+}
+
+struct checkpoint_usage checkpoint_usage(const struct checkpoint *checkpoint) {
+    struct redo *redo = checkpoint->options.redo;
+    uint64_t older_bytes = checkpoint->kept_count == KEPT_MAX ? checkpoint->kept[1].bytes : 0;
+    return (struct checkpoint_usage){
+        .newest_bytes = checkpoint->last_bytes,
+        .replay_bytes = redo_space_bytes_since(redo, newest_start_lsn(checkpoint)),
+        .logged_bytes = redo_space_bytes_since(redo, checkpoint->last_begin_lsn),
+        .written_bytes = checkpoint_is_running(checkpoint) ? checkpoint->bytes : 0,
+        .spare_bytes = older_bytes + checkpoint->obsolete_bytes +
+                       redo_space_spare_bytes(redo, newest_start_lsn(checkpoint))};
+}
+
+void checkpoint_release_spare(struct checkpoint *checkpoint, struct effects *out) {
+    redo_space_release(checkpoint->options.redo, newest_start_lsn(checkpoint), out);
+    remove_older(checkpoint, out);
+}
+
+void checkpoint_keep_reserve(struct checkpoint *checkpoint, uint64_t bytes) {
+    checkpoint->reserve_kept_bytes = bytes;
+}
+
+uint64_t checkpoint_failed_count(const struct checkpoint *checkpoint) {
+    return checkpoint->failed_count;
+}
+
 /* ---- files that recovery found ---- */
 
 void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *head, uint64_t bytes) {
     CHECK(!checkpoint_is_running(checkpoint));
     CHECK(checkpoint->kept_count == 0 && head->number > 0);
-    add_kept(checkpoint, (struct kept_checkpoint){head->number, head->start_lsn});
+    add_kept(checkpoint, (struct kept_checkpoint){head->number, head->start_lsn, bytes});
     checkpoint->number = MAX(checkpoint->number, head->number);
     checkpoint->last_begin_lsn = head->start_lsn;
     checkpoint->last_bytes = bytes;
 }
 
-void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file file) {
+void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file file,
+                               uint64_t bytes) {
     CHECK(!checkpoint_is_running(checkpoint));
     if (file.kind == DISK_CHECKPOINT) checkpoint->number = MAX(checkpoint->number, file.number);
     CHECK(checkpoint->obsolete_count <= OBSOLETE_MAX);
     if (checkpoint->obsolete_count < OBSOLETE_MAX) {
         checkpoint->obsolete[checkpoint->obsolete_count++] = file;
+        checkpoint->obsolete_bytes += bytes;
     }
 }
 

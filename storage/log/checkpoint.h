@@ -185,6 +185,8 @@ void checkpoint_step(struct checkpoint *checkpoint, const struct event *event, s
 uint64_t checkpoint_deadline_us(const struct checkpoint *checkpoint);
 /* Returns how many checkpoints have become durable since checkpoint_open. */
 uint64_t checkpoint_published_count(const struct checkpoint *checkpoint);
+/* Returns how many checkpoints were abandoned because the disk was full. */
+uint64_t checkpoint_failed_count(const struct checkpoint *checkpoint);
 void checkpoint_describe(const struct checkpoint *checkpoint, struct json_builder *json);
 
 #endif

@@ -50,9 +50,26 @@ MUST_USE enum status block_unpack(const struct block *block, struct slice bytes,
 void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *head, uint64_t bytes);
 /* Registers an obsolete file, which is removed when the next checkpoint is published. If the file
  * is a checkpoint, new checkpoints get higher numbers than it has. */
-void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file file);
+void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file file,
+                               uint64_t bytes);
 /* Records that there is no checkpoint and that the log begins at `lsn`. The log's growth from there
  * decides when the first checkpoint is due. */
 void checkpoint_adopt_log(struct checkpoint *checkpoint, uint64_t lsn);
+
+/* ---- called by space.c ---- */
+
+/* The disk space that the checkpoints and the log use. */
+struct checkpoint_usage {
+    uint64_t newest_bytes;  /* the newest complete checkpoint */
+    uint64_t replay_bytes;  /* the log that recovery would replay after that checkpoint */
+    uint64_t logged_bytes;  /* the log since the latest checkpoint began */
+    uint64_t written_bytes; /* the running checkpoint so far */
+    uint64_t spare_bytes;   /* the files that checkpoint_release_spare removes */
+};
+struct checkpoint_usage checkpoint_usage(const struct checkpoint *checkpoint);
+/* Removes all files that recovery from the newest checkpoint and the log's readers do not need. */
+void checkpoint_release_spare(struct checkpoint *checkpoint, struct effects *out);
+/* Sets how much of the disk's reserve a checkpoint must leave to the log. */
+void checkpoint_keep_reserve(struct checkpoint *checkpoint, uint64_t bytes);
 
 #endif

@@ -13,4 +13,5 @@ sources = files(
     'redo_reader.c',
     'redo_space.c',
     'redo_start.c',
+    'space.c',
 )

@@ -227,7 +227,8 @@ static void hand_over_files(struct recovery *recovery) {
         if (is_live && redo_map_adopt_segment(map, &segment)) continue;
         bool is_taken =
             file->file.kind == DISK_CHECKPOINT && file->file.number == recovery->head.number;
-        if (!is_taken) checkpoint_adopt_obsolete(recovery->options.checkpoint, file->file);
+        if (!is_taken)
+            checkpoint_adopt_obsolete(recovery->options.checkpoint, file->file, file->bytes);
     }
     set_segment_ends(recovery);
     CHECK(map->file_number_next > log_file_number_max(recovery));

@@ -61,7 +61,7 @@ static void fill_clear(struct redo_fill *fill) {
     CHECK(fill->capacity >= BATCH_HEADER_BYTES);
     fill->size = BATCH_HEADER_BYTES;
     fill->record_count = 0;
-    fill->must_sync = false;
+    fill->must_sync = fill->is_awaited = false;
 }
 
 static void fill_take(struct redo *redo, struct redo_fill *fill, size_t capacity) {
@@ -263,6 +263,7 @@ enum status redo_append(struct redo *redo, struct slice record) {
     bool is_waited_for = slot->durability == DURABILITY_SYNC && kind != RECORD_PART;
     bool must_sync = record_must_sync(redo, kind, record);
     if (is_waited_for || kind == RECORD_COUNTER || must_sync) fill->must_sync = true;
+    if (slot->durability == DURABILITY_REPLICATED) fill->is_awaited = true;
     if (must_sync) slot_must_sync(slot, position);
     slot->appended = position;
     slot->term = term;
@@ -418,7 +419,8 @@ static struct redo_segment *redo_place_batch(struct redo *redo, uint64_t bytes, 
     struct redo_segment *segment = redo_map_last(&redo->map);
     CHECK(bytes <= segment_bytes);
     *lsn_out = redo->append_lsn;
-    if (segment != NULL && redo->append_lsn + bytes <= (segment->number + 1) * segment_bytes) {
+    if (segment != NULL && !redo->is_segment_wanted &&
+        redo->append_lsn + bytes <= (segment->number + 1) * segment_bytes) {
         uint64_t end = redo->append_lsn + bytes - segment->number * segment_bytes;
         bool overlaps = redo->extending_to != 0 && redo->extending_number == segment->number &&
                         end > segment->file_bytes;
@@ -435,6 +437,7 @@ static struct redo_segment *redo_place_batch(struct redo *redo, uint64_t bytes, 
     uint64_t number = redo->append_lsn / segment_bytes;
     if (segment != NULL) number = MAX(number, segment->number + 1);
     segment = redo_map_add_segment(&redo->map, number);
+    redo->is_segment_wanted = false;
     *lsn_out = number * segment_bytes;
     CHECK(*lsn_out >= redo->append_lsn);
     return segment;
@@ -473,6 +476,7 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
                          .tag = redo_tag(REDO_TAG_WRITE, 0),
                          .file = redo_file(segment->file_number),
                          .offset = offset,
+                         .is_awaited = fill->is_awaited,
                          .bytes =
                              redo_space_take(segment, offset, fill->bytes, batch_bytes(&batch))};
     effects_disk(out, &op);
@@ -496,7 +500,7 @@ static void redo_write(struct redo *redo, struct effects *out) {
         redo->slots[i].writing = redo->slots[i].appended;
     bool syncs = (fill->must_sync || redo->is_sync_wanted) && !redo->options.skip_sync;
     machine_move(&redo->writer, syncs ? REDO_WRITE_SYNCING : REDO_WRITING);
-    redo->is_sync_wanted = false;
+    redo->is_sync_wanted = redo->is_batch_wanted = false;
     redo->filling = 1 - redo->filling;
     CHECK(redo->fills[redo->filling].record_count == 0);
     redo_write_batch(redo, fill, lsn, syncs ? DISK_WRITE_SYNC : DISK_WRITE, out);
@@ -506,7 +510,7 @@ static void redo_flush_now(struct redo *redo, struct effects *out) {
     if (redo_is_writing(redo)) return; /* the completion of that write flushes again (D2) */
     if (redo->syncing_lsn != 0 && redo->now_us >= redo->unsynced_us + REDO_SYNC_US)
         return; /* the background sync is overdue, so wait for it (REDO-6) */
-    if (redo->fills[redo->filling].record_count > 0) {
+    if (redo->fills[redo->filling].record_count > 0 || redo->is_batch_wanted) {
         redo_write(redo, out);
     } else if (redo->is_sync_wanted) {
         CHECK(redo->written_lsn >= redo->synced_lsn);
@@ -528,6 +532,16 @@ void redo_want_sync(struct redo *redo) {
     redo->is_sync_wanted = true;
 }
 
+void redo_want_probe(struct redo *redo) {
+    redo_want_sync(redo);
+    redo->is_batch_wanted = true;
+}
+
+struct redo_progress redo_progress(const struct redo *redo) {
+    bool is_waiting = redo_is_writing(redo) || redo->syncing_lsn != 0 || redo->extending_to != 0;
+    return (struct redo_progress){is_waiting, redo->done_count, redo->sync_count};
+}
+
 /* ---- completion events ---- */
 
 static void redo_on_written(struct redo *redo) {
@@ -536,6 +550,7 @@ static void redo_on_written(struct redo *redo) {
     bool synced = redo->writer.state != REDO_WRITING;
     redo->written_lsn = redo->writing_lsn;
     if (synced) redo->synced_lsn = redo->written_lsn;
+    redo->sync_count += synced;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         struct redo_slot *slot = &redo->slots[i];
         CHECK(slot->writing <= slot->appended);
@@ -613,9 +628,10 @@ static void redo_on_done(struct redo *redo, const struct disk_done *done, struct
     case REDO_TAG_SYNC: redo_on_synced(redo, out); break;
     case REDO_TAG_BACKGROUND_SYNC: redo_on_background_synced(redo); break;
     case REDO_TAG_EXTEND: redo_space_on_extended(redo); break;
-    case REDO_TAG_REMOVE: break;
-    case REDO_TAG_READ: redo_reader_on_read(redo, (uint32_t)done->tag, done, out); break;
+    case REDO_TAG_REMOVE: redo->removals_done++; return;
+    case REDO_TAG_READ: redo_reader_on_read(redo, (uint32_t)done->tag, done, out); return;
     }
+    redo->done_count++;
 }
 
 /* ---- deadlines ---- */
@@ -714,10 +730,7 @@ void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out) {
     while (redo_map_drop_segment(&redo->map, limit, &dropped)) {
         bool extends = redo->extending_to != 0 && redo->extending_number == dropped.number;
         if (!extends && redo_map_keep_file(&redo->map, &dropped)) continue;
-        struct disk_op op = {.kind = DISK_REMOVE,
-                             .tag = redo_tag(REDO_TAG_REMOVE, 0),
-                             .file = redo_file(dropped.file_number)};
-        effects_disk(out, &op);
+        redo_space_remove(redo, dropped.file_number, out);
     }
     if (redo->map.segment_count == 0) return;
     redo_map_forget_below(&redo->map);

@@ -32,7 +32,12 @@ struct json_builder;
 
 /* The top byte of a disk operation's tag names the module that issued it. The store routes the
  * completion event to that module. */
-enum disk_tag_owner { DISK_TAG_REDO = 1, DISK_TAG_CHECKPOINT = 2, DISK_TAG_RECOVERY = 3 };
+enum disk_tag_owner {
+    DISK_TAG_REDO = 1,
+    DISK_TAG_CHECKPOINT = 2,
+    DISK_TAG_RECOVERY = 3,
+    DISK_TAG_SPACE = 4,
+};
 static inline uint8_t disk_tag_owner(uint64_t tag) { return (uint8_t)(tag >> 56); }
 static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
     return (uint64_t)owner << 56 | number;
@@ -112,6 +117,15 @@ void redo_flush(struct redo *redo, uint64_t now_us, struct effects *out);
 /* Makes the next flush sync all records appended so far, regardless of the durability mode (R7,
  * T1). */
 void redo_want_sync(struct redo *redo);
+/* Makes the next flush write and sync a batch even if there is no record, which tests the disk. */
+void redo_want_probe(struct redo *redo);
+/* The progress of the log's writes and syncs, from which the store tells that its disk stalls. */
+struct redo_progress {
+    bool is_waiting;     /* an operation is in flight */
+    uint64_t done_count; /* operations that have completed */
+    uint64_t sync_count; /* those among them that made a batch durable */
+};
+struct redo_progress redo_progress(const struct redo *redo);
 /* Advances the log and sets its next deadline in `out`. Pass every EVENT_DISK_DONE that is tagged
  * DISK_TAG_REDO, and every EVENT_DEADLINE. */
 void redo_step(struct redo *redo, const struct event *event, struct effects *out);

@@ -63,6 +63,7 @@ struct redo_fill {
     /* counts truncation (CUT) and RESET records, but not CONFIRMED records */
     uint32_t record_count;
     bool must_sync;
+    bool is_awaited; /* it has a record of a shard in the `replicated` mode */
 };
 
 struct redo_reader {
@@ -100,7 +101,12 @@ struct redo {
     uint64_t extending_number; /* the segment that is being preallocated */
     uint8_t *zeros;            /* extend_bytes zero bytes, for preallocation */
     uint32_t extend_bytes;
+    uint64_t done_count, sync_count; /* see struct redo_progress */
+    /* How many removals of log and checkpoint files have begun, and how many have completed. */
+    uint64_t removals_begun, removals_done;
     bool is_sync_wanted;
+    bool is_batch_wanted;   /* the next flush writes a batch even if it has no record */
+    bool is_segment_wanted; /* the next batch begins a new segment */
     struct redo_reader readers[REDO_READERS_MAX];
 };
 
@@ -129,6 +135,14 @@ void redo_space_on_extended(struct redo *redo);
  */
 struct slice redo_space_take(struct redo_segment *segment, uint64_t offset, uint8_t *batch,
                              size_t size);
+/* Returns the bytes of all batches from `lsn` on. It is less than the difference of the LSNs if a
+ * segment was ended early. */
+uint64_t redo_space_bytes_since(const struct redo *redo, uint64_t lsn);
+/* Returns the disk space that redo_space_release would free for this `lsn`. */
+uint64_t redo_space_spare_bytes(struct redo *redo, uint64_t lsn);
+/* Trims the log to `lsn`, and removes the files that were kept for recycling. */
+void redo_space_release(struct redo *redo, uint64_t lsn, struct effects *out);
+void redo_space_remove(struct redo *redo, uint64_t file_number, struct effects *out);
 /* Returns the LSN at which this shard's replay would begin for a checkpoint that starts now. */
 uint64_t redo_slot_replay_lsn(const struct redo *redo, const struct redo_slot *slot);
 /* Handles the completion of a reader's disk read. */

@@ -1,4 +1,4 @@
-/* redo_space.c: preallocation of the redo log's segment files.
+/* redo_space.c: preallocation and release of the redo log's segment files.
  *
  *     new segment file:  | batches | zeros |
  *
@@ -49,4 +49,40 @@ void redo_space_on_extended(struct redo *redo) {
         segment->file_bytes = redo->extending_to;
     }
     redo->extending_to = 0;
+}
+
+/* ---- freeing space ---- */
+
+uint64_t redo_space_bytes_since(const struct redo *redo, uint64_t lsn) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < redo->map.segment_count; i++) {
+        const struct redo_segment *segment = &redo->map.segments[i];
+        uint64_t from = MAX(lsn, segment->number * redo->map.segment_bytes);
+        if (segment->end > from) bytes += segment->end - from;
+    }
+    return bytes;
+}
+
+uint64_t redo_space_spare_bytes(struct redo *redo, uint64_t lsn) {
+    const struct redo_map *map = &redo->map;
+    uint64_t bytes = 0, limit = MIN(lsn, redo_readers_hold(redo));
+    for (uint32_t i = 0; i < map->free_count; i++) bytes += map->free_files[i].file_bytes;
+    for (uint32_t i = 0; i + 1 < map->segment_count; i++)
+        if ((map->segments[i].number + 1) * map->segment_bytes <= limit)
+            bytes += map->segments[i].file_bytes;
+    return bytes;
+}
+
+void redo_space_remove(struct redo *redo, uint64_t file_number, struct effects *out) {
+    struct disk_op op = {
+        .kind = DISK_REMOVE, .tag = redo_tag(REDO_TAG_REMOVE, 0), .file = redo_file(file_number)};
+    effects_disk(out, &op);
+    redo->removals_begun++;
+}
+
+void redo_space_release(struct redo *redo, uint64_t lsn, struct effects *out) {
+    struct redo_map *map = &redo->map;
+    redo_trim(redo, lsn, out);
+    while (map->free_count > 0)
+        redo_space_remove(redo, map->free_files[--map->free_count].file_number, out);
 }

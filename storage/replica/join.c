@@ -260,6 +260,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     if (!shard_is_primary(shard) || !shard_log_is_history(join->term_history)) return;
     replica_leave_older(shard, node, incarnation, out);
     replica_forget_gone(shard);
+    if (!replica_disk_can_learn(shard, node, incarnation)) return; /* it repeats the JOIN (R10) */
     struct replica_peer *peer = replica_find(shard, node, incarnation);
     if (peer != NULL && peer->machine.state != REPLICA_COPYING &&
         peer->machine.state != REPLICA_CATCHING)

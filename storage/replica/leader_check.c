@@ -131,6 +131,10 @@ void leader_check_publish_term(struct shard *shard, struct effects *out) {
     uint32_t term = term_confirmed(shard);
     if (term == shard->published_term) return;
     if (term == 0 && store_has_fault(shard->store, FAULT_KEEP_PUBLISHED_TERM)) return;
+    /* The shared page is a file, so a store into it would block on a stalled disk. A backup that
+     * has left the in-sync set still knows no later term, so its withdrawal can wait. */
+    bool is_still_true = shard->role.state == SHARD_LEARNER && shard->published_term == shard->term;
+    if (is_still_true && shard->store->disks.own.waited_beats > 0) return;
     shard->published_term = term;
     effects_publish_term(out, &(struct published_term){shard->id, shard->store->incarnation, term});
 }

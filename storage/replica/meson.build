@@ -1,5 +1,6 @@
 sources = files(
     'backup.c',
+    'disks.c',
     'gap.c',
     'join.c',
     'pace.c',

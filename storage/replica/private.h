@@ -43,6 +43,9 @@ void replica_leave(struct shard *shard, struct replica_peer *peer, struct effect
 void replica_copy_send(struct shard *shard, struct replica_peer *peer, struct effects *out);
 void replica_copy_end(struct replica_peer *peer);
 
+/* Returns whether a node's disk can store the log, so that the node may catch up (disks.c). */
+bool replica_disk_can_learn(const struct shard *shard, uint16_t node, uint32_t incarnation);
+
 /* ---- gap.c: catch-up from the log on disk ---- */
 
 /* Opens a reader that retains the log after `position` for the peer. Returns false if that log is

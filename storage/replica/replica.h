@@ -167,4 +167,14 @@ bool replica_requires_in_sync_only(const struct shard *shard);
 /* Makes the primary announce without delay when the records appended so far are confirmed. */
 void replica_announce_soon(struct shard *shard);
 
+/* ---- disks.c: full and stalled disks ---- */
+
+/* Returns DISK_FULL if the disk of a replica that commits wait for has reached the level
+ * `refusing`, and tells the sender of `request` which disk that is. Returns OK otherwise (D6). */
+MUST_USE enum status replica_check_disks(struct shard *shard, enum disk_level refusing,
+                                         const struct message_header *request, struct effects *out);
+/* Asks the controller to replace or remove the replicas whose disks have stalled, and drops the
+ * learners that cannot store the log. Both a primary and a backup may act (R10). */
+void replica_on_disks(struct shard *shard, struct effects *out);
+
 #endif

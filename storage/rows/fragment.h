@@ -132,6 +132,10 @@ void fragment_load_schema(struct fragment *fragment, const struct fragment_schem
  * FULL. After FULL, retry when there is memory or drop the index. */
 MUST_USE enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_t budget,
                                        enum memory_need need, struct buffer *resume);
+/* Returns a row in the newest row version, or nothing for a part of a dropped column. Replicas free
+ * dropped columns at their own pace, so only this form is the same on all of them. */
+struct slice fragment_newest_form(const struct fragment *fragment, struct slice key,
+                                  struct slice stored, struct arena *scratch);
 /* Frees the space of dropped columns in about `budget` rows after the primary key in `resume`, and
  * stores the last row's key there. The schema must have may_reclaim. Returns END after the last
  * row, OK if rows remain, or FULL. After FULL, retry when there is memory. */

@@ -31,6 +31,13 @@ struct slice row_without_dropped(const struct fragment *fragment, struct slice k
     return renewed.size < stored.size ? renewed : stored; /* FRAGMENT-RECLAIM-4 */
 }
 
+struct slice fragment_newest_form(const struct fragment *fragment, struct slice key,
+                                  struct slice stored, struct arena *scratch) {
+    const struct row_layout *layout = fragment->schema->row;
+    if (row_is_part(stored)) return stub_part_is_dropped(layout, key) ? SLICE_EMPTY : stored;
+    return row_is_outdated(layout, stored) ? stub_renew(layout, stored, scratch) : stored;
+}
+
 static bool row_is_settled(const struct memory *memory, const struct row_anchor *anchor) {
     const struct version *newest = version_at(memory, anchor->newest);
     return (anchor->inline_units & (ROW_QUEUED | ROW_PARKED)) == 0 && !version_is_pending(newest) &&

@@ -7,6 +7,7 @@
 #define STORAGE_STATE_COMMON_H
 
 #include "storage/rows/memory.h"
+#include "storage/state/disks.h"
 #include "storage/storage.h"
 
 struct redo;
@@ -18,6 +19,7 @@ struct store_common {
     struct memory memory;
     struct redo *redo;
     struct checkpoint *checkpoint;
+    struct group_disks disks;
     struct trace *trace;
     uint32_t incarnation; /* this node's incarnation, or 0 before it has registered */
     /* The current cluster configuration, which the agent (agent.c) owns. It is NULL until the

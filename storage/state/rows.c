@@ -5,7 +5,9 @@
 enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                             uint64_t position) {
     CHECK(timestamp > 0 && position > 0);
-    struct reader reader = reader_of(ops);
+    bool omits = store_has_fault(shard->store, FAULT_DIVERGE) && position % 256 == 0 &&
+                 shard->role.state == SHARD_BACKUP;
+    struct reader reader = reader_of(omits ? SLICE_EMPTY : ops);
     struct record_op op;
     while (record_op_next(&reader, &op)) {
         /* Skip the locks that a PREPARE record lists. The transaction is already decided, so they

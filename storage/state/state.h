@@ -38,6 +38,7 @@ struct orphan_resolver;
 struct system_shard;
 struct chains;
 struct backup_reads;
+struct comparison;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
  * SHARD_EQUALISING on belong to a primary. */
@@ -82,6 +83,9 @@ struct shard {
     struct backup_reads *backup_reads;
     struct leader_check *leader_check;
     struct orphan_resolver *orphan_resolver;
+    struct comparison *comparison;
+    /* On a backup, the log position at which the primary wants rows compared, or 0 (R11). */
+    uint64_t compare_position;
     struct system_shard *system; /* NULL unless this is the system shard */
 };
 

@@ -242,6 +242,23 @@ static enum status txn_add_history(struct shard *shard, struct shard_txn *txn, s
     return status;
 }
 
+/* Returns DISK_FULL if a replica has no space for these operations (D6). Their writes were admitted
+ * earlier, so a short transaction may still use the reserve. A long one could exhaust it. */
+static enum status txn_check_disks(struct shard *shard, const struct shard_txn *txn,
+                                   const struct part_ops *ops, enum status collected,
+                                   struct effects *out) {
+    bool is_long = collected == STATUS_END, writes = false, puts = false;
+    struct reader reader = reader_of(buffer_slice(&ops->ops));
+    for (struct record_op op; record_op_next(&reader, &op);) {
+        writes |= !record_op_is_lock(&op);
+        puts |= op.kind == RECORD_OP_PUT;
+    }
+    if (!writes && !is_long) return collected;
+    enum disk_level refusing = !is_long ? DISK_EXHAUSTED : puts ? DISK_SHORT : DISK_SCARCE;
+    enum status status = replica_check_disks(shard, refusing, &txn->reply, out);
+    return status == STATUS_OK ? collected : status;
+}
+
 /* Appends the next record of a commit whose lower bound for the timestamp (txn->floor) is known, or
  * queues the commit if it must wait. With the final record, it also chooses the timestamp. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
@@ -256,6 +273,8 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     }
     struct part_ops ops = part_ops_open(shard, out->arena);
     enum status status = txn_ops(shard, txn, &ops);
+    if (shard->store->disks.is_any_full && txn->dictionary == NULL && status != STATUS_TOO_LARGE)
+        status = txn_check_disks(shard, txn, &ops, status, out);
     if (status == STATUS_OK && txn->dictionary != NULL)
         status = txn_add_history(shard, txn, &ops, out);
     if (status != STATUS_OK && status != STATUS_END) {

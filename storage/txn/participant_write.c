@@ -191,12 +191,19 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
 }
 
 /* Writes one pending version. If it replaces a long row, the separately stored parts of that row
- * are deleted too. Returns TOO_LARGE if the row fits into no log record (PARTICIPANT-WRITE-4). */
+ * are deleted too. Returns TOO_LARGE if the row fits into no log record (PARTICIPANT-WRITE-4), and
+ * DISK_FULL if a replica has no space for it (D6). */
 static enum status write_row(struct run *run, struct shard_table *table,
                              struct fragment_write write) {
     struct slice replaced = SLICE_EMPTY;
     struct record_op op = {.key = write.key.bytes, .row = write.row};
     if (record_op_size(&op) > txn_op_bytes_max(run->shard)) return STATUS_TOO_LARGE;
+    if (run->shard->store->disks.is_any_full) {
+        enum disk_level refusing = write.kind == WRITE_DELETE ? DISK_EXHAUSTED : DISK_SHORT;
+        enum status room =
+            replica_check_disks(run->shard, refusing, &run->message->header, run->out);
+        if (room != STATUS_OK) return room;
+    }
     write.replaced_out = &replaced;
     enum status status = fragment_write(table->fragment, &write);
     bool was_stub = replaced.size > STUB_KEPT_BYTES && row_is_stub(replaced);

@@ -68,6 +68,35 @@ Test(placement, the_last_backup_is_removed_only_after_the_switch_to_sync) {
     meta_world_close(&world);
 }
 
+static uint8_t take_over(uint16_t from_node, uint32_t incarnation, uint32_t version) {
+    const struct configuration_shard *shard = meta_world_shard(&world, 1);
+    struct message message = {.header = {.kind = MESSAGE_PROPOSE,
+                                         .shard = 1,
+                                         .from_node = from_node,
+                                         .from_incarnation = incarnation,
+                                         .term = shard->term,
+                                         .config_version = version}};
+    message.propose =
+        (struct propose){PROPOSAL_TAKE_OVER, shard->primary, shard->primary_incarnation};
+    meta_world_send(&world, &message);
+    return world.last[MESSAGE_DECIDED].decided.status;
+}
+
+Test(placement, only_an_in_sync_backup_takes_over_from_a_stalled_primary) {
+    open_pair(DURABILITY_REPLICATED);
+    uint32_t a = meta_world_incarnation(&world, A), b = meta_world_incarnation(&world, B);
+    const struct configuration_shard before = *meta_world_shard(&world, 1);
+    cr_assert_eq(take_over(A, a, before.version), STATUS_INVALID);
+    cr_assert_eq(take_over(B, b + 7, before.version), STATUS_INVALID);
+    cr_assert_eq(take_over(B, b, before.version - 1), STATUS_OLD_TERM);
+    cr_assert_eq(take_over(B, b, before.version), STATUS_OK);
+    const struct configuration_shard after = *meta_world_shard(&world, 1);
+    cr_assert(after.primary == B && after.term == before.term + 1 && after.replica_count == 1);
+    cr_assert_eq(after.durability, DURABILITY_SYNC);
+    cr_assert_eq(take_over(A, a, after.version), STATUS_INVALID); /* A is no longer in sync. */
+    meta_world_close(&world);
+}
+
 /* Restarts the controller, and then node A with the given log position. Node B stays silent. */
 static void restart(enum durability durability, uint64_t position_a) {
     open_pair(durability);

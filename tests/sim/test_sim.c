@@ -220,16 +220,14 @@ Test(sim, a_one_way_cut_stops_one_way) {
     sim_close(sim);
 }
 
-Test(sim, a_full_disk_ends_the_process_until_there_is_room) {
+Test(sim, a_write_of_the_log_waits_until_a_full_disk_has_room) {
     struct client client = {0};
     struct sim *sim = open_sim(5, &quiet, &client, NULL);
     sim_inject_disk_fault(sim, 0, SIM_DISK_FILLS);
     while (sim_step(sim, 100000)) {}
-    cr_assert_eq(sim_state(sim, 0), SIM_DOWN);
-    cr_assert_eq(sim_counts(sim)->full_disks, 1);
+    cr_assert_gt(sim_counts(sim)->space_waits, 0);
     cr_assert_eq(client.seen, 0);
     sim_inject_disk_fault(sim, 0, SIM_DISK_HAS_ROOM);
-    sim_start(sim, 0);
     while (sim_step(sim, 200000)) {}
     cr_assert_eq(sim_state(sim, 0), SIM_UP);
     cr_assert_gt(client.seen, 0);

@@ -455,6 +455,7 @@ static void world_on_propose(struct shard_world *world, const struct message *me
         shard->replica_count = (uint8_t)kept;
         break;
     case PROPOSAL_SYNC: shard->durability = DURABILITY_SYNC; break;
+    case PROPOSAL_TAKE_OVER: UNREACHABLE(); /* the disks of this world never stall */
     }
     shard->version++;
     world_tell_all(world);

@@ -1,0 +1,241 @@
+/* space.c: admission control by disk space, and compaction of a nearly full disk (D6).
+ *
+ * Freeing space takes space. A DROP must be logged, and its rows leave the disk only when a new
+ * checkpoint has replaced the old checkpoint and the log. The store therefore holds a reserve for
+ * both, which other programs cannot take. R is the reserve for the log, and C is the estimated size
+ * of the next checkpoint. The available space is the sum of the free space, the reserve, and the
+ * spare files that recovery does not need (CHECKPOINT-3).
+ *
+ *     available space below    consequence
+ *     C + 3 R                  spare files are removed, and the disk is compacted
+ *     C + 2 R                  DISK_SHORT
+ *     C + R / 4                DISK_SCARCE, which keeps large deletes from the checkpoint's room
+ *     R / 4                    DISK_EXHAUSTED, which leaves the rest to DDL and failovers
+ *
+ * A compaction begins a new log segment and then writes a checkpoint. All older files are spare
+ * afterwards.
+ *
+ *     idle -> switching -> idle, and the checkpoint begins
+ *     idle -> resting -> switching          after a checkpoint that did not fit
+ *
+ *   (SPACE-1) The space is measured after each R / 16 bytes of log, so that the writes which are
+ *       admitted between two measurements fit into the margin of R above the reserve.
+ *   (SPACE-2) A measurement that overlaps the removal of a file is not used, because it could count
+ *       the file twice or not at all.
+ *   (SPACE-3) A compaction needs a reason to expect a gain: the log has grown or the rows have
+ *       shrunk since the last one. A disk that stays full is therefore not rewritten again and
+ *       again.
+ */
+#include "storage/log/space.h"
+
+#include "row/json/json_build.h"
+#include "storage/log/checkpoint_private.h"
+#include "storage/log/redo_private.h"
+
+#define MEASURE_US      200000
+#define MEASURE_IDLE_US 2000000
+/* A compaction waits this long for the records in the old segment to be applied. */
+#define SWITCH_US 1000000
+/* The pause after a checkpoint that did not fit, if the next one may fit and if nothing says so. */
+#define REST_US_MIN     500000
+#define REST_US_MAX     30000000
+#define NEVER_COMPACTED UINT64_MAX
+
+enum space_state { SPACE_IDLE, SPACE_SWITCHING, SPACE_RESTING };
+
+static const struct machine_state states[] = {
+    [SPACE_IDLE] = {"idle", TO(SPACE_SWITCHING) | TO(SPACE_RESTING)},
+    [SPACE_SWITCHING] = {"switching", TO(SPACE_IDLE)},
+    [SPACE_RESTING] = {"resting", TO(SPACE_SWITCHING)},
+};
+
+struct space {
+    struct space_options options;
+    struct machine machine; /* enum space_state */
+    uint64_t state_us;      /* when the state was entered */
+    enum disk_level level;
+    /* The next measurement is due at this time or at this LSN. Both are UINT64_MAX while one is in
+     * flight. While the log grows, it is due at busy_us already. */
+    uint64_t due_us, due_lsn, busy_us;
+    /* The state of the store when the last measurement began. */
+    uint64_t measured_lsn, removals_begun, memory_bytes;
+    struct checkpoint_usage usage;
+    uint64_t needed_bytes; /* the space that the running or next checkpoint still needs */
+    uint64_t free_bytes, reserved_bytes;
+    /* The memory of the rows when the latest checkpoint began, or NEVER_COMPACTED if that was no
+     * compaction (SPACE-3). */
+    uint64_t compacted_memory_bytes;
+    /* The checkpoints that did not fit so far, and the memory of the rows at the last of them. */
+    uint64_t failed_count, failed_memory_bytes;
+};
+
+struct space *space_open(struct arena *arena, const struct space_options *options) {
+    struct space *space = arena_new(arena, struct space);
+    space->options = *options;
+    space->compacted_memory_bytes = NEVER_COMPACTED;
+    if (options->reserve_bytes == 0) space->due_us = space->due_lsn = space->busy_us = UINT64_MAX;
+    machine_open(&space->machine, states, SPACE_IDLE);
+    return space;
+}
+
+static void space_move(struct space *space, enum space_state state, uint64_t now_us) {
+    machine_move(&space->machine, (uint8_t)state);
+    space->state_us = now_us;
+}
+
+/* ---- measuring ---- */
+
+bool space_is_due(const struct space *space, uint64_t now_us) {
+    const struct redo *redo = space->options.redo;
+    bool is_due = redo->append_lsn >= space->due_lsn || now_us >= space->due_us ||
+                  (now_us >= space->busy_us && redo->append_lsn > space->measured_lsn);
+    return is_due && redo->removals_done == redo->removals_begun; /* SPACE-2 */
+}
+
+/* Estimates the size of the next checkpoint by two upper bounds. Rows are smaller on disk than in
+ * memory, and they have grown by no more than the log since the newest checkpoint. */
+static uint64_t checkpoint_estimate(const struct checkpoint_usage *usage, struct space_rows rows) {
+    if (rows.has_unlogged) return rows.memory_bytes;
+    return MIN(rows.memory_bytes, usage->newest_bytes + usage->replay_bytes);
+}
+
+void space_measure(struct space *space, struct space_rows rows, uint64_t now_us,
+                   struct effects *out) {
+    CHECK(space_is_due(space, now_us));
+    const struct redo *redo = space->options.redo;
+    const struct checkpoint_usage usage = checkpoint_usage(space->options.checkpoint);
+    uint64_t estimate = checkpoint_estimate(&usage, rows);
+    space->usage = usage;
+    space->needed_bytes = estimate - MIN(estimate, usage.written_bytes);
+    space->memory_bytes = rows.memory_bytes;
+    space->measured_lsn = redo->append_lsn;
+    space->removals_begun = redo->removals_begun;
+    space->due_us = space->due_lsn = space->busy_us = UINT64_MAX;
+    /* Spare files count towards the checkpoint's room. The size changes in steps, so that most
+     * measurements leave the reserve as it is. */
+    uint64_t lacking = space->needed_bytes - MIN(space->needed_bytes, usage.spare_bytes);
+    uint64_t step = space->options.reserve_bytes / 8 + 1;
+    struct disk_op op = {.kind = DISK_RESERVE,
+                         .tag = disk_tag(DISK_TAG_SPACE, 0),
+                         .size = space->options.reserve_bytes + lacking / step * step};
+    effects_disk(out, &op);
+}
+
+static uint64_t available_bytes(const struct space *space) {
+    return space->free_bytes + space->reserved_bytes + space->usage.spare_bytes;
+}
+
+static enum disk_level level_of(const struct space *space) {
+    uint64_t reserve = space->options.reserve_bytes, available = available_bytes(space);
+    /* Writes resume at a higher mark than they stop, so that the level does not flap. */
+    uint64_t margin = space->level == DISK_AMPLE ? reserve : reserve + reserve / 4;
+    if (available < reserve / 4) return DISK_EXHAUSTED;
+    if (available < space->needed_bytes + reserve / 4) return DISK_SCARCE;
+    return available < space->needed_bytes + reserve + margin ? DISK_SHORT : DISK_AMPLE;
+}
+
+/* ---- compacting ---- */
+
+/* Returns the share of the rows' memory that was freed since it was `before`, in 256ths. */
+static uint64_t shrunk_share(const struct space *space, uint64_t before) {
+    return space->memory_bytes < before ? (before - space->memory_bytes) * 256 / before : 0;
+}
+
+/* Returns whether a compaction is likely to free space (SPACE-3). */
+static bool compaction_gains(const struct space *space) {
+    const struct checkpoint_usage *usage = &space->usage;
+    uint64_t reserve = space->options.reserve_bytes;
+    if (space->compacted_memory_bytes == NEVER_COMPACTED) return true;
+    if (usage->logged_bytes >= reserve / 2) return true;
+    uint64_t gain = usage->newest_bytes / 256 * shrunk_share(space, space->compacted_memory_bytes);
+    return space->level != DISK_AMPLE && gain >= reserve / 16;
+}
+
+static void compaction_begin(struct space *space, uint64_t now_us) {
+    struct redo *redo = space->options.redo;
+    const struct redo_segment *last = redo_map_last(&redo->map);
+    /* A new segment gains nothing if the current one has hardly been used. */
+    bool is_small = last->end % redo->map.segment_bytes < space->options.reserve_bytes / 16 &&
+                    last->file_bytes <= redo->extend_bytes;
+    if (!is_small && !redo_map_is_full(&redo->map))
+        redo->is_segment_wanted = redo->is_batch_wanted = true;
+    space_move(space, SPACE_SWITCHING, now_us);
+}
+
+/* Returns whether a checkpoint that begins now would make the previous segment spare. */
+static bool has_switched(const struct space *space, uint64_t now_us) {
+    const struct redo *redo = space->options.redo;
+    if (redo->is_segment_wanted) return false;
+    uint64_t first_lsn = redo_map_last(&redo->map)->number * redo->map.segment_bytes;
+    return redo_replay_lsn(redo) >= first_lsn || now_us >= space->state_us + SWITCH_US;
+}
+
+static bool has_rested(const struct space *space, uint64_t now_us) {
+    bool may_fit =
+        space->level < DISK_SCARCE || shrunk_share(space, space->failed_memory_bytes) > 8;
+    return now_us >= space->state_us + (may_fit ? REST_US_MIN : REST_US_MAX);
+}
+
+bool space_has_plan(const struct space *space) {
+    return space->machine.state != SPACE_IDLE ||
+           checkpoint_failed_count(space->options.checkpoint) > space->failed_count;
+}
+
+bool space_begins_checkpoint(struct space *space, uint64_t now_us) {
+    switch ((enum space_state)space->machine.state) {
+    case SPACE_IDLE:
+        space->compacted_memory_bytes = NEVER_COMPACTED;
+        if (!space_has_plan(space)) return true;
+        space->failed_count = checkpoint_failed_count(space->options.checkpoint);
+        space->failed_memory_bytes = space->memory_bytes;
+        space_move(space, SPACE_RESTING, now_us);
+        return false;
+    case SPACE_RESTING:
+        if (has_rested(space, now_us)) compaction_begin(space, now_us);
+        return false;
+    case SPACE_SWITCHING:
+        if (!has_switched(space, now_us)) return false;
+        space->compacted_memory_bytes = space->memory_bytes;
+        space_move(space, SPACE_IDLE, now_us);
+        return true;
+    }
+    UNREACHABLE();
+}
+
+void space_on_measured(struct space *space, const struct event *event, struct effects *out) {
+    struct checkpoint *checkpoint = space->options.checkpoint;
+    uint64_t reserve = space->options.reserve_bytes;
+    space->due_us = event->now_us;
+    if (space->options.redo->removals_begun != space->removals_begun) return; /* SPACE-2 */
+    space->free_bytes = event->disk_done.free_bytes;
+    space->reserved_bytes = event->disk_done.reserved_bytes;
+    space->level = level_of(space);
+    checkpoint_keep_reserve(checkpoint, MIN(reserve, space->reserved_bytes) / 2);
+    uint64_t tight_bytes = space->needed_bytes + 3 * reserve;
+    bool is_tight = space->free_bytes + space->reserved_bytes < tight_bytes;
+    space->due_lsn = space->measured_lsn + reserve / 16; /* SPACE-1 */
+    space->busy_us = event->now_us + MEASURE_US;
+    space->due_us = event->now_us + (is_tight ? MEASURE_US : MEASURE_IDLE_US);
+    if (is_tight && space->usage.spare_bytes > 0) {
+        checkpoint_release_spare(checkpoint, out);
+        space->due_us = event->now_us;
+    }
+    /* A measurement from the time of a checkpoint says nothing about the gain of the next one. */
+    bool is_idle = !space_has_plan(space) && !checkpoint_is_running(checkpoint) &&
+                   space->usage.written_bytes == 0 &&
+                   space->options.redo->writer.state >= REDO_IDLE;
+    if (is_idle && available_bytes(space) < tight_bytes && compaction_gains(space))
+        compaction_begin(space, event->now_us);
+}
+
+enum disk_level space_level(const struct space *space) { return space->level; }
+
+void space_describe(const struct space *space, struct json_builder *json) {
+    static const char *const names[] = {[DISK_AMPLE] = "ample",
+                                        [DISK_SHORT] = "short",
+                                        [DISK_SCARCE] = "scarce",
+                                        [DISK_EXHAUSTED] = "exhausted"};
+    json_add_text(json, "disk_space", names[space->level]);
+    json_add_number(json, "disk_free_bytes", space->free_bytes);
+    json_add_number(json, "disk_reserved_bytes", space->reserved_bytes);
+}

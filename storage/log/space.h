@@ -1,0 +1,44 @@
+/* storage/log/space.h: keeps enough disk space for the redo log and the next checkpoint (D6).
+ *
+ * The store asks for the current level (enum disk_level) and refuses writes accordingly. It also
+ * lets this module decide when a checkpoint may or must begin. space.c describes the design.
+ */
+#ifndef STORAGE_LOG_SPACE_H
+#define STORAGE_LOG_SPACE_H
+
+#include "storage/log/checkpoint.h"
+
+struct space;
+
+struct space_options {
+    struct redo *redo;
+    struct checkpoint *checkpoint;
+    uint64_t reserve_bytes; /* the reserve for the log; with 0, the level is always DISK_AMPLE */
+};
+struct space *space_open(struct arena *arena, const struct space_options *options);
+
+/* What the store knows about the size of its next checkpoint. */
+struct space_rows {
+    uint64_t memory_bytes; /* the memory that all rows and indexes use */
+    bool has_unlogged;     /* a shard is being copied, so its rows are not in the log */
+};
+/* Returns whether space_measure should be called now. Ask at the end of each turn. The module has
+ * no deadline of its own, because the store's heartbeats are frequent enough. */
+bool space_is_due(const struct space *space, uint64_t now_us);
+/* Starts to measure the free space and to resize the reserve. */
+void space_measure(struct space *space, struct space_rows rows, uint64_t now_us,
+                   struct effects *out);
+/* Handles an EVENT_DISK_DONE that is tagged DISK_TAG_SPACE. The level may have changed afterwards.
+ */
+void space_on_measured(struct space *space, const struct event *event, struct effects *out);
+enum disk_level space_level(const struct space *space);
+
+/* Returns whether a checkpoint is planned, to free space or because the last one did not fit. */
+bool space_has_plan(const struct space *space);
+/* Returns whether a checkpoint that is due or planned may begin now. The caller must then begin it.
+ */
+bool space_begins_checkpoint(struct space *space, uint64_t now_us);
+
+void space_describe(const struct space *space, struct json_builder *json);
+
+#endif

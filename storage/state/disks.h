@@ -1,0 +1,44 @@
+/* storage/state/disks.h: what a store knows about the disks of its node group (D6, R10).
+ *
+ * storage/disk_watch.c maintains this state. The shards read it to refuse writes and to choose
+ * their replicas.
+ */
+#ifndef STORAGE_STATE_DISKS_H
+#define STORAGE_STATE_DISKS_H
+
+#include "base/limits.h"
+#include "wire/replicate.h"
+
+struct group_disk {
+    uint16_t node;
+    uint32_t incarnation;
+    enum disk_level level;
+    /* The disk has stalled while this store's disk worked, and has not recovered since. It is never
+     * set for the store's own disk. */
+    bool is_stalled;
+    uint32_t waited_beats; /* for how many heartbeats the node's log has waited for one operation */
+    uint64_t wait_number;  /* identifies that operation */
+    /* The heartbeats in which this store has synced its own log during that wait, and how many of
+     * them prove a stall. */
+    uint32_t probe_count, probe_count_needed;
+    uint32_t silent_beats; /* the heartbeats since the node's last report */
+    char description[DISK_DESCRIPTION_BYTES_MAX + 1];
+};
+
+struct group_disks {
+    struct group_disk own;
+    struct group_disk others[REPLICAS_MAX]; /* only the disks that are full or slow */
+    uint32_t other_count;
+    bool is_any_full; /* some level is above DISK_AMPLE */
+};
+
+/* Returns the disk of another node, or NULL if nothing is wrong with it. */
+static inline const struct group_disk *group_disk_find(const struct group_disks *disks,
+                                                       uint16_t node, uint32_t incarnation) {
+    for (uint32_t i = 0; i < disks->other_count; i++)
+        if (disks->others[i].node == node && disks->others[i].incarnation == incarnation)
+            return &disks->others[i];
+    return NULL;
+}
+
+#endif
