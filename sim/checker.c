@@ -175,6 +175,20 @@ static void check_size(struct checker *checker, uint16_t node, const struct effe
         (unsigned long)size);
 }
 
+/* Counts the messages about disks, and checks the results of comparisons (CHECKER-7). */
+static void check_disks_and_checksums(struct checker *checker, const struct message *sent) {
+    const struct message_header *header = &sent->header;
+    checker->disk_refusals += header->kind == MESSAGE_DISK_FULL;
+    checker->removals_proposed +=
+        header->kind == MESSAGE_PROPOSE && sent->propose.proposal_kind != PROPOSAL_ADD_IN_SYNC;
+    if (header->kind != MESSAGE_COMPARED) return;
+    checker->ranges_compared += sent->compared.status == STATUS_OK;
+    if (sent->compared.status == STATUS_CORRUPT)
+        history_violation(checker->history, FOUND_CHECKSUM,
+                          "node %u reports that table %u of shard %u differs from the primary's",
+                          header->from_node, sent->compared.table_id, header->shard);
+}
+
 void checker_observe(void *context, uint16_t node, const struct message *message,
                      const struct effects *effects) {
     struct checker *checker = context;
@@ -190,6 +204,7 @@ void checker_observe(void *context, uint16_t node, const struct message *message
         const struct message *sent = effects->list[i].message;
         const struct message_header *header = &sent->header;
         count_message(checker, sent);
+        check_disks_and_checksums(checker, sent);
         bool is_of_shard = header->shard != 0 && header->shard < CHECKER_SHARDS_MAX;
         if (!is_of_shard || header->from_incarnation == 0) continue;
         bool is_own = header->kind == MESSAGE_APPEND || header->kind == MESSAGE_CONFIRM ||

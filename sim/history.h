@@ -64,6 +64,8 @@ enum history_outcome {
     F(SIZE, "size")               /* a message or write is too big (CHECKER-5) */                  \
     F(MEMORY, "memory")           /* old row versions pile up (CHECKER-6) */                       \
     F(REPLICAS, "replicas")       /* replicas differ at the same log position */                   \
+    F(CHECKSUM, "checksum")       /* the replicas' own comparison has found a difference */        \
+    F(DISK, "disk")               /* a full or stalled disk was handled wrongly */                 \
     F(REST, "rest")               /* an idle cluster still has locks or work */                    \
     F(HOST, "host")               /* the loss of one host was not tolerated */                     \
     F(PARTITION, "partition")     /* a silent host or link was not worked around */                \

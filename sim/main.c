@@ -71,6 +71,10 @@ static const struct {
     [FAULT_TRUST_PLACEMENT] = {"trust-placement", FOUND_IDENTITY, SCENARIO_NARROW},
     [FAULT_RECOVER_FIRST] = {"recover-first", FOUND_LOST, SCENARIO_NARROW},
     [FAULT_REUSE_NUMBERS] = {"reuse-numbers", FOUND_IDENTITY, SCENARIO_NARROW},
+    [FAULT_IGNORE_FULL_BACKUP] = {"ignore-full-backup", FOUND_DISK, SCENARIO_DISKS},
+    [FAULT_KEEP_STALLED] = {"keep-stalled", FOUND_DISK, SCENARIO_DISKS},
+    [FAULT_SKIP_PROBES] = {"skip-probes", FOUND_DISK, SCENARIO_DISKS},
+    [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
 };
 
 struct totals {
@@ -127,6 +131,10 @@ struct totals {
     T(bit_flips, "flipped bits on disk")                                                           \
     T(wipes, "damaged disks replaced")                                                             \
     T(full_disks, "full disks")                                                                    \
+    T(disk_refusals, "writes refused for a full disk")                                             \
+    T(unfit_blocks, "checkpoint blocks that did not fit")                                          \
+    T(stalled_disks, "stalled disks")                                                              \
+    T(ranges_compared, "ranges compared between replicas")                                         \
     T(orphan_changes, "late writes of a dead controller")                                          \
     T(alone, "node groups restarted alone")                                                        \
     T(alone_undecided, "transactions in doubt in those groups")                                    \
@@ -291,6 +299,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
     if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
+    if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -310,6 +319,7 @@ static const char usage[] =
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
     "                  limits. xa, named-locks, lock-order, columns, migrations, rebuild: that\n"
     "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
+    "                  disks: a full or stalled disk in every seed.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

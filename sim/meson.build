@@ -10,6 +10,7 @@ sim_sources = files(
     'dictionary_checker.c',
     'disaster.c',
     'disk.c',
+    'disk_trouble.c',
     'history.c',
     'job_crash.c',
     'link_cut.c',

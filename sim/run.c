@@ -3,8 +3,9 @@
  *   1. The cluster starts, and the clients make their first commits.
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted.
- *   4. Some seeds run scripted recovery checks (sim/outage.c, sim/mix_up.c, sim/disaster.c) or a
- *      partition (sim/partition.c), or have a long outage during a job.
+ *   4. Some seeds run scripted recovery checks (sim/outage.c, sim/mix_up.c, sim/disaster.c), a
+ *      partition (sim/partition.c), a check of full or stalled disks (sim/disk_trouble.c), or a
+ *      long outage during a job.
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive.
@@ -23,6 +24,7 @@
 
 #include "sim/daemon_pause.h"
 #include "sim/disaster.h"
+#include "sim/disk_trouble.h"
 #include "sim/link_cut.h"
 #include "sim/mix_up.h"
 #include "sim/outage.h"
@@ -193,13 +195,18 @@ static void corrupt_disk(struct run *run) {
     run_until(run, sim_now(run->sim) + RECOVERY_US);
 }
 
-static void fill_disk(struct run *run, uint64_t us) {
+/* Fills or stalls the disk of a storage node. Some stalls are long enough to be detected (R10). */
+static void trouble_disk(struct run *run, uint64_t us) {
     uint32_t store =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
     uint32_t process = sim_cluster_process_of_store(run->sim_cluster, store);
-    sim_inject_disk_fault(run->sim, process, SIM_DISK_FILLS);
+    static const enum sim_disk_fault faults[] = {SIM_DISK_FILLS, SIM_DISK_STAYS_FULL,
+                                                 SIM_DISK_STALLS};
+    enum sim_disk_fault fault = faults[us % ARRAY_COUNT(faults)];
+    sim_inject_disk_fault(run->sim, process, fault);
     run->faults++;
-    run_until(run, sim_now(run->sim) + us);
+    run_until(run, sim_now(run->sim) + (fault == SIM_DISK_STALLS ? us + SILENCE_US : us));
+    sim_inject_disk_fault(run->sim, process, SIM_DISK_RESUMES);
     sim_inject_disk_fault(run->sim, process, SIM_DISK_HAS_ROOM);
 }
 
@@ -296,7 +303,7 @@ static void one_fault(struct run *run) {
     case 9:
     case 10: copy_down(run); break;
     case 11: corrupt_disk(run); break;
-    case 12: fill_disk(run, us); break;
+    case 12: trouble_disk(run, us); break;
     case 13: controller_down_in_change(run); break;
     case 14: sql_node_down_in_commit(run); break;
     case 16:
@@ -444,6 +451,10 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
         .events = counts->events};
     const struct order_history *order = sim_cluster_order_history(run->sim_cluster);
     result_out->dropped_columns = sim_cluster_column_history(run->sim_cluster)->drop_count;
+    result_out->disk_refusals = sim_cluster_checker(run->sim_cluster)->disk_refusals;
+    result_out->ranges_compared = sim_cluster_checker(run->sim_cluster)->ranges_compared;
+    result_out->unfit_blocks = counts->unfit_blocks;
+    result_out->stalled_disks = counts->stalled_disks;
     result_out->ordered_commits = order->commit_count;
     result_out->retractions = order->retract_count;
     result_out->prepared_scans = order->prepared_count;
@@ -474,12 +485,11 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     wait_for_first_commits(&run);
     busy(&run);
     sim_stop_faults(run.sim);
-    for (uint32_t i = 0; i < sim_cluster_process_count(run.sim_cluster); i++)
-        sim_inject_disk_fault(run.sim, i, SIM_DISK_HAS_ROOM);
     all_up(&run);
     interrupt_jobs(&run);
     if (cluster_options.has_ddl_clients)
         run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);
+    disk_trouble_run(run.sim_cluster, options->seed, options->scenario);
     struct outage_counts outages = {0};
     outage_run(run.sim_cluster, options->seed, &outages);
     if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run.random, 0.15))

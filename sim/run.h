@@ -42,6 +42,7 @@ struct seed_result {
     uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
     uint64_t dropped_columns;
+    uint64_t disk_refusals, unfit_blocks, stalled_disks, ranges_compared;
     /* Counters of the lock order workload (sim/order_client.h). */
     uint64_t ordered_commits, retractions, prepared_scans;
     uint64_t alone, alone_undecided, empty; /* Counters of the recovery checks (sim/outage.h). */

@@ -171,11 +171,14 @@ static void add_rebuild_clients(struct random random, enum scenario scenario,
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
+    bool has_one_shard = scenario == SCENARIO_DISKS && random_chance(random, 0.5);
+    if (scenario == SCENARIO_DISKS) scenario = SCENARIO_NARROW;
     uint32_t kind = (uint32_t)random_below(random, 10);
     sim_cluster.replica_count = kind < 2 ? 1 : kind < 8 ? 2 : 3;
     uint32_t groups = sim_cluster.replica_count == 3 ? 1 : (uint32_t)random_range(random, 1, 2);
     sim_cluster.store_count = (uint16_t)(sim_cluster.replica_count * groups);
     sim_cluster.shards_per_group = (uint16_t)random_range(random, 1, 2 * sim_cluster.replica_count);
+    if (has_one_shard) sim_cluster.shards_per_group = 1;
     sim_cluster.sql_node_count = (uint16_t)random_range(random, 1, 2);
     sim_cluster.client_count = (uint16_t)random_range(random, 2, 4);
     sim_cluster.durability = random_chance(random, 0.5) ? DURABILITY_SYNC : DURABILITY_REPLICATED;

@@ -129,30 +129,33 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
     struct sim_cluster_node *node = context;
     const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
     size_t spare_bytes = store_spare_bytes(sim_cluster->memory_bytes);
-    struct store_options options = {.node = node->node,
-                                    .meta_node = NODE_META_FIRST,
-                                    .node_name = slice_of_text(node->name),
-                                    .node_address = slice_of_text(node->name),
-                                    .node_host = slice_of_text(node->host),
-                                    .registration_nonce = start_seed(node),
-                                    .memory =
-                                        row_memory(source, sim_cluster->memory_bytes + spare_bytes),
-                                    .memory_bytes = sim_cluster->memory_bytes,
-                                    .memory_spare_bytes = spare_bytes,
-                                    .source = source,
-                                    .transaction_count = 64,
-                                    .log_segment_bytes = sim_cluster->log_segment_bytes,
-                                    .table_count = sim_cluster->table_count,
-                                    .tail_bytes = sim_cluster->tail_bytes,
-                                    .part_bytes = sim_cluster->part_bytes,
-                                    .checkpoint_log_bytes = sim_cluster->checkpoint_log_bytes,
-                                    .log_held_bytes = sim_cluster->log_held_bytes,
-                                    .log_gap_bytes = sim_cluster->log_gap_bytes,
-                                    .pace_look_us = sim_cluster->pace_look_us,
-                                    .step_work = sim_cluster->step_work,
-                                    .step_rows = sim_cluster->step_rows,
-                                    .seed = sim_cluster->seed + node->node,
-                                    .fault = sim_cluster->fault};
+    struct store_options options = {
+        .node = node->node,
+        .meta_node = NODE_META_FIRST,
+        .node_name = slice_of_text(node->name),
+        .node_address = slice_of_text(node->name),
+        .node_host = slice_of_text(node->host),
+        .directory = SLICE_LITERAL("/data"),
+        .disk_reserve_bytes = 4 * (uint64_t)sim_cluster->log_segment_bytes,
+        .compare_pause_us = 1,
+        .registration_nonce = start_seed(node),
+        .memory = row_memory(source, sim_cluster->memory_bytes + spare_bytes),
+        .memory_bytes = sim_cluster->memory_bytes,
+        .memory_spare_bytes = spare_bytes,
+        .source = source,
+        .transaction_count = 64,
+        .log_segment_bytes = sim_cluster->log_segment_bytes,
+        .table_count = sim_cluster->table_count,
+        .tail_bytes = sim_cluster->tail_bytes,
+        .part_bytes = sim_cluster->part_bytes,
+        .checkpoint_log_bytes = sim_cluster->checkpoint_log_bytes,
+        .log_held_bytes = sim_cluster->log_held_bytes,
+        .log_gap_bytes = sim_cluster->log_gap_bytes,
+        .pace_look_us = sim_cluster->pace_look_us,
+        .step_work = sim_cluster->step_work,
+        .step_rows = sim_cluster->step_rows,
+        .seed = sim_cluster->seed + node->node,
+        .fault = sim_cluster->fault};
     return store_open(&options, now_us, out);
 }
 

@@ -53,6 +53,18 @@ static bool asks_for_memory(struct slice text) {
     return false;
 }
 
+static bool names_disk(struct slice message) {
+    return memmem(message.data, message.size, "disk of", 7) != NULL;
+}
+
+/* Returns whether a statement must work even on a full disk (SQL-CLIENT-3). */
+static bool frees_tables(struct slice text) {
+    static const char words[][5] = {"DROP", "TRUN"};
+    for (uint32_t i = 0; i < ARRAY_COUNT(words); i++)
+        if (text.size > 4 && memcmp(text.data, words[i], 4) == 0) return true;
+    return false;
+}
+
 /* Returns whether an error points to a bug in the workload or in the SQL daemon, because no fault
  * can explain it. ER_UNKNOWN_ERROR (1105) is legal only if it reports an unreachable node. */
 static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t number,
@@ -61,6 +73,7 @@ static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t
     if (number == ER_UNKNOWN_ERROR)
         return memmem(message.data, message.size, excuse, sizeof excuse - 1) == NULL &&
                memmem(message.data, message.size, explained, sizeof explained - 1) == NULL;
+    if (number == ER_RECORD_FILE_FULL && names_disk(message)) return frees_tables(answer->text);
     if (number == ER_RECORD_FILE_FULL) return !asks_for_memory(answer->text);
     return number == ER_PARSE_ERROR || number == ER_NOT_SUPPORTED_YET ||
            number == ER_ACCESS_DENIED_ERROR || number == ER_TABLEACCESS_DENIED_ERROR;
@@ -73,7 +86,7 @@ static void answer_error(struct result_sink *sink, uint16_t number, const char *
     (void)sqlstate;
     answer->error = number;
     history->errors++;
-    history->full_errors += number == ER_RECORD_FILE_FULL;
+    history->full_errors += number == ER_RECORD_FILE_FULL && !names_disk(message);
     if (!error_is_impossible(answer, number, message)) return;
     history_violation(history, FOUND_REFUSAL, "sql: error %u %.*s: %.*s", number, (int)message.size,
                       (const char *)message.data, (int)MIN(answer->text.size, (size_t)80),

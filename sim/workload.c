@@ -73,6 +73,7 @@ static enum history_outcome kv_close(struct kv_txn *kv) {
     case STATUS_LOCK_TIMEOUT:
     case STATUS_NOT_FOUND:
     case STATUS_FULL:
+    case STATUS_DISK_FULL:
     case STATUS_OLD_SNAPSHOT:
     case STATUS_SNAPSHOT_ENDED: outcome = HISTORY_ABSENT; break;
     default: outcome = HISTORY_IN_DOUBT; break;

@@ -71,6 +71,10 @@ foreach fault : [
     'trust-placement',
     'recover-first',
     'reuse-numbers',
+    'ignore-full-backup',
+    'keep-stalled',
+    'skip-probes',
+    'diverge',
 ]
     test('fault/' + fault, sim_executable, args: ['--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)
