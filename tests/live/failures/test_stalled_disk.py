@@ -1,0 +1,90 @@
+"""Tests stalled disks (R10) by freezing small file systems while clients write. No acknowledged commit
+may be lost (lib/ledger.py)."""
+import contextlib
+import os
+import signal
+import time
+
+import pytest
+
+import ledger
+from live import REPLICATED, Cluster, Stopwatch, wait_until
+from small_disk import SmallDisk, are_in_sync, log_of, on_disks, stores_of
+
+STALL_SECONDS = 2
+CLIENTS = 3
+
+
+@contextlib.contextmanager
+def under_load(check, disks, *options):
+    with on_disks(Cluster(*REPLICATED, *options), disks) as cluster:
+        assert wait_until(lambda: are_in_sync(cluster))
+        ledger.create(cluster.port)
+        clients = ledger.start_clients(cluster.port, CLIENTS)
+        try:
+            ledger.stall(clients)
+            yield cluster, clients
+        finally:
+            ledger.verify(cluster.port, clients, check)
+
+
+def seconds_until_all_commit(clients):
+    """Each client must commit twice, because its first commit may be from before the stall."""
+    watch, counts = Stopwatch(), [len(client.acknowledged) for client in clients]
+    assert wait_until(lambda: all(len(client.acknowledged) > count + 1 for client, count in zip(clients, counts)))
+    return watch.seconds()
+
+
+@contextlib.contextmanager
+def paused(pids):
+    """Makes what happens meanwhile simultaneous for these processes, however busy the machine is."""
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for pid in reversed(pids):
+            os.kill(pid, signal.SIGCONT)
+
+
+def primary_of(cluster):
+    return {11: "store1", 12: "store2"}[cluster.status()[0]["detail"]["shards"][0]["primary"]]
+
+
+@pytest.mark.parametrize("durability", ["sync", "replicated"])
+def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability):
+    disks = {"store1": SmallDisk("ext4", 128), "store2": SmallDisk("ext4", 128)}
+    with under_load(check, disks, "--shards", "1", "--durability", durability) as (cluster, clients):
+        for role in ("backup", "primary"):
+            victim = next(name for name in disks if (name == primary_of(cluster)) == (role == "primary"))
+            pid = cluster.pid(victim)
+            with disks[victim].stalled():
+                seconds = seconds_until_all_commit(clients)
+                check(f"writes go on after the disk of a {role} has stalled", seconds <= STALL_SECONDS, f"{seconds:.2f} s")
+                check("the other replica leads", primary_of(cluster) != victim)
+                if durability == "sync":
+                    # The daemon has logged the stall by now, and its event loop must still answer.
+                    check("status explains", wait_until(lambda: "stalled disk" in stores_of(cluster)[victim]["note"], 10))
+                    check("its event loop has not stopped", f"{victim} is declared dead" not in log_of(cluster, "meta1"))
+                time.sleep(1)
+                check("it stays out of sync", victim not in stores_of(cluster)[primary_of(cluster)]["in_sync"])
+            check("it rejoins", wait_until(lambda: are_in_sync(cluster)) and cluster.pid(victim) == pid)
+            if durability == "sync":
+                check("its log explains", "has not completed a write" in log_of(cluster, victim))
+
+
+@pytest.mark.parametrize("is_shared", [True, False], ids=["one disk", "two disks"])
+def test_nothing_is_given_up_when_all_disks_stall(check, is_shared):
+    first = SmallDisk("ext4", 128)
+    disks = {"store1": first, "store2": first if is_shared else SmallDisk("ext4", 128)}
+    with under_load(check, disks) as (cluster, clients):
+        pids = [cluster.pid(name) for name in ("meta1", *disks)]
+        with contextlib.ExitStack() as stalls:
+            with paused(pids):
+                for disk in set(disks.values()):
+                    stalls.enter_context(disk.stalled())
+            time.sleep(3)
+            with paused(pids):
+                stalls.close()
+        seconds_until_all_commit(clients)
+        check("no disk is blamed", not any("has stalled" in log_of(cluster, name) for name in disks))
