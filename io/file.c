@@ -145,13 +145,13 @@ struct disk_identity disk_identity_of(const char *path) {
     struct statvfs disk;
     struct stat file;
     if (statvfs(path, &disk) == 0) identity.total_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
-    char boot_id[40];
+    char boot_id[36]; /* A UUID as text. */
     int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
     if (fd < 0) return identity;
     ssize_t size = read(fd, boot_id, sizeof boot_id);
     close(fd);
-    if (size > 0 && stat(path, &file) == 0)
-        identity.id = hash_bytes_seeded(slice_of(boot_id, (size_t)size), file.st_dev);
+    if (size == sizeof boot_id && stat(path, &file) == 0)
+        identity.id = hash_bytes_seeded(slice_of(boot_id, sizeof boot_id), file.st_dev);
     return identity;
 }
 
