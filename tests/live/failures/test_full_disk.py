@@ -97,7 +97,8 @@ def test_a_cluster_restarts_on_a_disk_that_another_program_has_filled(deployment
             disk.fill()
             cluster.up()
         fill_until_refused(cluster, disk)
-        assert "is full, so inserts and updates" in cluster.tool("status", check=False)
+        # A compaction may have freed space again, so the other program keeps taking it.
+        assert wait_until(lambda: disk.fill() or "is full, so inserts and updates" in cluster.tool("status", check=False))
         assert "is full, so inserts and updates" in log_of(cluster, cluster.nodes()[-1])
         check_rest_works(cluster, kept)
         run(cluster, "DROP TABLE d.big")
