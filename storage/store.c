@@ -263,6 +263,7 @@ static void store_measure_space(struct store *store, struct effects *out) {
 static void store_on_space(struct store *store, const struct event *event, struct effects *out) {
     space_on_measured(store->space, event, out);
     disk_watch_set_level(store, space_level(store->space), out);
+    store->common.disks.is_own_low = space_is_low(store->space);
     if (space_has_plan(store->space)) store_want_turn_end(&store->common);
 }
 

@@ -40,6 +40,9 @@
 #define REST_US_MIN     500000
 #define REST_US_MAX     30000000
 #define NEVER_COMPACTED UINT64_MAX
+/* Below this many reserves, the free space is no longer far above what the shards of a disk can have
+ * in flight. */
+#define LOW_RESERVES 32
 
 enum space_state { SPACE_IDLE, SPACE_SWITCHING, SPACE_RESTING };
 
@@ -229,6 +232,10 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
 }
 
 enum disk_level space_level(const struct space *space) { return space->level; }
+
+bool space_is_low(const struct space *space) {
+    return space->free_bytes < LOW_RESERVES * space->options.reserve_bytes;
+}
 
 void space_describe(const struct space *space, struct json_builder *json) {
     static const char *const names[] = {[DISK_AMPLE] = "ample",

@@ -32,6 +32,8 @@ void space_measure(struct space *space, struct space_rows rows, uint64_t now_us,
  */
 void space_on_measured(struct space *space, const struct event *event, struct effects *out);
 enum disk_level space_level(const struct space *space);
+/* Returns whether a burst of log that no measurement has seen yet could fill the disk. */
+bool space_is_low(const struct space *space);
 
 /* Returns whether a checkpoint is planned, to free space or because the last one did not fit. */
 bool space_has_plan(const struct space *space);

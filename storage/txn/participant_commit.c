@@ -22,7 +22,8 @@
  *       (X6).
  *   (PARTICIPANT-COMMIT-5) A long transaction waits in TXN_AWAIT_BACKUPS when its parts are far
  *       ahead of the confirmed position. Otherwise a slow backup could have a gigabyte of parts
- *       queued in front of the commits of other transactions.
+ *       queued in front of the commits of other transactions. When disk space is low, it waits
+ *       for each part, because the parts in flight could otherwise use up the reserve (D6).
  */
 #include "base/hash.h"
 #include "storage/rows/range_lock.h"
@@ -221,11 +222,11 @@ static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
 }
 
 /* Returns whether a long transaction must pause until the replicas have confirmed more of its PART
- * records, because too much log is in memory (PARTICIPANT-COMMIT-5). It pauses only while its own
- * last PART is unconfirmed, so other transactions cannot starve it. */
+ * records (PARTICIPANT-COMMIT-5). It pauses only while its own last PART is unconfirmed, so other
+ * transactions cannot starve it. */
 static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn) {
     return txn->chain_first != 0 && txn->position > shard->log.confirmed &&
-           shard->log.tail.bytes > AHEAD_BYTES_MAX;
+           (shard->log.tail.bytes > AHEAD_BYTES_MAX || shard->store->disks.is_own_low);
 }
 
 /* Adds the history rows to a change of the dictionary whose other writes are collected. They hold
