@@ -386,10 +386,10 @@ def overtaking_waits(divergence):
 
 def ddl_without_effect(divergence):
     """DDL that fails on the definitions alone, or that changes nothing, does not wait on Tessera. It changes nothing if the same
-    statement has succeeded before."""
+    statement has succeeded before, alone or with further actions."""
     def has_no_effect(number):
         step = divergence.case.steps[number]
-        is_repeated = any(other != number and divergence.case.steps[other].sql == step.sql and outcome.startswith("ok")
+        is_repeated = any(other != number and f"{divergence.case.steps[other].sql},".startswith(f"{step.sql},") and outcome.startswith("ok")
                           for event in divergence.tessera.events[:divergence.at + 1] for other, outcome in event.outcomes.items())
         return divergence.actual[number] in DEFINITION_ERRORS or is_repeated and bool(re.search(r" MODIFY | ALTER |PARTITION BY", step.sql))
 
@@ -407,6 +407,34 @@ def ddl_waits_first(divergence):
             has_used(divergence, name, table) for name in "ABCD" for table in ("tc" if is_linked else [target_of(step)]))
 
     return divergence.steps == divergence.late and all(map(waits_first, divergence.late))
+
+
+def ddl_first_error(divergence):
+    """An ALTER TABLE with two faulty actions may report either fault. As proof, MySQL must give Tessera's error for one action alone."""
+    number = divergence.mysql.events[divergence.at].step
+    alter = re.fullmatch(r"(ALTER TABLE \w+) (.*), ((?:ADD|DROP|MODIFY) .*)", divergence.step.sql)
+    if not alter or divergence.steps != {number} or not {divergence.expected.get(number), divergence.actual.get(number)} <= DEFINITION_ERRORS:
+        return False
+    earlier = [divergence.case.steps[event.step] for event in divergence.mysql.events[:divergence.at]]
+    variations = (ending_after(divergence, [*earlier, Step(divergence.step.connection, f"{alter[1]} {action}")]) for action in alter.groups()[1:])
+    return any(divergence.play_on_mysql(case).outcomes.get(len(earlier)) == divergence.actual[number] for case in variations)
+
+
+def ddl_late_reader(divergence):
+    """A transaction has read a table without locks while an ALTER TABLE was copying it. On MySQL that read has waited for the
+    ALTER, so the transaction uses the new table. On Tessera it has read the old one, and later DDL does not wait for it."""
+    case, events = divergence.case, divergence.mysql.events[:divergence.at + 1]
+    queued = {wait.step for event in events for wait in event.waits if wait.mode == "METADATA"}
+
+    def is_late_read(number, table):
+        step = case.steps[number]
+        is_source = re.match(rf"(INSERT|REPLACE) INTO (?!{table} )\w+ \(.*\) SELECT ", step.statement) and not case.locks_ranges
+        return number in queued and (step.is_plain_read and case.level != "SERIALIZABLE" or is_source)
+
+    waits = overtaking_waits(divergence)
+    return bool(waits) and any("ALGORITHM = COPY" in case.steps[event.step].sql for event in events) and all(
+        is_late_read(event.step, wait.table) for wait in waits for event in events
+        if case.steps[event.step].connection == wait.holder and re.search(rf"(FROM|UPDATE|INTO|JOIN) {wait.table} ", case.steps[event.step].sql))
 
 
 def ddl_related_tables(divergence):
@@ -538,6 +566,8 @@ RULES = {
     "failed-partition-scan": failed_partition_scan,
     "ddl-without-effect": ddl_without_effect,
     "ddl-waits-first": ddl_waits_first,
+    "ddl-first-error": ddl_first_error,
+    "ddl-late-reader": ddl_late_reader,
     "ddl-related-tables": ddl_related_tables,
     "ddl-queue": ddl_queue,
     "prepared-branch": prepared_branch,

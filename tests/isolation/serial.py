@@ -11,6 +11,7 @@ import itertools
 
 from case import CONSTRAINT_ERRORS, DEADLOCK, Step
 from player import differs_in_row_count, play
+from rules import DEFINITION_ERRORS
 
 ORDERS_MAX = 12
 LEFT_NO_TRACE = ("error 3572", "error 1412", "error 1146", *CONSTRAINT_ERRORS)  # ER_LOCK_NOWAIT, ER_TABLE_DEF_CHANGED, ER_NO_SUCH_TABLE
@@ -53,6 +54,7 @@ def mismatch_in_order(reference, case, trace, numbers):
     for place, number in enumerate(numbers):
         expected, step = serial.outcomes[place], case.steps[number]
         is_equal = expected == outcomes[number] or differs_in_row_count(step, outcomes[number], expected)
+        is_equal |= ", ADD " in step.sql and {expected, outcomes[number]} <= DEFINITION_ERRORS  # The rule ddl-first-error.
         if steps[place] == step and is_ordered_by_locks(case, number) and not is_equal:
             return f"{step.connection}: {step.sql} gave {outcomes[number]}, but gives {expected} in commit order"
     if serial.final_rows != trace.final_rows:
