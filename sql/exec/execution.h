@@ -65,6 +65,9 @@ struct stage {
     struct stage *input, *inner;
     /* the locked table row behind the current row; NULL if rejecting the row releases no lock */
     const struct scan_source *source;
+    /* A join sets takes_previews on its input if it can handle the committed version of a row that
+     * another transaction has locked. A scan sets is_preview when it returns one (LOOKUP-7). */
+    bool takes_previews, is_preview;
     /* Rows that the consumer still needs (exec_demand). It is 0 if the consumer takes all rows or
      * no row is locked. */
     uint32_t demand;

@@ -15,6 +15,10 @@
  *       before the current one is joined, so that the shards work in the meantime.
  *   (LOOKUP-6) Under READ COMMITTED, the lock on an inner row is released if it matches no outer
  *       row of the batch.
+ *   (LOOKUP-7) When an UPDATE under READ COMMITTED meets a locked outer row, InnoDB joins the row's
+ *       last committed version before it waits, and so locks the inner rows first. The join does
+ *       the same to keep that lock order, but returns nothing for this version. The scan then waits
+ *       for the row, and delivers it again.
  */
 #include "row/text/collation.h"
 #include "sql/exec/lookup_batch.h"
@@ -143,6 +147,8 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
                                  struct batch *batch) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
     struct outer_batch *outer_batch = &batch->outer_batch;
+    /* A batch has a single row in this mode, so input->is_preview describes the whole batch. */
+    self->stage.input->takes_previews = txn_is_row_by_row(execution->context->txn);
     enum status status = outer_batch_read(outer_batch, execution, self->stage.input);
     if (status == STATUS_OK)
         status = lookup_keys_find(&batch->lookup_keys, outer_batch, execution, plan->path);
@@ -361,6 +367,7 @@ static enum status lookup_next(struct stage *stage, struct execution *execution)
             if (status != STATUS_OK) return status;
         }
         enum status status = next_of_batch(self, execution);
+        if (status == STATUS_OK && stage->input->is_preview) continue; /* LOOKUP-7 */
         if (status != STATUS_END) return status;
         self->has_batch = false;
     }

@@ -191,14 +191,14 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     access_pack(&list, self->arena, &positions);
     self->is_done = positions.count == 0;
     if (self->is_done) return STATUS_OK;
-    const struct scan_run run = {.positions = &positions,
-                                 .order = scan_order_of(execution, plan),
-                                 .arena = self->arena,
-                                 .reads_ahead =
-                                     exec_may_read_ahead(execution, self->stage.node, plan->bound),
-                                 .locks_on_demand = self->stage.demand != 0 && plan->limit == NULL,
-                                 .rejects_rows = self->stage.source != NULL,
-                                 .takes_previews = true};
+    const struct scan_run run = {
+        .positions = &positions,
+        .order = scan_order_of(execution, plan),
+        .arena = self->arena,
+        .reads_ahead = exec_may_read_ahead(execution, self->stage.node, plan->bound),
+        .locks_on_demand = self->stage.demand != 0 && plan->limit == NULL,
+        .rejects_rows = self->stage.source != NULL || self->stage.takes_previews,
+        .takes_previews = true};
     status = exec_scan_start(execution, plan, &run, &self->scan);
     self->is_open = status == STATUS_OK;
     return status;
@@ -244,9 +244,10 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
         bool passes;
         status = exec_load_row(execution, plan, row->bytes, &passes);
         bool is_preview = self->batch.ends_with_preview && self->at == self->batch.count;
+        stage->is_preview = is_preview && passes && stage->takes_previews;
         if (stage->source != NULL)
             self->source = (struct scan_source){self->is_open ? self->scan : NULL, *row};
-        if (status != STATUS_OK || (passes && !is_preview)) return status;
+        if (status != STATUS_OK || (passes && !is_preview) || stage->is_preview) return status;
         if (!passes && self->is_open) scan_reject(self->scan, row);
         exec_free_temporaries(execution);
         status = exec_yield(execution);
