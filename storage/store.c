@@ -475,6 +475,15 @@ static void store_step_damaged(struct store *store, const struct event *event,
     effects_deadline(out, agent_deadline(store));
 }
 
+/* Other nodes connect during recovery already, and the driver reports each connection only once. */
+static void store_on_message_recovering(struct store *store, const struct message *message,
+                                        struct effects *out) {
+    if (message->header.kind == MESSAGE_PEER)
+        unreached_on_peer(&store->agent.unreached, &message->peer, store->common.now_us);
+    else
+        store_refuse(message, out);
+}
+
 void store_step(struct store *store, const struct event *event, struct effects *out) {
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
@@ -485,7 +494,7 @@ void store_step(struct store *store, const struct event *event, struct effects *
     } else if (store->directory.damage != NULL) {
         store_step_damaged(store, event, out);
     } else if (event->kind == EVENT_MESSAGE) {
-        store_refuse(event->message, out);
+        store_on_message_recovering(store, event->message, out);
     } else {
         redo_step(store->common.redo, event, out);
         store_recover(store, event, out);
