@@ -504,7 +504,7 @@ def ddl_snapshot(divergence):
     with ER_TABLE_DEF_CHANGED (1412). Tessera fails only the statements that would read from that snapshot."""
     has_ddl = any(step.is_ddl for step in divergence.sent_by_others)
     if any(divergence.case.steps[step].is_plain_read for step in divergence.steps) and divergence.case.level != "SERIALIZABLE":
-        has_ddl = any("ADD COLUMN" in step.sql or "ADD INDEX" in step.sql for step in divergence.sent_by_others)
+        has_ddl = any(re.search("ADD (COLUMN|INDEX|CONSTRAINT)", step.sql) for step in divergence.sent_by_others)
     return has_ddl and all(divergence.expected.get(step) == "error 1412" for step in divergence.steps)
 
 
