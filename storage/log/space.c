@@ -40,8 +40,7 @@
 #define REST_US_MIN     500000
 #define REST_US_MAX     30000000
 #define NEVER_COMPACTED UINT64_MAX
-/* Below this many reserves, the free space is no longer far above what the shards of a disk can have
- * in flight. */
+/* Below this many reserves of free space, the log in flight could fill the disk. */
 #define LOW_RESERVES 32
 
 enum space_state { SPACE_IDLE, SPACE_SWITCHING, SPACE_RESTING };

@@ -274,8 +274,8 @@ def rejected_key_rows(divergence):
         return any(map(may_keep, divergence.sent_by_others))
     if divergence.steps == divergence.late == {divergence.mysql.events[divergence.at].step}:
         # A statement that waits for such a row on MySQL has gone further on Tessera, and has locked what this step needs.
-        keepers = [step for wait in divergence.waits for step in divergence.sent_by(wait.holder) if may_keep(step)]
-        return bool(keepers) and blocks_on_mysql_without(divergence, keepers)
+        causes = [step for wait in divergence.waits for step in divergence.sent_by(wait.holder) if may_keep(step)]
+        return bool(causes) and blocks_on_mysql_without(divergence, causes)
     return any(may_keep(step) for wait in divergence.waits if wait.step in divergence.early for step in divergence.sent_by(wait.holder))
 
 
