@@ -59,7 +59,9 @@ def interrupt_move(store, moved_count):
 
 
 def files_of(store):
-    return {path: (path.stat().st_ino, path.stat().st_mtime_ns) for path in store.rglob("*")}
+    """Leaves out a checkpoint that the last shutdown has interrupted, because every start removes it."""
+    paths = (path for path in store.rglob("*") if not path.match("checkpoint-0-*.new"))
+    return {path: (path.stat().st_ino, path.stat().st_mtime_ns) for path in paths}
 
 
 def assert_opens(server, store):
