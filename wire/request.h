@@ -81,8 +81,8 @@ enum read_lock_flags {
     /* Semi-consistent read: a row that another transaction has locked is skipped if the filter
      * rejects its last committed version. */
     READ_SEMI_CONSISTENT = 8,
-    /* Only the index entry matters. A row that another transaction has locked is returned without
-     * a lock if it has the entry whether that transaction commits or not. */
+    /* A foreign key check locks the index entry instead of the row. It waits for a locked row only
+     * if the row's writer has added or removed that entry. */
     READ_ENTRY_SUFFICES = 16,
 };
 

@@ -7,6 +7,7 @@ sources = files(
     'participant.c',
     'participant_commit.c',
     'participant_end.c',
+    'participant_entry.c',
     'participant_key.c',
     'participant_parts.c',
     'participant_range.c',

@@ -256,12 +256,25 @@ static bool scan_leaves_for_later(struct position_scan *scan, const struct fragm
     return fragment_row_recurs(scan->table->fragment, scan->ordinal, row, &ranges);
 }
 
-/* Returns whether a READ_ENTRY_SUFFICES read may skip the lock of a row whose writer leaves this
- * index entry unchanged. InnoDB locks only the secondary index entry here, so it would not wait
- * either. */
+/* Returns whether the scan locks the entries of a secondary index instead of their rows. */
+static bool scan_locks_entries(const struct position_scan *scan) {
+    return (scan->lock_flags & READ_ENTRY_SUFFICES) != 0 && scan->ordinal != 0 &&
+           fragment_schema_of(scan->table->fragment)->definition->foreign_key_count > 0;
+}
+
+/* Locks the index entry of a row that the scan has found (participant_entry.c). */
+static enum scan_stop scan_lock_entry(struct position_scan *scan, const struct fragment_key *key,
+                                      bool *skip_out) {
+    const struct txn_lock lock = {txn_entry_lock_name(scan->table, key, scan->ordinal),
+                                  scan->lock_mode, scan->wait_policy, scan->lock_wait_ms};
+    if (scan_is_probe(scan)) return SCAN_STOP_NONE;
+    return position_scan_locked(scan, txn_lock(scan->run, &lock), skip_out);
+}
+
+/* Returns whether a scan that locks entries need not wait for the row, because the row's writer
+ * leaves this entry unchanged. */
 static bool scan_trusts_entry(struct position_scan *scan, const struct fragment_key *key,
                               struct slice entry) {
-    if ((scan->lock_flags & READ_ENTRY_SUFFICES) == 0 || scan->ordinal == 0) return false;
     const struct txn_lock lock = {.name = {scan->table->table_id, key->hash},
                                   .mode = scan->lock_mode};
     if (txn_probe_lock(scan->run->shard, scan->view.writer, &lock) != LOCK_REFUSED) return false;
@@ -285,7 +298,8 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     struct fragment_key key = fragment_key_of(key_bytes);
     struct lock_name name = {scan->table->table_id, key.hash};
     bool skip = false;
-    enum scan_stop stop = scan_trusts_entry(scan, &key, entry)
+    const bool locks_entry = scan_locks_entries(scan);
+    enum scan_stop stop = locks_entry && scan_trusts_entry(scan, &key, entry)
                               ? SCAN_STOP_NONE
                               : scan_lock_key(scan, &name, &key, &skip);
     if (stop != SCAN_STOP_NONE || skip) return stop;
@@ -302,6 +316,8 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
             break;
         const struct fragment_row row = {
             .key = key.bytes, .row = version_row(read.version), .entry = entry};
+        if (locks_entry) stop = scan_lock_entry(scan, &key, &skip);
+        if (stop != SCAN_STOP_NONE || skip) break;
         scan->has_met = true;
         kept = scan_leaves_for_later(scan, &row);
         if (!kept) stop = scan_filter_row(scan, key.bytes, row.row, &kept);
@@ -309,9 +325,9 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     }
     /* Release a lock that is not needed. A row that did not fit into the reply is locked again by
      * the request that resumes the scan. Under READ COMMITTED, a row that the filter rejects keeps
-     * no lock. */
-    bool is_unneeded =
-        stop == SCAN_STOP_FULL || (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
+     * no lock. An entry's lock replaces that of its row. */
+    bool is_unneeded = stop == SCAN_STOP_FULL || (kept && locks_entry) ||
+                       (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
     if (is_unneeded && !scan_is_probe(scan) && !scan->covers_rows)
         lock_release_rejected(scan->run->shard->locks, name, scan->run->txn->slot);
     return stop;

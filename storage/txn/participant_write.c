@@ -144,8 +144,21 @@ static enum lock_outcome op_pass_ranges(struct run *run, struct shard_table *tab
     return txn_pass_ranges(run, &arrival);
 }
 
-/* Takes the lock for one operation. An insert waits for range locks before it locks its key,
- * because the range's owner may insert the same key and would deadlock. */
+/* Locks an operation's row in a table that has range locks. An insert waits for those before it
+ * locks its key, because the range's owner may insert the same key and would deadlock. */
+static enum lock_outcome op_lock_among_ranges(struct run *run, struct shard_table *table,
+                                              const struct op_ahead *next,
+                                              const struct txn_lock *lock) {
+    const enum write_kind kind = next->op.kind;
+    enum lock_outcome outcome = LOCK_GRANTED;
+    if (kind == WRITE_DELETE) return txn_lock_row(run, table, &next->key, lock);
+    if (kind != WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
+    if (outcome == LOCK_GRANTED) outcome = txn_lock_row(run, table, &next->key, lock);
+    if (outcome == LOCK_GRANTED && kind == WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
+    return outcome;
+}
+
+/* Takes the locks for one operation. */
 static enum lock_outcome op_lock(struct run *run, struct shard_table *table,
                                  const struct op_ahead *next, bool *is_duplicate_out) {
     const struct write *write = &run->message->write;
@@ -157,12 +170,12 @@ static enum lock_outcome op_lock(struct run *run, struct shard_table *table,
         kind == WRITE_INSERT && txn_lock_duplicate(run, table, &next->key, &lock, &outcome);
     if (*is_duplicate_out) return outcome;
     run->has_tombstone |= kind == WRITE_DELETE;
-    if (!range_is_any(run->shard->locks, write->table_id)) return txn_lock(run, &lock);
-    if (kind == WRITE_DELETE) return txn_lock_row(run, table, &next->key, &lock);
-    if (kind != WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
-    if (outcome == LOCK_GRANTED) outcome = txn_lock_row(run, table, &next->key, &lock);
-    if (outcome == LOCK_GRANTED && kind == WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
-    return outcome;
+    outcome = range_is_any(run->shard->locks, write->table_id)
+                  ? op_lock_among_ranges(run, table, next, &lock)
+                  : txn_lock(run, &lock);
+    if (outcome != LOCK_GRANTED || kind == WRITE_INSERT) return outcome;
+    const struct fragment_write row = {.key = next->key, .kind = kind, .row = next->op.row};
+    return txn_pass_entries(run, table, &row, &lock);
 }
 
 /* Takes the locks of all operations in order. Returns false if a lock request is queued. Otherwise
@@ -357,6 +370,15 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice 
     return is_spent ? SCAN_STOP_FULL : SCAN_STOP_NONE;
 }
 
+/* Waits for the locks on the index entries that the write removes (PARTICIPANT-ENTRY-2). */
+static enum scan_stop change_pass_entries(struct position_scan *scan,
+                                          const struct fragment_write *write, bool *skip_out) {
+    const struct txn_lock lock = {
+        .mode = LOCK_EXCLUSIVE, .wait_policy = scan->wait_policy, .wait_ms = scan->lock_wait_ms};
+    return position_scan_locked(scan, txn_pass_entries(scan->run, scan->table, write, &lock),
+                                skip_out);
+}
+
 static enum scan_stop change_accept(struct position_scan *scan, struct slice key,
                                     struct slice row) {
     CHECK(scan->run->txn->machine.state == TXN_ACTIVE);
@@ -372,9 +394,11 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
     enum scan_stop stop = row_is_stub(row) ? change_meet_stub(scan, row) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE && write.kind == WRITE_UPDATE)
         stop = change_assign(scan, row, &write);
+    bool skip = write.kind == WRITE_UPDATE && write.row.size == 0;
+    if (stop == SCAN_STOP_NONE && !skip) stop = change_pass_entries(scan, &write, &skip);
     if (stop != SCAN_STOP_NONE) return stop;
     work->matched++;
-    if (write.kind == WRITE_UPDATE && write.row.size == 0) return SCAN_STOP_NONE;
+    if (skip) return SCAN_STOP_NONE;
     scan->status = write_row(scan->run, scan->table, write);
     if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
     work->changed++;

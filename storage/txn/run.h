@@ -150,6 +150,17 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
 MUST_USE bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32_t request_number,
                               uint32_t budget);
 
+/* participant_entry.c */
+
+/* Returns the name of the lock on the row's entry in the secondary index `ordinal`. */
+struct lock_name txn_entry_lock_name(const struct shard_table *table,
+                                     const struct fragment_key *key, uint32_t ordinal);
+/* Waits for the foreign key checks that have locked an index entry which this write removes. The
+ * transaction already holds `row_lock`, whose mode and wait policy apply. */
+enum lock_outcome txn_pass_entries(struct run *run, const struct shard_table *table,
+                                   const struct fragment_write *write,
+                                   const struct txn_lock *row_lock);
+
 /* participant_range.c (X12) */
 
 /* A row that is being written, for txn_pass_ranges. That function returns QUEUED if a new index

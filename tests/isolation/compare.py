@@ -3,7 +3,7 @@ import dataclasses
 
 from case import Case, Trace
 from player import play
-from rules import Divergence, has_dirty_source, rule_for
+from rules import Divergence, rule_for, rule_for_final_rows
 from serial import serial_mismatch
 
 MYSQL_TRIES = 3
@@ -40,8 +40,8 @@ def judge(reference, case, mysql, tessera):
     if at is None:
         if tessera.final_rows == mysql.final_rows:
             return verdict
-        is_excused = has_dirty_source(case, mysql)
-        return dataclasses.replace(verdict, rule="dirty-batches") if is_excused else dataclasses.replace(verdict, fault="other final rows")
+        rule = rule_for_final_rows(case, mysql, tessera, lambda other: play(reference, other))
+        return dataclasses.replace(verdict, rule=rule) if rule else dataclasses.replace(verdict, fault="other final rows")
     divergence = Divergence(case, mysql, tessera, at, lambda other: play(reference, other))
     rule = rule_for(divergence)
     if rule is None:

@@ -198,9 +198,11 @@ def no_index_locks(divergence):
     if divergence.skips_fewer_rows:
         return "INDEX (k)" in divergence.step.sql and any(re.search(r"INDEX ?\((t `)?k", other.sql) for other in divergence.sent_by_others)
     outcomes, steps = divergence.mysql.outcomes, divergence.case.steps
-    has_checked_child = any(outcomes.get(event.step) == "error 1451" for event in divergence.mysql.events[:divergence.at])
-    if has_checked_child and divergence.steps == divergence.late and all(re.search(r"\bc\b", steps[i].sql) for i in divergence.late):
-        return True  # A failed RESTRICT check has locked the child's index entry on MySQL, but its whole row on Tessera.
+    if any(wait.index == "t_id" and wait.holder_mode[0] == "S" and wait.step in divergence.early and not re.match(
+            r"DELETE FROM c|UPDATE c SET (t_)?id", steps[wait.step].statement) and any(
+            outcomes.get(event.step) == "error 1451" and steps[event.step].connection == wait.holder
+            for event in divergence.mysql.events[:divergence.at]) for wait in divergence.waits):
+        return True  # A failed RESTRICT check has locked the child's entry. MySQL's scan waits for that entry, and Tessera's does not.
     if divergence.steps == divergence.late and any(wait.index not in ("PRIMARY", "") and "GAP,INS" not in wait.mode for wait in divergence.waits):
         # A statement waits for an index entry on MySQL. On Tessera it waits for the row, and later statements queue after it.
         return True
@@ -694,6 +696,24 @@ def has_dirty_source(case, mysql):
     steps = (case.steps[event.step] for at, event in enumerate(mysql.events) if mysql.blocked_after(at))
     return case.level == "READ UNCOMMITTED" and any("SELECT" in step.statement[1:] or step.statement.startswith(
         ("INSERT INTO c", "REPLACE INTO c", "DELETE")) and "TRIGGER" in "".join(case.schema) for step in steps)
+
+
+def rule_for_final_rows(case, mysql, tessera, play_on_mysql):
+    """Returns the name of the rule that excuses other final rows after equal events, or None.
+
+    A ROLLBACK TO SAVEPOINT may wake a statement, which then races with the second statement of the same step. As proof, MySQL
+    must end with Tessera's rows if the woken statement goes first."""
+    if has_dirty_source(case, mysql):
+        return "dirty-batches"
+    sent = [event.step for event in mysql.events]
+    for at, number in enumerate(sent):
+        step = case.steps[number]
+        if "; " in step.sql and mysql.blocked_after(at):
+            halves = [Step(step.connection, sql) for sql in step.sql.split("; ")]
+            steps = (*(case.steps[i] for i in sent[:at]), *halves, *(case.steps[i] for i in sent[at + 1:]))
+            if play_on_mysql(dataclasses.replace(case, steps=steps)).final_rows == tessera.final_rows:
+                return "wake-order"
+    return None
 
 
 def rule_for(divergence):
