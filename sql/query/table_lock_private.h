@@ -50,6 +50,7 @@ struct table_lock_request {
      * then fails with LOCK_NOWAIT instead of queueing for long behind other dictionary changes
      * (ddl_change.holds_lock). */
     uint8_t holds_lock;
+    uint8_t has_job; /* The statement's schema change job has begun (TABLE-LOCK-TAKE-3). */
 };
 
 /* The lock on one table, decoded from a session's dictionary object. */

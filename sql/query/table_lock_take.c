@@ -20,6 +20,8 @@
  *       whose owner sorts later backs off at once.
  *   (TABLE-LOCK-TAKE-2) The SQL daemons are asked before the shards, because XA PREPARE hands a
  *       transaction over from its session to the shards.
+ *   (TABLE-LOCK-TAKE-3) A statement whose schema change job has begun does not queue behind
+ *       waiting requests. They cannot be granted before that job ends, so it would deadlock.
  */
 #include "sql/query/table_lock_private.h"
 
@@ -68,13 +70,15 @@ struct conflict {
  * continues in a newer dictionary. That version still has every earlier lock that is in force. */
 static struct conflict conflict_find(const struct acquisition *acquisition) {
     struct session *session = acquisition->session;
+    const bool passes_queue =
+        session->table_locks->incarnation != 0 || acquisition->request->has_job;
     struct conflict conflict = {0};
     for (uint32_t i = 0; i < acquisition->request->table_count; i++) {
         const struct table_access *wanted = &acquisition->request->tables[i];
         if (i > 0) waiter_count(session->waiter, SEARCH_WORK);
         struct table_lock_search search = table_lock_search(session, wanted);
         for (struct table_lock lock; table_lock_next(session, &search, &lock);) {
-            if (!lock.is_sealed && session->table_locks->incarnation != 0) continue;
+            if (!lock.is_sealed && passes_queue) continue;
             if (conflict.wanted != NULL && !owner_is_lower(lock.owner, conflict.lock.owner))
                 continue;
             lock.access = (struct table_access){wanted->database, wanted->table, lock.access.mode};
@@ -268,10 +272,13 @@ static bool holds_all(struct session *session, const struct ddl_lock *lock) {
     return true;
 }
 
+enum ddl_progress { DDL_BEFORE_JOB, DDL_IN_JOB };
+
 /* Takes the lock of a DDL statement. Returns OLD_SCHEMA if it had to wait, because the statement
  * must then check its change against the newer dictionary. The lock stays for that retry, unless
  * other DDL has changed the table first. */
-enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock) {
+static enum status ddl_lock_take(struct session *session, const struct ddl_lock *lock,
+                                 enum ddl_progress progress) {
     struct table_access *tables =
         arena_array(session->frame->arena, struct table_access, lock->table_count);
     memcpy(tables, lock->tables, lock->table_count * sizeof *tables);
@@ -280,7 +287,8 @@ enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lo
                                              table_accesses_sort(tables, lock->table_count),
                                          .kind = METADATA_DDL,
                                          .stage = LOCK_SEALED,
-                                         .is_online = lock->kind == DDL_LOCK_ONLINE};
+                                         .is_online = lock->kind == DDL_LOCK_ONLINE,
+                                         .has_job = progress == DDL_IN_JOB};
     if (holds_all(session, lock)) return STATUS_OK;
     const struct table_access *first = &lock->tables[0];
     const struct table *table = schema_table(session->schema, first->database, first->table);
@@ -294,6 +302,10 @@ enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lo
     if (status != STATUS_OK) return status;
     bool is_checked = !session->table_locks->has_waited && holds_all(session, lock);
     return is_checked ? STATUS_OK : STATUS_OLD_SCHEMA;
+}
+
+enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock) {
+    return ddl_lock_take(session, lock, DDL_BEFORE_JOB);
 }
 
 /* Checks that the session's LOCK TABLES covers the DDL's tables. No wait is needed, because LOCK
@@ -336,7 +348,7 @@ enum status table_lock_change(struct session *session, const struct ddl_lock *lo
 
 enum status table_lock_take_again(struct session *session, const struct ddl_lock *lock) {
     if (session->table_locks->has_locks) return check_locked(session, lock);
-    enum status status = table_lock_take_for_ddl(session, lock);
+    enum status status = ddl_lock_take(session, lock, DDL_IN_JOB);
     if (status != STATUS_OLD_SCHEMA) return status;
     /* The statement's schema change keeps other DDL away, so a wait has invalidated nothing. The
      * lock has lapsed only if the controller has given that change up. */
