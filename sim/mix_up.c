@@ -25,6 +25,7 @@ struct mix_up {
     struct random random;
     uint32_t store, process; /* The node that gets the wrong directory. */
     struct sim_disk *disk, *wrong, *right;
+    bool has_floors; /* The controller has stored how far the logs went after the copy (N4b). */
 };
 
 /* Returns the sum of the positions that the node's replicas have appended or applied. */
@@ -50,6 +51,7 @@ static bool copy_take(struct mix_up *mix_up) {
     bool is_orderly = random_chance(&mix_up->random, 0.8);
     outage_wait(sim_cluster, is_orderly ? LOAD_US : FLOORS_US);
     if (is_orderly) sim_cluster_flush_controller(sim_cluster);
+    mix_up->has_floors = true;
     return true;
 }
 
@@ -59,8 +61,9 @@ static void start_stale_first(struct mix_up *mix_up, struct mix_up_counts *count
     if (!copy_take(mix_up) || !outage_is_in_sync(sim_cluster)) return;
     outage_kill_controller_and_stores(sim_cluster);
     sim_disk_copy(mix_up->right, mix_up->disk, SIM_ALL_FILES);
-    sim_disk_copy(mix_up->disk, mix_up->wrong,
-                  random_chance(&mix_up->random, 0.3) ? SIM_LOG_FILES : SIM_ALL_FILES);
+    /* A newer checkpoint has the right incarnation, so only the floors reveal an old log. */
+    bool is_log_only = mix_up->has_floors && random_chance(&mix_up->random, 0.5);
+    sim_disk_copy(mix_up->disk, mix_up->wrong, is_log_only ? SIM_LOG_FILES : SIM_ALL_FILES);
     sim_cluster_allow_stop(sim_cluster, mix_up->process);
     sim_start(mix_up->sim, 0);
     sim_start(mix_up->sim, mix_up->process);
@@ -68,8 +71,9 @@ static void start_stale_first(struct mix_up *mix_up, struct mix_up_counts *count
     counts->stale++;
     bool is_only_copy = sim_cluster_options(sim_cluster)->replica_count == 1;
     bool is_up = sim_state(mix_up->sim, mix_up->process) == SIM_UP;
-    /* A deliberate bug may have made the node a primary, and the audit must see the result. */
-    if (is_up && sim_cluster_is_primary(sim_cluster, mix_up->store)) return;
+    /* The node leads if its checkpoint has all that the old log lacks, or because of a deliberate
+     * bug. Its true directory is then the old copy, and the audit must see the result. */
+    if (is_up && sim_cluster_leads(sim_cluster, mix_up->store)) return;
     if (!is_only_copy && random_chance(&mix_up->random, 0.7)) return;
     if (is_up) sim_kill(mix_up->sim, mix_up->process);
     sim_disk_copy(mix_up->disk, mix_up->right, SIM_ALL_FILES);

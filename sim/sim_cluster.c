@@ -758,6 +758,7 @@ struct shard_sets {
     /* The highest term of each shard on the inspected nodes. A primary of an earlier term has been
      * deposed and does not count. */
     uint32_t terms[SHARDS_MAX + 1];
+    bool has_leader;
 };
 
 static void collect_led(struct shard_sets *led, const struct store *store, struct arena *arena) {
@@ -766,6 +767,7 @@ static void collect_led(struct shard_sets *led, const struct store *store, struc
         uint64_t bit = BIT(replica.shard);
         bool is_required = (replica.required >> (led->without_node % 64) & 1) != 0;
         led->held |= bit;
+        led->has_leader |= replica.leads;
         if (replica.term > led->terms[replica.shard]) {
             led->terms[replica.shard] = replica.term;
             led->led &= ~bit;
@@ -859,6 +861,13 @@ bool sim_cluster_is_primary(struct sim_cluster *sim_cluster, uint32_t store) {
     struct shard_sets led = {0};
     if (machine != NULL) collect(machine, &led);
     return led.led != 0;
+}
+
+bool sim_cluster_leads(struct sim_cluster *sim_cluster, uint32_t store) {
+    const struct store *machine = sim_machine_of(sim_cluster->sim, sim_cluster->stores[store].node);
+    struct shard_sets led = {0};
+    if (machine != NULL) collect(machine, &led);
+    return led.has_leader;
 }
 
 bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster) {

@@ -110,6 +110,8 @@ bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store
 uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group);
 /* Returns whether a storage node is running and is the primary of some shard. */
 bool sim_cluster_is_primary(struct sim_cluster *sim_cluster, uint32_t store);
+/* Like sim_cluster_is_primary, but also true while the failover to that node is unfinished. */
+bool sim_cluster_leads(struct sim_cluster *sim_cluster, uint32_t store);
 /* Returns whether every shard of the cluster has a primary. */
 bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster);
 /* Returns how many configuration changes have declared storage nodes dead. A change that removes

@@ -375,6 +375,7 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
     *shard_out = (struct inspect_shard){.shard = shard->id,
                                         .term = shard->term,
                                         .is_primary = shard_is_primary(shard),
+                                        .leads = shard_leads(shard),
                                         .is_whole = shard_is_whole(shard),
                                         .applied = shard->log.applied,
                                         .appended = shard->log.appended,

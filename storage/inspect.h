@@ -50,6 +50,7 @@ struct inspect_shard {
     uint16_t shard;
     uint32_t term;
     bool is_primary;
+    bool leads; /* It is the primary, or waits for other shards to finish its failover. */
     /* Whether the rows match one log position. It is false while this replica is receiving a full
      * copy of the shard from its primary (BACKUP-4). */
     bool is_whole;
