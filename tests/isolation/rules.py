@@ -659,6 +659,19 @@ def deadlocks_in_other_wake_order(divergence):
     return False
 
 
+def deadlocks_without_gaps(divergence, number):
+    """Returns whether MySQL deadlocks too if this step, a read with SKIP LOCKED, locks only the rows that it has returned. Tessera
+    locks no range for such a read."""
+    case, step = divergence.case, divergence.case.steps[number]
+    read = re.match(r"SELECT id, .* FROM (\w) .*(FOR \w+) SKIP LOCKED$", step.statement)
+    ids = re.findall(r"\((\d+),", divergence.mysql.outcomes.get(number, ""))
+    if not read or not ids:
+        return False
+    points = Step(step.connection, f"SELECT id FROM {read[1]} FORCE INDEX (PRIMARY) WHERE id IN ({', '.join(ids)}) {read[2]}")
+    steps = [points if event.step == number else case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
+    return DEADLOCK in divergence.play_on_mysql(ending_after(divergence, steps)).outcomes.values()
+
+
 def is_deadlock_of_timing(divergence):
     """Returns the name of the rule that explains a deadlock that only Tessera has reported, or None. There are three
     explanations:
@@ -682,6 +695,8 @@ def is_deadlock_of_timing(divergence):
     sent = [event.step for event in divergence.mysql.events[:at + 1]]
     causes = [number for number in sent if case.steps[number].connection in holders and not case.steps[number].is_control]
     if no_gap_locks(earlier) and any(divergence.deadlocks_on_mysql([i for i in sent if i != cause]) for cause in causes):
+        return "no-gap-locks"
+    if no_gap_locks(earlier) and any(deadlocks_without_gaps(divergence, cause) for cause in causes):
         return "no-gap-locks"
     blocked = divergence.mysql.blocked_after(at)
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
