@@ -659,17 +659,23 @@ def deadlocks_in_other_wake_order(divergence):
     return False
 
 
-def deadlocks_without_gaps(divergence, number):
-    """Returns whether MySQL deadlocks too if this step, a read with SKIP LOCKED, locks only the rows that it has returned. Tessera
-    locks no range for such a read."""
-    case, step = divergence.case, divergence.case.steps[number]
-    read = re.match(r"SELECT id, .* FROM (\w) .*(FOR \w+) SKIP LOCKED$", step.statement)
-    ids = re.findall(r"\((\d+),", divergence.mysql.outcomes.get(number, ""))
-    if not read or not ids:
-        return False
-    points = Step(step.connection, f"SELECT id FROM {read[1]} FORCE INDEX (PRIMARY) WHERE id IN ({', '.join(ids)}) {read[2]}")
-    steps = [points if event.step == number else case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
-    return DEADLOCK in divergence.play_on_mysql(ending_after(divergence, steps)).outcomes.values()
+def rows_locked_by(divergence, before, step, table, probe):
+    """Returns the ids of the rows that the spare connection can lock with `probe` after the steps `before`, but not after `step`."""
+    read = Step("E", f"SELECT id FROM {table} FORCE INDEX (PRIMARY) {probe} SKIP LOCKED")
+    outcomes = divergence.play_on_mysql(ending_after(divergence, [*before, read, step, read])).outcomes
+    free, still_free = (set(re.findall(r"\((\d+)\)", outcomes.get(len(before) + i, ""))) for i in (0, 2))
+    return sorted(free - still_free)
+
+
+def deadlocks_without_gaps(divergence, number, table):
+    """Returns whether MySQL deadlocks too if this step takes only its locks on the table's rows, and none on the gaps."""
+    sent = [event.step for event in divergence.mysql.events[:divergence.at + 1]]
+    steps, at = [divergence.case.steps[i] for i in sent], sent.index(number)
+    points = [Step(steps[at].connection, f"SELECT id FROM {table} WHERE id = {key} {mode}")
+              for probe, mode in (("FOR SHARE", "FOR UPDATE"), ("FOR UPDATE", "FOR SHARE"))
+              for key in rows_locked_by(divergence, steps[:at], steps[at], table, probe)]
+    variation = ending_after(divergence, [*steps[:at], *points, *steps[at + 1:]])
+    return bool(points) and DEADLOCK in divergence.play_on_mysql(variation).outcomes.values()
 
 
 def is_deadlock_of_timing(divergence):
@@ -696,7 +702,8 @@ def is_deadlock_of_timing(divergence):
     causes = [number for number in sent if case.steps[number].connection in holders and not case.steps[number].is_control]
     if no_gap_locks(earlier) and any(divergence.deadlocks_on_mysql([i for i in sent if i != cause]) for cause in causes):
         return "no-gap-locks"
-    if no_gap_locks(earlier) and any(deadlocks_without_gaps(divergence, cause) for cause in causes):
+    tables = sorted({wait.table for wait in earlier.waits if "INSERT_INTENTION" in wait.mode})
+    if no_gap_locks(earlier) and any(deadlocks_without_gaps(divergence, cause, table) for cause in causes for table in tables):
         return "no-gap-locks"
     blocked = divergence.mysql.blocked_after(at)
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
