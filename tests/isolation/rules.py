@@ -221,9 +221,24 @@ def no_index_locks(divergence):
         for wait in divergence.waits)
 
 
+def has_met_undone_key(divergence, connection):
+    """Returns whether the connection's blocked scan of the unique index was running while another transaction's change of a
+    unique key was blocked, and that change has then failed."""
+    trace, steps = divergence.mysql, divergence.case.steps
+    scans = {number for number in trace.blocked_after(divergence.at)
+             if steps[number].connection == connection and re.search(r"INDEX ?\((t `)?u", steps[number].sql)}
+    failed = {number for event in trace.events[:divergence.at] for number, outcome in event.outcomes.items()
+              if outcome == "error 1062" and steps[number].statement.startswith("UPDATE t SET u ")}
+    return any(scans & trace.blocked_after(at) and failed & trace.blocked_after(at) for at in range(divergence.at + 1))
+
+
 def undone_key_change(divergence):
     """A statement has removed a unique key and was undone. InnoDB's lock on the removed entry was implicit, so the undo
-    ends it. Tessera keeps that lock, so a duplicate of the restored key waits before it fails."""
+    ends it. Tessera keeps that lock, so a duplicate of the restored key waits before it fails. A scan that has met
+    the statement's new key keeps waiting for the row, so it has not locked the later rows that it has locked on MySQL."""
+    if divergence.steps == divergence.early and any(
+            wait.step in divergence.early and has_met_undone_key(divergence, wait.holder) for wait in divergence.waits):
+        return True
     outcomes, steps = divergence.mysql.outcomes, divergence.case.steps
     sent = [event.step for event in divergence.mysql.events[:divergence.at]]
     waiting = {steps[number].connection for number in divergence.late}
