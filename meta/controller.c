@@ -214,6 +214,8 @@ static void inbox_decide(struct controller *controller, struct decision *decisio
         pending_request->is_decided = true;
         if (kind == MESSAGE_REGISTER)
             registration_decide(controller, decision, pending_request);
+        else if (kind == MESSAGE_ADMIN)
+            admin_decide(controller, decision, pending_request);
         else
             pending_request->status =
                 placement_propose(controller, decision, pending_request->message);
@@ -245,6 +247,8 @@ static void inbox_answer(struct controller *controller) {
         if (!pending_request->is_decided) continue;
         if (pending_request->message->header.kind == MESSAGE_REGISTER)
             registration_answer(controller, pending_request);
+        else if (pending_request->message->header.kind == MESSAGE_ADMIN)
+            admin_answer(controller, pending_request);
         else
             proposal_answer(controller, pending_request);
         pending_request_give(controller, pending_request);
@@ -300,6 +304,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     registration_decide_own(controller, decision);
     inbox_decide(controller, decision, MESSAGE_REGISTER);
     members_decide(controller, decision);
+    inbox_decide(controller, decision, MESSAGE_ADMIN);
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
     dictionary_store_decide_placement(controller, decision);
@@ -429,7 +434,8 @@ static void on_beat(struct controller *controller, const struct message *message
 }
 
 static void on_message(struct controller *controller, const struct message *message) {
-    if (message->header.kind != MESSAGE_PEER) members_on_message(controller, message);
+    if (message->header.kind != MESSAGE_PEER && message->header.kind != MESSAGE_ADMIN)
+        members_on_message(controller, message);
     switch (message->header.kind) {
     case MESSAGE_PEER:
         members_on_peer(controller, &message->peer);
@@ -438,6 +444,7 @@ static void on_message(struct controller *controller, const struct message *mess
         return;
     case MESSAGE_REGISTER:
     case MESSAGE_PROPOSE: inbox_add(controller, message); return;
+    case MESSAGE_ADMIN: admin_on_request(controller, message); return;
     case MESSAGE_SUSPECT: members_on_suspect(controller, &message->suspect); return;
     case MESSAGE_UNREACHED: reachability_on_report(controller, message); return;
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;

@@ -9,6 +9,7 @@
 
 #include "base/list.h"
 #include "base/machine.h"
+#include "meta/admin.h"
 #include "meta/dictionary_store.h"
 #include "meta/reachability.h"
 #include "meta/recover.h"
@@ -129,13 +130,14 @@ struct claims {
 struct pending_request {
     struct list_link link;
     struct arena pending_request_arena;
-    struct message *message; /* A copy of the REGISTER, PROPOSE or DDL message. */
+    struct message *message; /* A copy of the REGISTER, PROPOSE, ADMIN or DDL message. */
     /* The request's decision is part of the write that is in flight. */
     bool is_decided;
-    enum status status; /* The status for the reply to a REGISTER or PROPOSE. */
+    enum status status; /* The status for the reply to a REGISTER, PROPOSE or ADMIN. */
     /* The reply to a storage node that gets no incarnation. `reason` may be NULL. */
     enum node_verdict verdict;
     const char *reason;
+    struct slice payload; /* The result of an ADMIN request. */
     struct ddl_done done; /* The reply to a DDL request. */
     uint64_t since_us;    /* When the request arrived. */
     /* Since when a schema change job has been in the way of this DDL request, or 0. */

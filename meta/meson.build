@@ -1,4 +1,5 @@
 meta_sources = files(
+    'admin.c',
     'alter.c',
     'alter_step.c',
     'child_index.c',

@@ -33,6 +33,7 @@ server_sources = files(
     'process/secret.c',
     'process/setting.c',
     'process/suggestion.c',
+    'tool/admin_request.c',
     'tool/status_request.c',
     'tool/supervisor.c',
     'tool/demo.c',

@@ -14,6 +14,7 @@
 
 #include "base/limits.h"
 #include "base/status.h"
+#include "wire/admin.h"
 #include "wire/member.h"
 #include "wire/meta.h"
 #include "wire/replicate.h"
@@ -22,7 +23,7 @@
 
 /* A node refuses every frame of another wire version. Raise it when the encoding of a message
  * changes. */
-#define WIRE_VERSION 7
+#define WIRE_VERSION 8
 
 /* Each entry is (number on the wire, NAME, name of the struct and of the union member, field list).
  * A number is never reused. The numbers 62, 63 and 85 are retired. */
@@ -96,6 +97,8 @@
     M(91, PEER_ANSWER, peer_answer, PEER_ANSWER_FIELDS)                                            \
     M(92, KEEPALIVE, keepalive, KEEPALIVE_FIELDS)                                                  \
     M(93, UNREACHED, unreached, UNREACHED_FIELDS)                                                  \
+    M(130, ADMIN, admin, ADMIN_FIELDS)                                                             \
+    M(131, ADMIN_REPLY, admin_reply, ADMIN_REPLY_FIELDS)                                           \
     M(100, DDL, ddl, DDL_FIELDS)                                                                   \
     M(101, DDL_DONE, ddl_done, DDL_DONE_FIELDS)                                                    \
     M(107, DICTIONARY_USE, dictionary_use, DICTIONARY_USE_FIELDS)                                  \

@@ -30,7 +30,9 @@
  *       socket needs none, because the kernel closes it when the other process ends.
  *   (PEERS-9) A TCP link opens only after a full packet has passed in each direction. Each end
  *       sends a large KEEPALIVE, and confirms the other's with a small one. A path that drops large
- *       packets thus stays closed, instead of opening and failing again every second. */
+ *       packets thus stays closed, instead of opening and failing again every second.
+ *   (PEERS-10) All tools claim the same node number. A tool's link gets a number of its own with
+ *       its first ADMIN message, so that the controller's reply finds it. */
 #include "server/driver/peers.h"
 
 #include <stdio.h>
@@ -42,6 +44,7 @@
 #include "server/driver/link_health.h"
 #include "server/driver/link_log.h"
 #include "server/driver/peer_auth.h"
+#include "wire/admin_command.h"
 
 /* The kernel repeats a SYN at doubling intervals, so a new attempt finds a returned host first. */
 #define CONNECT_US       1000000
@@ -92,6 +95,7 @@ struct link {
     /* The peer's latest incarnation, a number that changes with each restart (PEERS-5). */
     uint32_t incarnation;
     uint8_t role;
+    uint16_t tool_node; /* The number of a tool that has sent a command, or 0 (PEERS-10). */
 };
 
 struct neighbour {
@@ -117,7 +121,8 @@ struct peers {
     struct list strangers; /* The accepted links that belong to no node, oldest first (PEERS-1). */
     uint32_t stranger_count, stranger_count_max;
     struct link_log stranger_log;
-    uint64_t tick_us; /* When to examine the TCP links next, or UINT64_MAX if there are none. */
+    uint32_t tool_count; /* The tools that have been given a number (PEERS-10). */
+    uint64_t tick_us;    /* When to examine the TCP links next, or UINT64_MAX if there are none. */
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
@@ -407,6 +412,26 @@ static void link_answer_tool(struct link *link, const struct message *request) {
     arena_close(&arena);
 }
 
+/* Passes a tool's command to the controller (PEERS-10). */
+static void link_take_command(struct link *link, struct message *message, uint64_t now_us) {
+    struct peers *peers = link->peers;
+    if (link->tool_node == 0)
+        link->tool_node = (uint16_t)(NODE_TOOL_FIRST +
+                                     peers->tool_count++ % (NODE_NUMBERS_MAX - NODE_TOOL_FIRST));
+    message->header.from_node = link->tool_node;
+    peers->options.deliver(peers->options.context, message, now_us);
+}
+
+/* Sends a reply to the newest tool that has the receiver's number. */
+static void peers_send_to_tool(struct peers *peers, const struct message *message) {
+    struct link *newest = NULL;
+    LIST_EACH(place, &peers->strangers) {
+        struct link *link = CONTAINER_OF(place, struct link, stranger);
+        if (link->tool_node == message->header.to_node) newest = link;
+    }
+    if (newest != NULL) link_encode(newest, message);
+}
+
 /* Decodes and handles one complete frame. Returns false if the link must be closed. */
 static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_us) {
     struct message message;
@@ -421,7 +446,12 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
         link_answer_tool(link, &message);
         return true;
     }
-    /* The command-line tool may only request the status. No other process may send a PEER message,
+    if (message.header.kind == MESSAGE_ADMIN) {
+        if (link->role != ROLE_TOOL || frame.size > ADMIN_REQUEST_BYTES_MAX) return false;
+        link_take_command(link, &message, now_us);
+        return true;
+    }
+    /* The command-line tool may send nothing else. No other process may send a PEER message,
      * which the driver generates locally, or repeat the handshake. */
     if (link->peer == NULL || message.header.kind == MESSAGE_PEER ||
         message.header.kind == MESSAGE_CHALLENGE || message.header.kind == MESSAGE_HELLO)
@@ -655,6 +685,7 @@ void peers_send(struct peers *peers, const struct message *message) {
      * number from the outgoing messages (PEERS-5). */
     if (header->from_node == peers->options.node && header->from_incarnation != 0)
         peers->incarnation = header->from_incarnation;
+    if (header->kind == MESSAGE_ADMIN_REPLY) peers_send_to_tool(peers, message);
     if (node >= NODE_NUMBERS_MAX || peers->by_node[node] == NULL) return;
     struct link *link = peers->by_node[node]->link;
     if (link == NULL || link->machine.state != OPEN) return;

@@ -1,5 +1,5 @@
-/* status_request.c: a blocking client that authenticates with a daemon and sends it a
- * STATUS_REQUEST. */
+/* status_request.c: a blocking client that authenticates with a daemon and sends it one
+ * request. */
 #include "server/tool/status_request.h"
 
 #include <poll.h>
@@ -9,6 +9,7 @@
 #include "meta/meta.h"
 #include "server/driver/peer_auth.h"
 #include "server/process/secret.h"
+#include "wire/admin_command.h"
 
 #define ANSWER_BYTES_MAX ((size_t)16 * MIB)
 /* A daemon on a busy machine may need a while, and a missing reply counts against its health. */
@@ -33,7 +34,7 @@ static enum status request_wait(const struct request *request, short what) {
 }
 
 static enum status request_send(struct request *request, const struct message *message) {
-    uint8_t memory[2048];
+    uint8_t memory[ADMIN_REQUEST_BYTES_MAX];
     size_t size = message_size(message), sent = 0;
     if (size > sizeof memory) return STATUS_TOO_LARGE;
     struct writer writer = writer_of(memory, size);
@@ -95,35 +96,43 @@ static enum status request_authenticate(struct request *request, uint16_t node,
     return is_proved ? STATUS_OK : STATUS_DENIED;
 }
 
-static enum status request_send_query(struct request *request, const struct json **json_out) {
-    struct message message = {.header = {.kind = MESSAGE_STATUS_REQUEST,
-                                         .wire_version = WIRE_VERSION,
-                                         .from_node = NODE_TOOL_FIRST}};
+static enum status request_send_query(struct request *request, const struct message *query,
+                                      const struct message **reply_out) {
+    struct message message = *query;
+    message.header.wire_version = WIRE_VERSION;
+    message.header.from_node = NODE_TOOL_FIRST;
     enum status status = request_send(request, &message);
     if (status == STATUS_OK) status = request_receive(request, ANSWER_BYTES_MAX, &message);
-    if (status != STATUS_OK) return status;
-    if (message.header.kind != MESSAGE_STATUS_REPLY) return STATUS_CORRUPT;
-    /* The parsed strings point into the text, so the text must outlive the receive buffer. */
-    struct slice text = arena_copy(request->arena, message.status_reply.json);
-    struct json *json = arena_new(request->arena, struct json);
-    struct json_fault fault;
-    if (json_parse(text, request->arena, json, &fault) != STATUS_OK) return STATUS_INVALID;
-    *json_out = json;
-    return STATUS_OK;
+    if (status == STATUS_OK) *reply_out = message_copy(request->arena, &message);
+    return status;
 }
 
-enum status request_status(const struct status_target *target, struct arena *arena,
-                           const struct json **json_out) {
+enum status request_exchange(const struct status_target *target, const struct message *query,
+                             struct arena *arena, const struct message **reply_out) {
     struct request request = {.arena = arena, .until_us = clock_monotonic_us() + TIMEOUT_US};
     if (socket_connect_daemon(target->address, &request.fd) != STATUS_OK) return STATUS_UNAVAILABLE;
     enum status status = request_wait(&request, POLLOUT);
     if (status == STATUS_OK) status = socket_error(request.fd);
     if (status == STATUS_OK && target->secret.size == 0) status = STATUS_NOT_FOUND;
     if (status == STATUS_OK) status = request_authenticate(&request, target->node, target->secret);
-    if (status == STATUS_OK) status = request_send_query(&request, json_out);
+    if (status == STATUS_OK) status = request_send_query(&request, query, reply_out);
     socket_close(request.fd);
     free(request.bytes);
     return status;
+}
+
+enum status request_status(const struct status_target *target, struct arena *arena,
+                           const struct json **json_out) {
+    const struct message query = {.header.kind = MESSAGE_STATUS_REQUEST}, *reply = NULL;
+    enum status status = request_exchange(target, &query, arena, &reply);
+    if (status != STATUS_OK) return status;
+    if (reply->header.kind != MESSAGE_STATUS_REPLY) return STATUS_CORRUPT;
+    struct json *json = arena_new(arena, struct json);
+    struct json_fault fault;
+    if (json_parse(reply->status_reply.json, arena, json, &fault) != STATUS_OK)
+        return STATUS_INVALID;
+    *json_out = json;
+    return STATUS_OK;
 }
 
 enum status request_state(const struct deployment *deployment, const struct deployment_node *node,

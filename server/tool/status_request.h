@@ -5,6 +5,7 @@
 
 #include "row/json/json.h"
 #include "server/process/deployment.h"
+#include "wire/message.h"
 
 struct status_target {
     const char *address; /* The address at which the daemon accepts other daemons. */
@@ -18,6 +19,11 @@ struct status_target {
  * handshake or reply differs. A daemon that is exiting can also cause DENIED or INVALID. */
 MUST_USE enum status request_status(const struct status_target *target, struct arena *arena,
                                     const struct json **json_out);
+/* Sends any one message to the daemon, and copies its reply to `arena`. It fails like
+ * request_status. */
+MUST_USE enum status request_exchange(const struct status_target *target,
+                                      const struct message *query, struct arena *arena,
+                                      const struct message **reply_out);
 /* Works like request_status, for a node of a cluster on this machine. */
 MUST_USE enum status request_state(const struct deployment *deployment,
                                    const struct deployment_node *node, struct arena *arena,

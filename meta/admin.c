@@ -1,0 +1,83 @@
+/* admin.c: queues the commands of the `tessera` tool, dispatches them, and sends the replies. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "meta/controller_private.h"
+#include "row/json/json_build.h"
+#include "wire/admin_command.h"
+
+enum { WAITING_MAX = 32, REASON_BYTES_MAX = 1024 };
+
+static struct admin_reply *reply_send(struct controller *controller, const struct message *request,
+                                      enum status status, const char *reason) {
+    struct message *reply =
+        controller_message(controller, MESSAGE_ADMIN_REPLY, request->header.from_node);
+    reply->admin_reply.nonce = request->admin.nonce;
+    reply->admin_reply.status = (uint8_t)status;
+    if (reason != NULL)
+        reply->admin_reply.reason = arena_copy(controller->out->arena, slice_of_text(reason));
+    return &reply->admin_reply;
+}
+
+void admin_reply_now(struct controller *controller, const struct message *request,
+                     enum status status, const char *reason) {
+    (void)reply_send(controller, request, status, reason);
+}
+
+void admin_refuse(struct pending_request *pending_request, enum status status, const char *format,
+                  ...) {
+    char text[REASON_BYTES_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    pending_request->status = status;
+    pending_request->reason =
+        arena_text(&pending_request->pending_request_arena, slice_of_text(text));
+}
+
+void admin_on_request(struct controller *controller, const struct message *message) {
+    if (controller->recover.is_active) {
+        admin_reply_now(
+            controller, message, STATUS_UNAVAILABLE,
+            "the controller is recovering the cluster. Finish `tessera recover` first.");
+        return;
+    }
+    uint32_t waiting = 0;
+    LIST_EACH(link, &controller->inbox) {
+        const struct message *other = CONTAINER_OF(link, struct pending_request, link)->message;
+        waiting += other->header.kind == MESSAGE_ADMIN;
+    }
+    if (waiting >= WAITING_MAX) {
+        admin_reply_now(controller, message, STATUS_BUSY, NULL);
+        return;
+    }
+    list_push_last(&controller->inbox, &pending_request_take(controller, message)->link);
+    controller->is_decision_wanted = true;
+}
+
+static void describe_decide(struct controller *controller,
+                            struct pending_request *pending_request) {
+    struct json_builder json = json_build_object(&pending_request->pending_request_arena);
+    controller_describe(controller, &json);
+    pending_request->payload = json_build_text(&json);
+}
+
+void admin_decide(struct controller *controller, struct decision *decision,
+                  struct pending_request *pending_request) {
+    (void)decision;
+    pending_request->status = STATUS_OK;
+    pending_request->reason = NULL;
+    pending_request->payload = SLICE_EMPTY;
+    switch ((enum admin_command)pending_request->message->admin.command) {
+    case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
+    }
+    admin_refuse(pending_request, STATUS_UNSUPPORTED,
+                 "the controller does not know this command. Use the tool of its release.");
+}
+
+void admin_answer(struct controller *controller, const struct pending_request *pending_request) {
+    struct admin_reply *reply = reply_send(controller, pending_request->message,
+                                           pending_request->status, pending_request->reason);
+    reply->payload = arena_copy(controller->out->arena, pending_request->payload);
+}

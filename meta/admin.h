@@ -1,0 +1,28 @@
+/* meta/admin.h: the controller's handling of commands from the `tessera` tool (wire/admin.h).
+ *
+ * A command waits in the inbox like a registration. It becomes part of the next placement decision,
+ * and is answered when that has committed. After a write with an unknown outcome it is decided
+ * again (CONTROLLER-1).
+ */
+#ifndef META_ADMIN_H
+#define META_ADMIN_H
+
+#include "meta/state.h"
+
+struct controller;
+struct pending_request;
+
+/* Queues an ADMIN message, or refuses it at once. */
+void admin_on_request(struct controller *controller, const struct message *message);
+/* Adds the command's changes to the decision, and stores the reply in `pending_request`. */
+void admin_decide(struct controller *controller, struct decision *decision,
+                  struct pending_request *pending_request);
+void admin_answer(struct controller *controller, const struct pending_request *pending_request);
+/* Answers an ADMIN message that is not queued. `reason` is copied, and may be NULL. */
+void admin_reply_now(struct controller *controller, const struct message *request,
+                     enum status status, const char *reason);
+/* Stores a refusal as the reply to a queued command. The arguments are those of printf. */
+void admin_refuse(struct pending_request *pending_request, enum status status, const char *format,
+                  ...) PRINTF_LIKE(3, 4);
+
+#endif
