@@ -16,8 +16,10 @@
 #define GIB ((uint64_t)1 << 30)
 
 /* The size of a cluster. Sets of nodes and of shards are bitmaps, which these limits size. */
-#define NODES_MAX        144 /* Storage nodes. MySQL NDB Cluster has the same limit. */
-#define REPLICAS_MAX     4   /* Storage nodes in one node group. */
+#define NODES_MAX    144 /* Storage nodes. MySQL NDB Cluster has the same limit. */
+#define REPLICAS_MAX 4   /* The copies of each row that an operator can ask for. */
+/* The storage nodes in one node group. A new member joins before the old one leaves (E1). */
+#define GROUP_NODES_MAX  (REPLICAS_MAX + 1)
 #define NODE_GROUPS_MAX  144
 #define SHARDS_MAX       64 /* Shards in one node group. */
 #define SHARDS_TOTAL_MAX (NODE_GROUPS_MAX * SHARDS_MAX)
@@ -85,7 +87,7 @@
 #define FIBER_STACK_BYTES_MIN     (16 * KIB)
 
 static_assert(SHARDS_MAX <= 64, "a set of shards of a group is a uint64_t");
-static_assert(REPLICAS_MAX <= 8, "a set of replicas of a shard is a byte");
+static_assert(GROUP_NODES_MAX <= 8, "a set of replicas of a shard is a byte");
 static_assert(NODES_MAX <= UINT8_MAX && SQL_NODES_MAX <= UINT8_MAX, "node numbers are bytes");
 static_assert(NODE_GROUPS_MAX <= NODES_MAX, "a group has a node at least");
 static_assert(SHARDS_TOTAL_MAX <= UINT16_MAX, "shard numbers are 16 bits");

@@ -268,6 +268,10 @@ static void cluster_request_dictionary(struct cluster *cluster) {
 }
 
 static void on_registered(struct cluster *cluster, const struct registered *registered) {
+    if (registered->verdict == VERDICT_REMOVED) {
+        effects_stop_as(cluster->out, STOP_REMOVED, "this daemon's host has left the cluster");
+        return;
+    }
     if (registered->nonce != cluster->nonce) return;
     if (registered->status != STATUS_OK) {
         if (registered->status != STATUS_UNAVAILABLE)

@@ -20,6 +20,7 @@ enum exit_status {
     EXIT_STOPPED = 3,  /* One of its state machines has stopped it with EFFECT_STOP. */
     EXIT_UNSYNCED = 4, /* A sync has failed, so recent writes may not be on the disk. */
     EXIT_REFUSED = 7,  /* It must not run with these files, so an operator has to act first. */
+    EXIT_REMOVED = 8,  /* Its host has left the cluster. */
 };
 
 /* Sets the name in all further lines, which is the program's name by default. It copies the string.

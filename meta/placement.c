@@ -328,7 +328,7 @@ static enum status propose_add_in_sync(struct decision *decision, struct configu
         if (shard->replicas[i].node == propose->node) place = &shard->replicas[i];
     if (place != NULL && place->incarnation == propose->node_incarnation) return STATUS_OK;
     if (place == NULL) {
-        if (shard->replica_count == REPLICAS_MAX) return STATUS_FULL;
+        if (shard->replica_count == GROUP_NODES_MAX) return STATUS_FULL;
         place = &shard->replicas[shard->replica_count++];
     }
     *place = (struct configuration_replica){propose->node, propose->node_incarnation};

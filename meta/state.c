@@ -203,7 +203,7 @@ static enum status apply_shard(struct meta_state *state, uint64_t number, struct
     shard->primary_incarnation = reader_u32(reader);
     shard->durability = reader_u8(reader);
     shard->replica_count = reader_u8(reader);
-    if (shard->replica_count > REPLICAS_MAX) return STATUS_CORRUPT;
+    if (shard->replica_count > GROUP_NODES_MAX) return STATUS_CORRUPT;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         shard->replicas[i].node = reader_u16(reader);
         shard->replicas[i].incarnation = reader_u32(reader);

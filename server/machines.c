@@ -19,7 +19,8 @@ bool machines_store_serves(const struct daemon *daemon, uint16_t node) {
     const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
     if (configuration == NULL) return false;
     const struct configuration_node *self = configuration_node_find(configuration, node);
-    if (self == NULL || self->group == 0 || !self->is_live) return false;
+    if (self == NULL || !self->is_live) return false;
+    if (self->group == 0) return configuration_is_spare(configuration, node);
     uint32_t listed = 0;
     for (uint32_t i = 0; i < configuration->shard_count; i++) {
         const struct configuration_shard *shard = &configuration->shards[i];

@@ -27,7 +27,10 @@ static bool stored_is_ready(void *context) {
  * whether or not it has a supervisor. If that fails, the next start discards them. */
 static void stored_rebuild(const struct stored *stored, char **arguments) {
     char program[PATH_MAX] = "";
-    discard_request(stored->daemon.options.data);
+    if (driver_stop_kind(stored->daemon.driver) == STOP_ERASE)
+        discard_request_erasure(stored->daemon.options.data);
+    else
+        discard_request(stored->daemon.options.data);
     (void)sched_setaffinity(0, sizeof stored->processors, stored->processors);
     if (readlink("/proc/self/exe", program, sizeof program - 1) > 0) execv(program, arguments);
     log_error("cannot run %s again. Start this daemon to continue the rebuild.", program);
@@ -54,7 +57,8 @@ int main(int argument_count, char **arguments) {
     machines_open_store(&stored.daemon, options.data, options.name, stored.node);
     peers_add(driver_peers(stored.daemon.driver), NODE_META_FIRST, slice_of_text(options.meta));
     int exit_status = daemon_run(&stored.daemon, stored_is_ready, &stored);
-    if (driver_stop_kind(stored.daemon.driver) == STOP_REBUILD) stored_rebuild(&stored, arguments);
+    enum stop_kind kind = driver_stop_kind(stored.daemon.driver);
+    if (kind == STOP_REBUILD || kind == STOP_ERASE) stored_rebuild(&stored, arguments);
     setting_close(&program);
     return exit_status;
 }

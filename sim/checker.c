@@ -102,6 +102,9 @@ static void count_message(struct checker *checker, const struct message *sent) {
     checker->copy_parts++;
 }
 
+/* Returns whether the stop is part of a change of members, which sim/members.c checks. */
+static bool is_planned(enum stop_kind kind) { return kind == STOP_ERASE || kind == STOP_REMOVED; }
+
 /* Reports a violation if a node stops although its files are its own and intact (CHECKER-3). */
 static void check_stop(struct checker *checker, uint16_t node, const char *reason) {
     uint32_t process = node == NODE_META_FIRST ? 0 : 1u + node - NODE_STORAGE_FIRST;
@@ -194,7 +197,7 @@ void checker_observe(void *context, uint16_t node, const struct message *message
     struct checker *checker = context;
     if (node >= NODE_SQL_FIRST) return;
     for (uint32_t i = 0; i < effects->count; i++)
-        if (effects->list[i].kind == EFFECT_STOP)
+        if (effects->list[i].kind == EFFECT_STOP && !is_planned(effects->list[i].stop_kind))
             check_stop(checker, node, effects->list[i].stop_reason);
     if (node < NODE_STORAGE_FIRST) return;
     if (message != NULL) count_xa_commit(checker, message);

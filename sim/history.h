@@ -70,6 +70,8 @@ enum history_outcome {
     F(HOST, "host")               /* the loss of one host was not tolerated */                     \
     F(PARTITION, "partition")     /* a silent host or link was not worked around */                \
     F(IDENTITY, "identity")       /* wrong files were used, or a number was reused */              \
+    F(COPIES, "copies")           /* a planned change gave up a copy that was needed */            \
+    F(MEMBERS, "members")         /* the groups do not have the wanted members */                  \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */
 

@@ -75,6 +75,8 @@ static const struct {
     [FAULT_KEEP_STALLED] = {"keep-stalled", FOUND_DISK, SCENARIO_DISKS},
     [FAULT_SKIP_PROBES] = {"skip-probes", FOUND_DISK, SCENARIO_DISKS},
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
+    [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_NARROW},
+    [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_NARROW},
 };
 
 struct totals {

@@ -42,7 +42,7 @@ struct node {
     struct arena arena;
     struct effects effects;
     struct sim_disk *disk;
-    bool is_rebuild_due; /* The last step has ended with STOP_REBUILD. */
+    bool is_rebuild_due; /* The last step has ended with STOP_REBUILD or STOP_ERASE. */
 };
 
 struct sim {
@@ -378,7 +378,8 @@ static void node_carry_out(struct sim *sim, struct node *node, const struct mess
     for (uint32_t i = 0; i < node->effects.count; i++) {
         stops |= node->effects.list[i].kind == EFFECT_STOP;
         node->is_rebuild_due |= node->effects.list[i].kind == EFFECT_STOP &&
-                                node->effects.list[i].stop_kind == STOP_REBUILD;
+                                (node->effects.list[i].stop_kind == STOP_REBUILD ||
+                                 node->effects.list[i].stop_kind == STOP_ERASE);
         carry_out(sim, node, &node->effects.list[i]);
     }
     node_arm(sim, node);

@@ -132,6 +132,8 @@ static void agent_on_registered(struct store *store, const struct registered *re
         return;
     case VERDICT_REFUSE: agent_stop(store, STOP_REFUSED, registered->reason); return;
     case VERDICT_RESTART: agent_stop(store, STOP_RESTART, registered->reason); return;
+    case VERDICT_ERASE: agent_stop(store, STOP_ERASE, registered->reason); return; /* AGENT-7 */
+    case VERDICT_REMOVED: agent_stop(store, STOP_REMOVED, registered->reason); return;
     }
 }
 
@@ -156,11 +158,11 @@ static void agent_take_peers(struct store *store) {
     for (uint32_t i = 0; i < configuration->node_count && count < AGENT_PEERS_MAX; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->node == store->common.options.node || node->incarnation == 0) continue;
-        bool is_near =
-            node->role == ROLE_STORAGE && own != NULL && node->group == own->group && node->is_live;
+        bool is_near = own != NULL && own->group != 0 && node->group == own->group && node->is_live;
         if (!is_near) continue;
         const struct agent_peer *known = agent_peer_find(agent, node->node);
-        peers[count] = (struct agent_peer){node->node, node->incarnation, store->common.now_us, 0};
+        peers[count] = (struct agent_peer){
+            .node = node->node, .incarnation = node->incarnation, .heard_us = store->common.now_us};
         if (known != NULL && known->incarnation == node->incarnation) peers[count] = *known;
         count++;
     }
@@ -263,6 +265,7 @@ static void agent_on_beat(struct store *store, const struct message *message, st
     if (peer != NULL && message->header.from_incarnation == peer->incarnation) {
         peer->heard_us = store->common.now_us;
         peer->suspected_us = 0;
+        if (message->beat.memory_bytes != 0) peer->memory_bytes = message->beat.memory_bytes;
     }
     agent_tell_if_ended(store, &message->header, out);
     if (message->beat.answer) return;
@@ -277,9 +280,13 @@ static void agent_beat(struct store *store, struct effects *out) {
     struct agent *agent = &store->agent;
     /* Heartbeats are aligned to the clock, so that the daemons of a host wake up together. */
     agent->beat_us = (store->common.now_us / AGENT_BEAT_US + 1) * AGENT_BEAT_US;
-    const struct beat unasked = {.answer = 1};
-    agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out)->beat =
-        (struct beat){.answer = 1, .log_floors = directory_log_floors(store, out->arena)};
+    const struct beat unasked = {.answer = 1,
+                                 .memory_bytes = store->common.options.memory_bytes,
+                                 .memory_used = store->common.memory.used_bytes};
+    struct beat report = unasked;
+    report.log_floors = directory_log_floors(store, out->arena);
+    report.led_shards = store_led_shards(store, out->arena);
+    agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out)->beat = report;
     for (uint32_t i = 0; i < agent->peer_count; i++) {
         struct agent_peer *peer = &agent->peers[i];
         agent_message(store, MESSAGE_BEAT, peer->node, out)->beat = unasked;

@@ -20,6 +20,8 @@
  *   (AGENT-6) The first reply tells the daemon to record its incarnation (DIRECTORY-1). It then
  *       registers again, and only the second reply lets it serve. A daemon with a stale, damaged or
  *       empty directory may have to wait instead, and asks again after each new configuration.
+ *   (AGENT-7) All shards of a daemon belong to one node group. It drops them by deleting all its
+ *       files and starting again, which it does only when the controller says so (E1).
  */
 #ifndef STORAGE_AGENT_H
 #define STORAGE_AGENT_H
@@ -32,7 +34,7 @@
 
 struct store;
 
-#define AGENT_PEERS_MAX        (REPLICAS_MAX + 1)
+#define AGENT_PEERS_MAX        GROUP_NODES_MAX
 #define AGENT_BEAT_US          100000
 #define AGENT_SUSPECT_US       300000
 #define AGENT_REGISTER_US      1000000
@@ -45,6 +47,7 @@ struct agent_peer {
     /* When this node last reported the peer to the controller as possibly dead. It is 0 if the peer
      * is not suspected. */
     uint64_t suspected_us;
+    uint64_t memory_bytes; /* the peer's memory for rows, or 0 before its first heartbeat */
 };
 
 struct agent {

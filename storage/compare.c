@@ -49,7 +49,7 @@ struct comparison {
     const struct message *request;
     struct arena request_arena;
     uint32_t term, version; /* the configuration for which `backups` was listed */
-    struct compared_backup backups[REPLICAS_MAX];
+    struct compared_backup backups[GROUP_NODES_MAX];
     uint32_t backup_count;
     uint32_t attempt_count;
     uint64_t due_us; /* when the next pass begins */
@@ -265,7 +265,7 @@ static const char *backup_name(const struct shard *shard, const struct compared_
 /* Lists the in-sync backups anew and schedules a pass, after the configuration has changed. */
 static void primary_follow_configuration(struct shard *shard) {
     struct comparison *comparison = shard->comparison;
-    struct compared_backup backups[REPLICAS_MAX];
+    struct compared_backup backups[GROUP_NODES_MAX];
     uint32_t count = 0;
     for (uint32_t i = 0; i < shard->configured.replica_count; i++) {
         const struct configuration_replica *replica = &shard->configured.replicas[i];

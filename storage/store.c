@@ -28,6 +28,7 @@
 #include "storage/txn/backup_read.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
+#include "wire/pack.h"
 
 #define STEP_FREED          2 /* allocations that a step may free for each row of its work budget */
 #define MEMORY_ROWS_PERCENT 90 /* of memory_bytes; writes that need more fail with STATUS_FULL */
@@ -194,8 +195,44 @@ void store_on_peer(struct store *store, const struct peer *peer, struct effects 
     for (uint32_t i = 0; i < store->shard_count; i++) shard_on_peer(store->shards[i], peer, out);
 }
 
+struct slice store_led_shards(const struct store *store, struct arena *arena) {
+    struct buffer led = buffer_of(arena);
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard *shard = store->shards[i];
+        if (!shard_is_primary(shard)) continue;
+        pack_u16(&led, shard->id);
+        pack_u32(&led, shard->term);
+        pack_u32(&led, shard->version);
+        buffer_append_byte(&led, shard->log.synced >= shard->log.confirmed);
+    }
+    return buffer_slice(&led);
+}
+
+static bool store_has_in_sync(const struct store *store, uint16_t node) {
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        if (configuration_replica_find(&store->shards[i]->configured, node) != NULL) return true;
+    return false;
+}
+
+/* Limits the rows to the memory of the smallest peer (ROWS-MEMORY-7). A learner that is too small
+ * already cannot catch up anyway, so it must not stop the writes. */
+static void store_limit_rows(struct store *store) {
+    struct memory *memory = &store->common.memory;
+    uint64_t least_bytes = store->common.options.memory_bytes;
+    memory->peer_bytes_max = 0;
+    for (uint32_t i = 0; i < store->agent.peer_count; i++) {
+        const struct agent_peer *peer = &store->agent.peers[i];
+        if (peer->memory_bytes == 0 || peer->memory_bytes >= least_bytes) continue;
+        if (peer->memory_bytes < memory->used_bytes && !store_has_in_sync(store, peer->node))
+            continue;
+        least_bytes = peer->memory_bytes;
+        memory->peer_bytes_max = least_bytes / 100 * MEMORY_ROWS_PERCENT;
+    }
+}
+
 void store_on_beat(struct store *store, struct effects *out) {
     if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
+    store_limit_rows(store);
     disk_watch_on_beat(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) compare_on_beat(store->shards[i], out);
 }
@@ -561,6 +598,12 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     json_add(shards, NULL, &json.value);
 }
 
+static bool store_is_spare(const struct store *store) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    return configuration != NULL &&
+           configuration_is_spare(configuration, store->common.options.node);
+}
+
 void store_describe(const struct store *store, struct json_builder *json) {
     struct json_builder shards = json_build_array(json->arena);
     for (uint32_t i = 0; i < store->shard_count; i++) shard_describe(store->shards[i], &shards);
@@ -569,6 +612,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_text(json, "state", machine_state_name(&store->agent.machine));
     json_add_text(json, "waits_because", store->agent.wait_reason);
     json_add_number(json, "revision", store->agent.revision);
+    json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
     json_add_number(json, "memory_bytes", store->common.options.memory_bytes);
     if (store->recovery != NULL) {

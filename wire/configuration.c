@@ -58,7 +58,7 @@ static void node_write(struct writer *writer, const struct configuration_node *n
 }
 
 static void shard_write(struct writer *writer, const struct configuration_shard *shard) {
-    CHECK(shard->replica_count <= REPLICAS_MAX);
+    CHECK(shard->replica_count <= GROUP_NODES_MAX);
     writer_u16(writer, shard->shard);
     writer_u16(writer, shard->group);
     writer_u32(writer, shard->term);
@@ -117,7 +117,7 @@ static void shard_read(struct reader *reader, struct configuration_shard *shard)
     shard->primary_incarnation = reader_u32(reader);
     shard->durability = reader_u8(reader);
     shard->replica_count = reader_u8(reader);
-    if (shard->durability > DURABILITY_REPLICATED || shard->replica_count > REPLICAS_MAX) {
+    if (shard->durability > DURABILITY_REPLICATED || shard->replica_count > GROUP_NODES_MAX) {
         reader_fail(reader);
         shard->replica_count = 0;
     }
@@ -224,11 +224,17 @@ const struct configuration_shard *configuration_shard_find(const struct cluster_
 
 const struct configuration_replica *
 configuration_replica_find(const struct configuration_shard *shard, uint16_t node) {
-    CHECK(shard->replica_count <= REPLICAS_MAX);
+    CHECK(shard->replica_count <= GROUP_NODES_MAX);
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         if (shard->replicas[i].node == node) return &shard->replicas[i];
     }
     return NULL;
+}
+
+bool configuration_is_spare(const struct cluster_configuration *configuration, uint16_t node) {
+    const struct configuration_node *found = configuration_node_find(configuration, node);
+    return found != NULL && found->role == ROLE_STORAGE && found->group == 0 &&
+           configuration->shard_count > 0 && configuration->shards[0].term != 0;
 }
 
 bool configuration_has_ended(const struct cluster_configuration *configuration,

@@ -35,8 +35,8 @@ struct configuration_node {
     /* The number that the controller gave to the node's latest registration, or 0 if it has never
      * registered. */
     uint32_t incarnation;
-    /* The group of a storage daemon, counted from 1, or 0 for other roles. The daemons of a group
-     * hold replicas of the same shards. */
+    /* The group of a storage daemon, counted from 1, or 0 for a spare and for other roles. The
+     * daemons of a group hold replicas of the same shards. */
     uint16_t group;
     struct slice name;    /* For example "store1", "sql1" or "meta1". */
     struct slice address; /* The address to which other nodes connect: unix:/path or host:port. */
@@ -56,7 +56,7 @@ struct configuration_shard {
      * whatever the cluster's setting is (R7). */
     uint8_t durability;
     uint8_t replica_count; /* The size of the in-sync set, including the primary. */
-    struct configuration_replica replicas[REPLICAS_MAX];
+    struct configuration_replica replicas[GROUP_NODES_MAX];
 };
 
 struct configuration_map {
@@ -92,6 +92,8 @@ configuration_shard_find(const struct cluster_configuration *configuration, uint
  * node is not in sync. */
 const struct configuration_replica *
 configuration_replica_find(const struct configuration_shard *shard, uint16_t node);
+/* Returns whether a storage node is in no group although the groups have been formed (E1). */
+bool configuration_is_spare(const struct cluster_configuration *configuration, uint16_t node);
 /* Returns whether the controller has declared this incarnation of a SQL daemon dead (X5). */
 bool configuration_has_ended(const struct cluster_configuration *configuration,
                              uint32_t incarnation);

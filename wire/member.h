@@ -49,7 +49,8 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
  * dictionary, and the controller repeats the reply once it has.
  *
  * A storage node follows `verdict`, and `reason` explains that to the operator. The snapshot
- * counter must exceed timestamp_floor, which is 0 unless the placement was rebuilt (R9).
+ * counter must exceed timestamp_floor, which is 0 unless the placement was rebuilt (R9). The
+ * verdicts ERASE and REMOVED also arrive without a request, and REMOVED applies to every role (E1).
  */
 #define REGISTER_FIELDS(F)                                                                         \
     F(u16, node)                                                                                   \
@@ -60,8 +61,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(bytes, host)                                                                                 \
     F(u64, seen_revision)                                                                          \
     F(bytes, stores)                                                                               \
-    F(u64, cluster_id) F(u32, recorded_incarnation) F(u64, recorded_nonce) F(u8, is_damaged)       \
-        F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max)
+    F(u64, cluster_id)                                                                             \
+    F(u32, recorded_incarnation) F(u64, recorded_nonce) F(u8, is_damaged) F(bytes, configuration)  \
+        F(u64, timestamp_max) F(u32, table_id_max)
 #define REGISTERED_FIELDS(F)                                                                       \
     F(u8, status)                                                                                  \
     F(u64, nonce)                                                                                  \
@@ -77,6 +79,8 @@ enum node_verdict {
     VERDICT_REBUILD = 3, /* Set the directory's files aside, and start again without them. */
     VERDICT_REFUSE = 4,  /* Stop until an operator has acted. */
     VERDICT_RESTART = 5, /* Stop, and start again with the same directory. */
+    VERDICT_ERASE = 6,   /* Delete the directory's files, and start again without them. */
+    VERDICT_REMOVED = 7, /* Stop for good, because the node's host has left the cluster. */
 };
 
 /* CONFIGURATION: controller -> every node, after each change. It carries the whole cluster
@@ -88,8 +92,15 @@ enum node_verdict {
  * that has the same `sequence` and `answer` 1. An unsolicited heartbeat has `answer` 1 and
  * `sequence` 0. A storage node answers a SQL daemon that was declared dead with its CONFIGURATION
  * instead (N5). In a storage node's heartbeat to the controller, log_floors has a u16 shard and a
- * u64 position for each in-sync replica. Its log is confirmed and synced up to there (N4b). */
-#define BEAT_FIELDS(F) F(u64, sequence) F(u8, answer) F(bytes, log_floors)
+ * u64 position for each in-sync replica. Its log is confirmed and synced up to there (N4b).
+ *
+ * The unsolicited heartbeats of a storage node say how much memory for rows it has and uses. Those
+ * to the controller also list in led_shards the shards that it serves as the primary. Each entry is
+ * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1). */
+#define BEAT_FIELDS(F)                                                                             \
+    F(u64, sequence)                                                                               \
+    F(u8, answer) F(bytes, log_floors) F(u64, memory_bytes) F(u64, memory_used)                    \
+        F(bytes, led_shards)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */

@@ -150,6 +150,8 @@ enum stop_kind {
     STOP_RESTART, /* It may be started again at once. */
     STOP_REFUSED, /* Another start would end in the same way, so an operator must act first. */
     STOP_REBUILD, /* It starts again with an empty disk, after its files have been set aside. */
+    STOP_ERASE,   /* It starts again with an empty disk, after its files have been deleted. */
+    STOP_REMOVED, /* It is no longer part of the cluster, and stays down. */
 };
 struct effect {
     enum effect_kind kind;

@@ -25,7 +25,7 @@ struct shard_checks {
     uint64_t round, turn;
     /* For each replica in `of.replicas`, the last round of CHECK_LEADER messages that it has
      * confirmed. */
-    uint64_t leader_checked[REPLICAS_MAX];
+    uint64_t leader_checked[GROUP_NODES_MAX];
     /* The value of `round` at the previous periodic run of leader_checks_review. If the backups
      * have not confirmed that round by the next run, it has timed out. */
     uint64_t round_due;

@@ -8,6 +8,8 @@
  *
  * The files are kept because they may be the last copy of some rows if the other replicas fail
  * during the rebuild. They are deleted only if the disk has no room for a second copy.
+ *
+ * A node that has left its group (E1) writes the file `erase` instead, and its files are deleted.
  */
 #include "server/driver/discard.h"
 
@@ -25,6 +27,7 @@
 #include "server/driver/redo_directory.h"
 
 #define REQUEST           "discard"
+#define ERASE_REQUEST     "erase"
 #define FOLDER            "discarded"
 #define CHECKPOINT_PREFIX "checkpoint-"
 #define REQUEST_TEXT                                                                               \
@@ -57,6 +60,18 @@ void discard_request(const char *directory) {
     folder_remove(folder);
     enum status status = file_write(request, SLICE_LITERAL(REQUEST_TEXT));
     if (status != STATUS_OK) die("cannot write %s: %s", request, file_status_text(status));
+}
+
+void discard_request_erasure(const char *directory) {
+    char folder[PATH_MAX], request[PATH_MAX];
+    path_of(directory, FOLDER, folder);
+    path_of(directory, ERASE_REQUEST, request);
+    folder_remove(folder);
+    /* The file is empty, so that it can be created on a full disk. */
+    int fd = open(request, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0) die_errno("cannot create %s", request);
+    close(fd);
+    directory_sync(directory);
 }
 
 /* The shape is fixed by scandir(3). */
@@ -103,8 +118,28 @@ static bool disk_has_room(const char *folder) {
     return (uint64_t)disk.f_bavail * disk.f_frsize / 2 >= folder_bytes(folder) + folder_bytes(redo);
 }
 
+static void erase_if_requested(const char *directory) {
+    char path[PATH_MAX], request[PATH_MAX];
+    struct dirent **entries;
+    path_of(directory, ERASE_REQUEST, request);
+    if (!file_exists(request)) return;
+    int count = scandir(directory, &entries, is_data, alphasort);
+    if (count < 0) die_errno("cannot list %s", directory);
+    for (int i = 0; i < count; i++) {
+        path_of(directory, entries[i]->d_name, path);
+        folder_remove(path);
+        free(entries[i]);
+    }
+    free(entries);
+    directory_sync(directory);
+    if (unlink(request) != 0) die_errno("cannot remove %s", request);
+    directory_sync(directory);
+    log_info("deleted the rows of the group that this daemon has left");
+}
+
 void discard_if_requested(const char *directory) {
     char folder[PATH_MAX], request[PATH_MAX];
+    erase_if_requested(directory);
     path_of(directory, FOLDER, folder);
     path_of(directory, REQUEST, request);
     if (!file_exists(request)) return;

@@ -255,16 +255,31 @@ static void daemon_bind(const struct daemon *daemon) {
                     options->processors);
 }
 
+/* Logs why a state machine has stopped the daemon, and returns the exit status. */
+static int daemon_stop(const struct daemon *daemon, const char *reason) {
+    char path[4096];
+    switch (driver_stop_kind(daemon->driver)) {
+    case STOP_RESTART: log_print(LOG_LEVEL_FATAL, "%s", reason); return EXIT_STOPPED;
+    case STOP_REFUSED: log_print(LOG_LEVEL_FATAL, "%s", reason); return EXIT_REFUSED;
+    case STOP_REBUILD: log_warning("%s", reason); return EXIT_STOPPED;
+    case STOP_ERASE: log_info("%s", reason); return EXIT_STOPPED;
+    case STOP_REMOVED:
+        log_info("%s", reason);
+        daemon_path(daemon, REMOVED_FILE, path);
+        if (file_write(path, SLICE_LITERAL(REMOVED_TEXT)) != STATUS_OK)
+            log_warning("cannot write %s", path);
+        return EXIT_REMOVED;
+    }
+    UNREACHABLE();
+}
+
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
     daemon_bind(daemon);
     while (!loop_is_asked_to_stop(daemon->loop)) {
         driver_turn(daemon->driver, UINT64_MAX);
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
-        if (reason == NULL) continue;
-        enum stop_kind kind = driver_stop_kind(daemon->driver);
-        log_print(kind == STOP_REBUILD ? LOG_LEVEL_WARNING : LOG_LEVEL_FATAL, "%s", reason);
-        return kind == STOP_REFUSED ? EXIT_REFUSED : EXIT_STOPPED;
+        if (reason != NULL) return daemon_stop(daemon, reason);
     }
     log_info("exiting, as requested by a signal");
     /* Nothing has to be flushed, because every acknowledged commit is in the redo log (DAEMON-2).

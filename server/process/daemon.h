@@ -15,6 +15,11 @@
  * confirmed. */
 #define RECOVER_FILE "recover"
 
+/* This file in a node's directory says that its host has left the cluster. The commands of the tool
+ * then ignore the node. */
+#define REMOVED_FILE "removed"
+#define REMOVED_TEXT "`tessera leave` has removed this node from its cluster.\n"
+
 #define DAEMON_DURABILITY_HELP                                                                     \
     "sync (default): acknowledge a commit after fdatasync on every in-sync replica. replicated: "  \
     "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \

@@ -12,7 +12,8 @@
  *   (SUPERVISOR-4) A daemon that keeps exiting soon after its start is restarted with exponential
  *       backoff.
  *   (SUPERVISOR-5) A daemon that exits after a failed fsync is not restarted, because an operator
- *       must check the disk first (D3). Nor is one whose directory was refused (N4).
+ *       must check the disk first (D3). Nor is one whose directory was refused (N4), or whose
+ *       host has left the cluster (E1).
  */
 #include "server/tool/supervisor.h"
 
@@ -108,6 +109,10 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
         supervisor_tell(supervisor, LOG_LEVEL_FATAL,
                         "cannot run with its directory and is not restarted. Its log says why, and "
                         "what to do.");
+        return SUPERVISOR_GIVES_UP;
+    }
+    if (exit_status == EXIT_REMOVED) {
+        supervisor_tell(supervisor, LOG_LEVEL_INFO, "has left the cluster and is not restarted.");
         return SUPERVISOR_GIVES_UP;
     }
     if (exit_status == EXIT_UNSYNCED) {

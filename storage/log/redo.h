@@ -51,7 +51,7 @@ static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
  * applied. */
 #define REDO_QUIET_US    10000
 #define REDO_SHARDS_MAX  (SHARDS_MAX + 1) /* includes shard 0, the store itself */
-#define REDO_READERS_MAX (SHARDS_MAX * (REPLICAS_MAX - 1))
+#define REDO_READERS_MAX (SHARDS_MAX * (GROUP_NODES_MAX - 1))
 #define REDO_HELD_BYTES  (4 * GIB) /* most log that is retained for a lagging reader */
 #define REDO_READ_BYTES  MIB       /* usual size of a reader's disk read */
 

@@ -190,15 +190,27 @@ static bool node_has_ended(const struct cluster_configuration *configuration,
     return node->incarnation > peer->incarnation || !node->is_live;
 }
 
+/* Returns whether the configuration has the node outside the shard's group (E1). */
+static bool node_is_outsider(const struct shard *shard, uint16_t number) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    const struct configuration_node *node =
+        configuration == NULL ? NULL : configuration_node_find(configuration, number);
+    return node != NULL && node->group != shard->configured.group;
+}
+
 void replica_on_nodes(struct shard *shard, const struct cluster_configuration *configuration,
                       struct effects *out) {
     struct replication *replication = shard->replication;
     CHECK(shard_leads(shard));
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         struct replica_peer *peer = &replication->peers[i];
-        if (replica_may_leave(peer) && node_has_ended(configuration, peer))
+        bool is_outsider = node_is_outsider(shard, peer->node);
+        if (replica_may_leave(peer) && (is_outsider || node_has_ended(configuration, peer)))
             replica_leave(shard, peer, out);
+        else if (is_outsider && peer->machine.state != REPLICA_GONE)
+            replica_lose(shard, peer);
     }
+    replica_forget_gone(shard);
 }
 
 /* ---- joining ---- */
@@ -258,6 +270,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     uint16_t node = message->header.from_node;
     uint32_t incarnation = message->header.from_incarnation;
     if (!shard_is_primary(shard) || !shard_log_is_history(join->term_history)) return;
+    if (node_is_outsider(shard, node)) return; /* a new member repeats the JOIN */
     replica_leave_older(shard, node, incarnation, out);
     replica_forget_gone(shard);
     if (!replica_disk_can_learn(shard, node, incarnation)) return; /* it repeats the JOIN (R10) */

@@ -35,8 +35,8 @@
 #include "storage/state/state.h"
 #include "wire/step.h"
 
-#define REPLICA_PEERS_MAX      (2 * REPLICAS_MAX) /* an old and a new incarnation of each node */
-#define REPLICA_APPEND_BYTES   ((size_t)1 << 20)  /* approximate size limit of one APPEND */
+#define REPLICA_PEERS_MAX      (2 * GROUP_NODES_MAX) /* an old and a new incarnation of each node */
+#define REPLICA_APPEND_BYTES   ((size_t)1 << 20)     /* approximate size limit of one APPEND */
 #define REPLICA_FLIGHT_RECORDS 32768 /* limit of unconfirmed records sent to a required peer */
 /* an idle primary announces a new confirmed position after this delay */
 #define REPLICA_TELL_US   5000

@@ -146,6 +146,7 @@ bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum mem
  * the others. A sixty-fourth of the region is always allowed, so that small transactions can fill
  * the holes that deletes left. */
 bool memory_has_share(const struct memory *memory) {
+    if (memory->peer_bytes_max != 0 && memory->used_bytes > memory->peer_bytes_max) return false;
     uint32_t free_count = memory->page_free_count + memory->page_empty_count;
     uint32_t kept_count = 2 * memory->kept_page_count[MEMORY_SHRINK];
     uint64_t left_bytes = 0, least_bytes = (uint64_t)memory->page_count * (MEMORY_PAGE_BYTES / 64);

@@ -27,7 +27,7 @@ struct group_disk {
 
 struct group_disks {
     struct group_disk own;
-    struct group_disk others[REPLICAS_MAX]; /* only the disks that are full or slow */
+    struct group_disk others[GROUP_NODES_MAX]; /* only the disks that are full or slow */
     uint32_t other_count;
     bool is_any_full; /* some level is above DISK_AMPLE */
     bool is_own_low;  /* long transactions must not run ahead of the disk (PARTICIPANT-COMMIT-5) */
