@@ -1,4 +1,5 @@
 io_sources = files(
+    'certificate.c',
     'cgroup.c',
     'channel.c',
     'config_store.c',
@@ -7,6 +8,7 @@ io_sources = files(
     'entropy.c',
     'file.c',
     'http.c',
+    'key_pair.c',
     'liveness.c',
     'log.c',
     'log_file.c',

@@ -1,29 +1,25 @@
-/* tls.c: runs OpenSSL on memory buffers, and generates a certificate if there is none.
+/* tls.c: runs OpenSSL on memory buffers.
  *
  *     recv -> tls_feed -> [ in BIO | SSL | out BIO ] -> tls_unsent -> send
  *                             tls_read  tls_write
  *
- * The files have the same names as in MySQL, and a client can verify the server with ca.pem. The
- * keys are P-256, which takes only a millisecond to generate and so does not delay the start.
- *
- *   (TLS-1) All SQL daemons of a machine share the files. One generates them under a file lock
- *       while the others wait. It writes server-cert.pem last, so that file's presence implies that
- *       of the others.
+ * Sessions are never resumed, so every connection shows its certificate.
  */
 #include "io/tls.h"
 
 #include <limits.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
-#include <openssl/evp.h>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "io/entropy.h"
 #include "io/file.h"
+#include "io/key_pair.h"
+
+/* The longest chain of certificates that the other end of a link may send. */
+enum { CHAIN_BYTES_MAX = 8192 };
 
 void tls_begin(void) {
     if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) != 1)
@@ -37,142 +33,27 @@ struct tls_context {
 struct tls {
     SSL *ssl;
     BIO *in, *out; /* The memory buffers for received bytes and bytes to send. `ssl` owns both. */
+    /* The handshake has finished. OpenSSL's own flag is clear again during a key update. */
+    bool is_established;
 };
 
-enum { CERTIFICATE_DAYS = 3650, LOCK_TIMEOUT_MS = 10000 };
-
-struct identity {
-    EVP_PKEY *key;
-    X509 *certificate;
-};
-
-static void identity_free(struct identity *identity) {
-    EVP_PKEY_free(identity->key);
-    X509_free(identity->certificate);
-    *identity = (struct identity){0};
-}
-
-static void certificate_add(X509 *certificate, X509 *issuer, int kind, const char *value) {
-    X509V3_CTX context;
-    X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
-    X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, &context, kind, value);
-    if (extension != NULL) X509_add_ext(certificate, extension, -1);
-    X509_EXTENSION_free(extension);
-}
-
-static void certificate_name(X509 *certificate, const char *name) {
-    X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
-                               (const unsigned char *)name, -1, -1, 0);
-}
-
-/* Generates a key and a certificate that `issuer` signs. If `issuer` is NULL, the result is a
- * self-signed certificate authority. */
-static enum status identity_make(const char *name, const struct identity *issuer,
-                                 struct identity *identity_out) {
-    struct identity made = {EVP_EC_gen("P-256"), X509_new()};
-    if (made.key == NULL || made.certificate == NULL) goto fail;
-    X509_set_version(made.certificate, X509_VERSION_3);
-    uint64_t serial = entropy_u64() >> 1;
-    ASN1_INTEGER_set_uint64(X509_get_serialNumber(made.certificate), serial);
-    X509_gmtime_adj(X509_getm_notBefore(made.certificate), -24L * 3600);
-    X509_gmtime_adj(X509_getm_notAfter(made.certificate), CERTIFICATE_DAYS * 24L * 3600);
-    X509_set_pubkey(made.certificate, made.key);
-    certificate_name(made.certificate, name);
-    const struct identity *signer = issuer == NULL ? &made : issuer;
-    X509_set_issuer_name(made.certificate, X509_get_subject_name(signer->certificate));
-    certificate_add(made.certificate, signer->certificate, NID_basic_constraints,
-                    issuer == NULL ? "critical,CA:TRUE" : "critical,CA:FALSE");
-    certificate_add(made.certificate, signer->certificate, NID_subject_key_identifier, "hash");
-    if (issuer != NULL)
-        certificate_add(made.certificate, signer->certificate, NID_subject_alt_name,
-                        "DNS:localhost,IP:127.0.0.1,IP:::1");
-    if (X509_sign(made.certificate, signer->key, EVP_sha256()) == 0) goto fail;
-    *identity_out = made;
-    return STATUS_OK;
-fail:
-    identity_free(&made);
-    return STATUS_INVALID;
-}
-
-enum pem_part { PEM_CERTIFICATE, PEM_KEY };
-
-static enum status identity_write(const struct identity *identity, enum pem_part part,
-                                  const char *directory, const char *name) {
-    char path[PATH_MAX];
-    if ((size_t)snprintf(path, sizeof path, "%s/%s", directory, name) >= sizeof path)
-        return STATUS_INVALID;
-    BIO *bio = BIO_new(BIO_s_mem());
-    if (bio == NULL) die_no_memory("a certificate");
-    int written = part == PEM_KEY
-                      ? PEM_write_bio_PrivateKey(bio, identity->key, NULL, NULL, 0, NULL, NULL)
-                      : PEM_write_bio_X509(bio, identity->certificate);
-    char *text;
-    long size = BIO_get_mem_data(bio, &text);
-    enum status status =
-        written == 1 ? file_write(path, slice_of(text, (size_t)size)) : STATUS_INVALID;
-    BIO_free(bio);
-    return status;
-}
-
-/* Generates a certificate authority and a server certificate. The authority's key is also written,
- * so that an operator can sign further certificates. */
-static enum status certificates_make(const char *directory) {
-    struct identity authority = {0}, server = {0};
-    enum status status = identity_make("Tessera generated CA", NULL, &authority);
-    if (status != STATUS_OK) goto fail;
-    status = identity_make("Tessera generated server certificate", &authority, &server);
-    if (status != STATUS_OK) goto fail;
-    status = identity_write(&authority, PEM_CERTIFICATE, directory, "ca.pem");
-    if (status != STATUS_OK) goto fail;
-    status = identity_write(&authority, PEM_KEY, directory, "ca-key.pem");
-    if (status != STATUS_OK) goto fail;
-    status = identity_write(&server, PEM_KEY, directory, "server-key.pem");
-    if (status != STATUS_OK) goto fail;
-    status = identity_write(&server, PEM_CERTIFICATE, directory, "server-cert.pem");
-fail:
-    identity_free(&authority);
-    identity_free(&server);
-    return status;
-}
-
-/* Generates the certificates under a file lock, unless another process has done so meanwhile
- * (TLS-1). */
-static enum status certificates_make_once(const char *directory, const char *certificate) {
-    char path[PATH_MAX];
-    int lock_fd;
-    if ((size_t)snprintf(path, sizeof path, "%s.lock", certificate) >= sizeof path)
-        return STATUS_INVALID;
-    enum status status = file_lock_wait(path, LOCK_TIMEOUT_MS, &lock_fd);
-    if (status != STATUS_OK) return status;
-    if (!file_exists(certificate)) status = certificates_make(directory);
-    file_unlock(lock_fd);
-    return status;
-}
-
-enum status tls_context_open(const char *directory, struct tls_context **context_out) {
-    char certificate[PATH_MAX], key[PATH_MAX];
-    if ((size_t)snprintf(certificate, sizeof certificate, "%s/server-cert.pem", directory) >=
-            sizeof certificate ||
-        (size_t)snprintf(key, sizeof key, "%s/server-key.pem", directory) >= sizeof key)
-        return STATUS_INVALID;
-    if (!file_exists(certificate)) {
-        enum status status = certificates_make_once(directory, certificate);
-        if (status != STATUS_OK) return status;
-    }
-    SSL_CTX *ssl = SSL_CTX_new(TLS_server_method());
-    if (ssl == NULL)
+static SSL_CTX *ssl_context_make(const SSL_METHOD *method, int version_min) {
+    SSL_CTX *ssl = SSL_CTX_new(method);
+    if (ssl == NULL || SSL_CTX_set_min_proto_version(ssl, version_min) != 1)
         die("cannot create a TLS context. Check OpenSSL's installation and openssl.cnf.");
-    SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
-    SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(ssl, 0);
     SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET);
-    if (SSL_CTX_use_certificate_chain_file(ssl, certificate) != 1 ||
-        SSL_CTX_use_PrivateKey_file(ssl, key, SSL_FILETYPE_PEM) != 1 ||
-        SSL_CTX_check_private_key(ssl) != 1) {
+    return ssl;
+}
+
+/* Wraps a context that has been set up with the result `status`, or frees it after a failure. */
+static enum status tls_context_finish(SSL_CTX *ssl, enum status status,
+                                      struct tls_context **context_out) {
+    ERR_clear_error();
+    if (status != STATUS_OK) {
         SSL_CTX_free(ssl);
-        ERR_clear_error();
-        return STATUS_INVALID;
+        return status;
     }
     struct tls_context *context = malloc(sizeof *context);
     if (context == NULL) die_no_memory("TLS");
@@ -181,12 +62,80 @@ enum status tls_context_open(const char *directory, struct tls_context **context
     return STATUS_OK;
 }
 
+enum status tls_context_open(const char *directory, const char *host_directory,
+                             struct tls_context **context_out) {
+    char certificate[PATH_MAX], key[PATH_MAX], no_password[] = "";
+    if ((size_t)snprintf(certificate, sizeof certificate, "%s/server-cert.pem", directory) >=
+            sizeof certificate ||
+        (size_t)snprintf(key, sizeof key, "%s/server-key.pem", directory) >= sizeof key)
+        return STATUS_INVALID;
+    enum status status = certificate_provide_for_clients(directory, host_directory);
+    /* An old certificate is better than none, for example when the disk is full. */
+    if (status != STATUS_OK && !file_exists(certificate))
+        return status == STATUS_CORRUPT ? STATUS_INVALID : status;
+    SSL_CTX *ssl = ssl_context_make(TLS_server_method(), TLS1_2_VERSION);
+    SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
+    /* OpenSSL would otherwise prompt on the terminal for the password of an encrypted key. */
+    SSL_CTX_set_default_passwd_cb_userdata(ssl, no_password);
+    bool is_pair = SSL_CTX_use_certificate_chain_file(ssl, certificate) == 1 &&
+                   SSL_CTX_use_PrivateKey_file(ssl, key, SSL_FILETYPE_PEM) == 1 &&
+                   SSL_CTX_check_private_key(ssl) == 1;
+    SSL_CTX_set_default_passwd_cb_userdata(ssl, NULL);
+    return tls_context_finish(ssl, is_pair ? STATUS_OK : STATUS_INVALID, context_out);
+}
+
+/* Lets the handshake continue whatever the peer's certificate is. tls_peer_of reports the result of
+ * the verification, so that the caller can log the reason for a refusal. */
+static int tls_defer_verdict(int is_valid, X509_STORE_CTX *store) {
+    (void)is_valid;
+    (void)store;
+    return 1;
+}
+
+static SSL_CTX *ssl_context_for_links(void) {
+    SSL_CTX *ssl = ssl_context_make(TLS_method(), TLS1_3_VERSION);
+    SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, tls_defer_verdict);
+    SSL_CTX_set_max_cert_list(ssl, CHAIN_BYTES_MAX);
+    /* AES-128 is the fastest of the three on processors with AES instructions. */
+    (void)SSL_CTX_set_ciphersuites(
+        ssl, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+    return ssl;
+}
+
+enum status tls_context_open_for_links(const char *directory, struct tls_context **context_out) {
+    const struct key_pair_subject nameless = {.name = "Tessera", .lifetime_s = KEY_PAIR_DAY_S};
+    struct key_pair own = {0}, authority = {0};
+    SSL_CTX *ssl = ssl_context_for_links();
+    enum status status = directory == NULL ? key_pair_certify(&own, &nameless, NULL)
+                                           : key_pair_load(&own, directory, CERTIFICATE_HOST_FILE,
+                                                           CERTIFICATE_HOST_KEY_FILE);
+    if (status == STATUS_OK && directory != NULL)
+        status =
+            key_pair_read(&authority, KEY_PAIR_CERTIFICATE, directory, CERTIFICATE_AUTHORITY_FILE);
+    if (status == STATUS_OK && (SSL_CTX_use_certificate(ssl, own.certificate) != 1 ||
+                                SSL_CTX_use_PrivateKey(ssl, own.key) != 1))
+        status = STATUS_CORRUPT;
+    /* OpenSSL also sends the CA's certificate from this store, which a guest needs. */
+    if (status == STATUS_OK && directory != NULL &&
+        X509_STORE_add_cert(SSL_CTX_get_cert_store(ssl), authority.certificate) != 1)
+        status = STATUS_CORRUPT;
+    key_pair_free(&own);
+    key_pair_free(&authority);
+    return tls_context_finish(ssl, status, context_out);
+}
+
+struct tls_context *tls_context_open_for_guest(void) {
+    struct tls_context *context = NULL;
+    (void)tls_context_finish(ssl_context_for_links(), STATUS_OK, &context);
+    return context;
+}
+
 void tls_context_close(struct tls_context *context) {
     SSL_CTX_free(context->ssl);
     free(context);
 }
 
-struct tls *tls_open(struct tls_context *context) {
+static struct tls *tls_make(struct tls_context *context) {
     struct tls *tls = calloc(1, sizeof *tls);
     if (tls == NULL) die_no_memory("TLS");
     tls->ssl = SSL_new(context->ssl);
@@ -194,7 +143,21 @@ struct tls *tls_open(struct tls_context *context) {
     tls->out = BIO_new(BIO_s_mem());
     if (tls->ssl == NULL || tls->in == NULL || tls->out == NULL) die_no_memory("TLS");
     SSL_set_bio(tls->ssl, tls->in, tls->out);
+    return tls;
+}
+
+struct tls *tls_open(struct tls_context *context) {
+    struct tls *tls = tls_make(context);
     SSL_set_accept_state(tls->ssl);
+    return tls;
+}
+
+struct tls *tls_connect(struct tls_context *context) {
+    struct tls *tls = tls_make(context);
+    SSL_set_connect_state(tls->ssl);
+    /* This writes the ClientHello. A failure would show in the first tls_feed. */
+    (void)SSL_do_handshake(tls->ssl);
+    ERR_clear_error();
     return tls;
 }
 
@@ -222,13 +185,14 @@ enum status tls_feed(struct tls *tls, struct slice received) {
     if (received.size > 0 &&
         BIO_write(tls->in, received.data, (int)received.size) != (int)received.size)
         die_no_memory("TLS");
-    if (SSL_is_init_finished(tls->ssl)) return STATUS_OK;
+    if (tls->is_established) return STATUS_OK;
     enum status status = tls_outcome(tls, SSL_do_handshake(tls->ssl));
+    tls->is_established = status == STATUS_OK;
     return status == STATUS_BUSY ? STATUS_OK : status == STATUS_END ? STATUS_CORRUPT : status;
 }
 
 enum status tls_read(struct tls *tls, void *memory, size_t size, size_t *size_out) {
-    if (!SSL_is_init_finished(tls->ssl)) return STATUS_BUSY;
+    if (!tls->is_established) return STATUS_BUSY;
     int got = SSL_read(tls->ssl, memory, (int)MIN(size, (size_t)INT_MAX));
     if (got <= 0) return tls_outcome(tls, got);
     *size_out = (size_t)got;
@@ -248,6 +212,10 @@ void tls_write(struct tls *tls, struct slice bytes) {
     }
 }
 
+void tls_update_key(struct tls *tls) {
+    if (SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) != 1) ERR_clear_error();
+}
+
 struct slice tls_unsent(struct tls *tls) {
     char *data;
     long size = BIO_get_mem_data(tls->out, &data);
@@ -263,6 +231,47 @@ void tls_sent(struct tls *tls, size_t size) {
     }
 }
 
-bool tls_is_established(const struct tls *tls) { return SSL_is_init_finished(tls->ssl); }
+struct tls_peer tls_peer_of(const struct tls *tls) {
+    const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    const EVP_PKEY *key = certificate == NULL ? NULL : X509_get0_pubkey(certificate);
+    if (key == NULL) return (struct tls_peer){.trust = TLS_TRUST_ANONYMOUS};
+    struct tls_peer peer = {.trust = TLS_TRUST_FOREIGN, .key = key_pair_fingerprint(key)};
+    long result = SSL_get_verify_result(tls->ssl);
+    if (result == X509_V_OK) peer.trust = TLS_TRUST_SIGNED;
+    if (result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID)
+        peer.trust = TLS_TRUST_EXPIRED;
+    return peer;
+}
+
+bool tls_peer_is_signed_by(const struct tls *tls, const struct fingerprint *authority) {
+    X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    const STACK_OF(X509) *chain = SSL_get_peer_cert_chain(tls->ssl);
+    /* The certificate for MySQL clients has the same issuer, but is not for TLS clients. */
+    if (certificate == NULL || (X509_get_extended_key_usage(certificate) & XKU_SSL_CLIENT) == 0 ||
+        (X509_get_extension_flags(certificate) & EXFLAG_XKUSAGE) == 0)
+        return false;
+    bool is_signed = false;
+    for (int i = 0; i < sk_X509_num(chain) && !is_signed; i++) {
+        EVP_PKEY *key = X509_get0_pubkey(sk_X509_value(chain, i));
+        if (key == NULL) continue;
+        const struct fingerprint found = key_pair_fingerprint(key);
+        is_signed = fingerprint_equal(&found, authority) && X509_verify(certificate, key) == 1;
+    }
+    ERR_clear_error();
+    return is_signed;
+}
+
+void tls_binding(const struct tls *tls, uint8_t binding_out[TLS_BINDING_BYTES]) {
+    static const char label[] = "EXPORTER-Channel-Binding";
+    CHECK(tls->is_established);
+    if (SSL_export_keying_material(tls->ssl, binding_out, TLS_BINDING_BYTES, label,
+                                   sizeof label - 1, NULL, 0, 0) == 1)
+        return;
+    /* The session is broken, so return a value that the other end cannot have. */
+    ERR_clear_error();
+    entropy_fill(binding_out, TLS_BINDING_BYTES);
+}
+
+bool tls_is_established(const struct tls *tls) { return tls->is_established; }
 const char *tls_version(const struct tls *tls) { return SSL_get_version(tls->ssl); }
 const char *tls_cipher(const struct tls *tls) { return SSL_get_cipher_name(tls->ssl); }

@@ -1,4 +1,4 @@
-/* io/tls.h: the server side of TLS 1.2 and 1.3, on memory buffers.
+/* io/tls.h: TLS on memory buffers, for MySQL clients and for the links between daemons.
  *
  * OpenSSL never sees a socket. The caller feeds in received bytes and takes out the bytes to send.
  * So an encrypted connection needs no more system calls than a plain one.
@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/status.h"
+#include "io/certificate.h"
 
 struct tls_context;
 struct tls;
@@ -16,15 +17,26 @@ struct tls;
  * returns. Call it before any other use of OpenSSL. */
 void tls_begin(void);
 
-/* Loads server-cert.pem and server-key.pem from `directory`. If the certificate is missing, it
- * generates a private certificate authority (ca.pem) and a P-256 certificate that is valid for 10
- * years. Returns STATUS_INVALID if the files are not a matching pair, and STATUS_FULL or
- * STATUS_DENIED if they cannot be written. Returns STATUS_BUSY if another process takes too long to
- * generate them. */
-MUST_USE enum status tls_context_open(const char *directory, struct tls_context **context_out);
+/* Opens a server's context for TLS 1.2 and 1.3, with server-cert.pem and server-key.pem from
+ * `directory`. It first calls certificate_provide_for_clients with both directories. Returns
+ * STATUS_INVALID if the files are not a matching pair, and STATUS_FULL or STATUS_DENIED if they
+ * cannot be written. Returns STATUS_BUSY if another process takes too long to generate them. */
+MUST_USE enum status tls_context_open(const char *directory, const char *host_directory,
+                                      struct tls_context **context_out);
+/* Opens a context for both ends of TLS 1.3 links, with the host's certificate from `directory`
+ * (io/certificate.h). If that is NULL, it generates a self-signed certificate. The handshake accepts
+ * any peer, so the caller must authenticate it with tls_peer_of or tls_binding. Returns the statuses
+ * of io/certificate.h. */
+MUST_USE enum status tls_context_open_for_links(const char *directory,
+                                                struct tls_context **context_out);
+/* Works like tls_context_open_for_links, for a client that shows no certificate. */
+struct tls_context *tls_context_open_for_guest(void);
+/* The sessions of the context stay usable. */
 void tls_context_close(struct tls_context *context);
 
+/* These start a session as the server and as the client. A client has bytes to send at once. */
 struct tls *tls_open(struct tls_context *context);
+struct tls *tls_connect(struct tls_context *context);
 void tls_close(struct tls *tls);
 /* Takes bytes from the peer, and advances the handshake. After STATUS_CORRUPT the handshake has
  * failed, and the caller should send the pending output and close the connection. */
@@ -34,6 +46,8 @@ MUST_USE enum status tls_feed(struct tls *tls, struct slice received);
 MUST_USE enum status tls_read(struct tls *tls, void *memory, size_t size, size_t *size_out);
 /* Encrypts all of `bytes` into the output buffer. The handshake must be complete. */
 void tls_write(struct tls *tls, struct slice bytes);
+/* Makes the next tls_write change to a new key (RFC 8446, 4.6.3). It needs TLS 1.3. */
+void tls_update_key(struct tls *tls);
 /* Returns the bytes to send on the socket, which are valid until the next call on `tls`. tls_sent
  * removes them. */
 struct slice tls_unsent(struct tls *tls);
@@ -43,5 +57,24 @@ bool tls_is_established(const struct tls *tls);
  */
 const char *tls_version(const struct tls *tls);
 const char *tls_cipher(const struct tls *tls);
+
+/* The remaining functions need an established session. */
+enum tls_trust {
+    TLS_TRUST_ANONYMOUS, /* The peer has shown no certificate. */
+    TLS_TRUST_FOREIGN,   /* The context's CA has not signed it. */
+    TLS_TRUST_EXPIRED,   /* It is not valid at this host's time, whatever its issuer is. */
+    TLS_TRUST_SIGNED,
+};
+struct tls_peer {
+    enum tls_trust trust;
+    struct fingerprint key; /* The peer has proved that it holds this key. */
+};
+struct tls_peer tls_peer_of(const struct tls *tls);
+/* Returns whether the server has a host's certificate from the CA with this fingerprint. */
+bool tls_peer_is_signed_by(const struct tls *tls, const struct fingerprint *authority);
+
+#define TLS_BINDING_BYTES 32
+/* Returns the channel binding of RFC 9266, which only the two ends of this session share. */
+void tls_binding(const struct tls *tls, uint8_t binding_out[TLS_BINDING_BYTES]);
 
 #endif

@@ -1,5 +1,6 @@
 # The file test_<name>.c tests io/<name>.c.
 io_tests = [
+    'certificate',
     'cgroup',
     'channel',
     'config_store',

@@ -21,7 +21,7 @@ static void world_open(struct world *world, int version) {
     char path[96];
     snprintf(world->directory, sizeof world->directory, "/tmp/tessera-tls-XXXXXX");
     cr_assert_not_null(mkdtemp(world->directory));
-    cr_assert_eq(tls_context_open(world->directory, &world->context), STATUS_OK);
+    cr_assert_eq(tls_context_open(world->directory, NULL, &world->context), STATUS_OK);
     world->server = tls_open(world->context);
     world->client_context = SSL_CTX_new(TLS_client_method());
     snprintf(path, sizeof path, "%s/ca.pem", world->directory);
@@ -114,7 +114,7 @@ Test(tls, certificates_are_made_once) {
     world_open(&world, TLS1_3_VERSION);
     snprintf(path, sizeof path, "%s/server-cert.pem", world.directory);
     cr_assert_eq(file_read(path, 65536, &first), STATUS_OK);
-    cr_assert_eq(tls_context_open(world.directory, &again), STATUS_OK);
+    cr_assert_eq(tls_context_open(world.directory, NULL, &again), STATUS_OK);
     cr_assert_eq(file_read(path, 65536, &second), STATUS_OK);
     cr_assert(slice_equal(first, second));
     free((void *)(uintptr_t)first.data);
@@ -133,7 +133,7 @@ static pid_t opener_start(const char *directory, const int gate[2]) {
     char byte;
     close(gate[1]);
     (void)!read(gate[0], &byte, 1);
-    _exit((int)tls_context_open(directory, &context));
+    _exit((int)tls_context_open(directory, NULL, &context));
 }
 
 Test(tls, processes_that_start_together_get_one_certificate) {
