@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "meta/controller_private.h"
+#include "meta/hosts.h"
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
 
@@ -65,12 +66,14 @@ static void describe_decide(struct controller *controller,
 
 void admin_decide(struct controller *controller, struct decision *decision,
                   struct pending_request *pending_request) {
-    (void)decision;
     pending_request->status = STATUS_OK;
     pending_request->reason = NULL;
     pending_request->payload = SLICE_EMPTY;
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
+    case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
+    case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;
+    case ADMIN_JOIN: hosts_decide_join(controller, decision, pending_request); return;
     }
     admin_refuse(pending_request, STATUS_UNSUPPORTED,
                  "the controller does not know this command. Use the tool of its release.");

@@ -153,6 +153,33 @@ void decision_put_map(struct decision *decision, uint32_t number) {
     decision->is_placement_changed = true;
 }
 
+void decision_put_host(struct decision *decision, const struct host_record *host) {
+    struct placement *proposed = &decision->proposed;
+    CHECK(host->number >= 1 && host->number <= MIN(proposed->host_count + 1, (uint32_t)HOSTS_MAX));
+    /* Hosts rarely change, so a decision shares the state's array until one does. */
+    if (proposed->hosts == decision->state->placement.hosts) {
+        proposed->hosts = arena_array(decision->arena, struct host_record, HOSTS_MAX);
+        memcpy(proposed->hosts, decision->state->placement.hosts,
+               proposed->host_count * sizeof *proposed->hosts);
+    }
+    proposed->hosts[host->number - 1] = *host;
+    proposed->host_count = MAX(proposed->host_count, (uint32_t)host->number);
+    decision_put(decision, key_numbered(decision, "host/%05" PRIu64, host->number),
+                 host_encode(host, decision->arena));
+    decision->is_placement_changed = true;
+}
+
+void decision_put_tokens(struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    struct buffer value = buffer_of(decision->arena);
+    for (uint32_t i = 0; i < proposed->token_count; i++) {
+        buffer_append(&value, slice_of(proposed->tokens[i].hash, JOIN_TOKEN_HASH_BYTES));
+        pack_u64(&value, proposed->tokens[i].expires_at_s);
+    }
+    decision_put(decision, SLICE_LITERAL("tokens"), buffer_slice(&value));
+    decision->is_placement_changed = true;
+}
+
 void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors) {
     decision_put(decision, key_numbered(decision, "floor/%05" PRIu64, node), floors);
 }

@@ -94,9 +94,22 @@ static void log_host(const struct report *report, const struct meta_node *node) 
     line_end(report, LOG_LEVEL_WARNING, &text);
 }
 
+static void log_host_record(const struct report *report, const struct host_record *host) {
+    bool is_new = host->number > report->before->host_count;
+    if (!is_new && report->before->hosts[host->number - 1].is_removed == host->is_removed) return;
+    struct buffer text = line_begin(report);
+    buffer_printf(&text, "host %.*s at %.*s %s the cluster", (int)host->name.size,
+                  (const char *)host->name.data, (int)host->address.size,
+                  (const char *)host->address.data,
+                  host->is_removed ? "is removed from" : "is admitted to");
+    line_end(report, LOG_LEVEL_INFO, &text);
+}
+
 void decision_log(struct controller *controller, const struct decision *decision) {
     if (!decision->is_placement_changed) return;
     const struct report report = {controller, &controller->state.placement, &decision->proposed};
+    for (uint32_t i = 0; i < report.after->host_count; i++)
+        log_host_record(&report, &report.after->hosts[i]);
     for (uint32_t i = 0; i < report.after->node_count; i++)
         log_node(&report, &report.after->nodes[i]);
     for (uint32_t i = 0; i < report.after->node_count; i++)

@@ -13,6 +13,7 @@ meta_sources = files(
     'dictionary_push.c',
     'dictionary_store.c',
     'exchange.c',
+    'hosts.c',
     'job.c',
     'job_alter.c',
     'job_begin.c',

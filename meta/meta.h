@@ -31,6 +31,9 @@ enum controller_fault {
 struct controller_options {
     uint16_t node; /* The controller's own node number. */
     struct slice node_name, node_address, node_host;
+    /* The controller passes these on to each host that it admits (wire/join.h). They are not
+     * copied, so the caller keeps the bytes alive. */
+    struct slice cluster_secret, certificate_authority;
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;

@@ -168,6 +168,9 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     proposed->timestamp_floor = survey->timestamp_max + TIMESTAMP_GAP;
     proposed->table_id_floor =
         survey->table_id_max + (controller->recover.plan.state == RECOVER_LOSSY ? TABLE_ID_GAP : 0);
+    for (uint32_t i = 0; i < survey->shape->host_count; i++)
+        if (i >= proposed->host_count || !proposed->hosts[i].is_removed)
+            decision_put_host(decision, &survey->shape->hosts[i]);
     nodes_rebuild(decision, survey);
     shards_rebuild(decision, survey, (uint32_t)term);
     registration_decide_own(controller, decision);

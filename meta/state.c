@@ -13,6 +13,7 @@ static void placement_open(struct placement *placement, struct arena *arena) {
     placement->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
     placement->shards = arena_array(arena, struct configuration_shard, SHARDS_TOTAL_MAX);
     placement->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
+    placement->hosts = arena_array(arena, struct host_record, HOSTS_MAX);
 }
 
 static void dictionary_half_open(struct meta_state *state) {
@@ -235,6 +236,30 @@ static enum status apply_ended(struct meta_state *state, struct reader *reader) 
     return read_end(reader);
 }
 
+static enum status apply_host(struct meta_state *state, uint64_t number, struct reader *reader) {
+    struct placement *placement = &state->placement;
+    struct host_record host;
+    host_read(reader, &host);
+    if (reader->failed || number == 0 || number != host.number) return STATUS_CORRUPT;
+    host.name = arena_copy(&state->state_arena, host.name);
+    host.address = arena_copy(&state->state_arena, host.address);
+    placement->hosts[number - 1] = host;
+    placement->host_count = MAX(placement->host_count, (uint32_t)number);
+    return read_end(reader);
+}
+
+static enum status apply_tokens(struct meta_state *state, struct reader *reader) {
+    struct placement *placement = &state->placement;
+    placement->token_count = 0;
+    while (reader_left(reader) >= JOIN_TOKEN_HASH_BYTES &&
+           placement->token_count < JOIN_TOKENS_MAX) {
+        struct join_token *token = &placement->tokens[placement->token_count++];
+        for (size_t i = 0; i < sizeof token->hash; i++) token->hash[i] = reader_u8(reader);
+        token->expires_at_s = reader_u64(reader);
+    }
+    return read_end(reader);
+}
+
 /* Allocates a database or object in one block with its key and bytes. The state's arena cannot free
  * single entries, so an account that creates and drops a routine in a loop would fill it. */
 static void *entry_take(struct meta_state *state, size_t head_size, struct slice *key,
@@ -417,6 +442,7 @@ bool state_key_is_placement(struct slice key) {
     struct slice rest;
     return slice_equal(key, SLICE_LITERAL("cluster")) || slice_equal(key, SLICE_LITERAL("ended")) ||
            key_after(key, "node/", &rest) || key_after(key, "shard/", &rest) ||
+           key_after(key, "host/", &rest) || slice_equal(key, SLICE_LITERAL("tokens")) ||
            key_after(key, "map/", &rest) || key_after(key, "floor/", &rest);
 }
 
@@ -448,6 +474,8 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (key_after(pair->key, "node/", &rest)) return apply_node(state, key_number(rest), &reader);
     if (key_after(pair->key, "shard/", &rest)) return apply_shard(state, key_number(rest), &reader);
     if (key_after(pair->key, "map/", &rest)) return apply_map(state, key_number(rest), &reader);
+    if (key_after(pair->key, "host/", &rest)) return apply_host(state, key_number(rest), &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("tokens"))) return apply_tokens(state, &reader);
     if (key_after(pair->key, "database/", &rest)) return apply_database(state, rest, &reader);
     if (key_after(pair->key, "table/", &rest)) return apply_table(state, key_number(rest), &reader);
     if (key_after(pair->key, "object/", &rest)) return apply_object(state, rest, &reader);
@@ -503,6 +531,8 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
         .shards = placement->shards,
         .maps = (struct configuration_map *)(uintptr_t)placement->maps,
         .ended = placement->ended,
+        .host_count = placement->host_count,
+        .hosts = placement->hosts,
     };
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];

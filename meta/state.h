@@ -14,6 +14,8 @@
  *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..
  *     map/00000           u32 version, u16 runs, (u16 buckets, u16 shard) ..
  *     ended               u32 ended incarnation of a SQL daemon ..
+ *     host/00001          the record of a host (wire/host.c)
+ *     tokens              (32 bytes of SHA-256, u64 expiry in seconds since 1970) ..
  *     floor/00011         how far the node's logs have been (meta/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
@@ -46,6 +48,7 @@
 #include "meta/meta.h"
 #include "meta/owner.h"
 #include "row/table/table.h"
+#include "wire/join.h"
 #include "wire/pack.h"
 
 #define META_NODES_STORED_MAX 512
@@ -53,6 +56,7 @@
 #define META_DONE_MAX         4096
 #define META_OLD_DONE_MAX     32
 #define META_JOBS_MAX         64
+#define JOIN_TOKENS_MAX       16
 #define META_MAPS             2
 #define CLUSTER_FORMAT        3
 #define REVISION_ANY          UINT64_MAX
@@ -82,6 +86,12 @@ static inline bool meta_node_is_admitted(const struct meta_node *node) {
     return node->incarnation != 0 && node->recorded_incarnation == node->incarnation;
 }
 
+/* A token with which hosts may join the cluster (meta/hosts.h). */
+struct join_token {
+    uint8_t hash[JOIN_TOKEN_HASH_BYTES];
+    uint64_t expires_at_s; /* Seconds since 1970. */
+};
+
 /* The cluster's nodes, shards and bucket maps, which the controller sends to all nodes in
  * CONFIGURATION messages. */
 struct placement {
@@ -104,6 +114,10 @@ struct placement {
      * META_ENDED_MAX. */
     uint32_t *ended;
     struct configuration_map maps[META_MAPS];
+    /* hosts[i] has the number i + 1. Only decision_put_host may change a proposed record. */
+    struct host_record *hosts;
+    uint32_t host_count, token_count;
+    struct join_token tokens[JOIN_TOKENS_MAX];
 };
 
 struct meta_database {
@@ -213,6 +227,9 @@ void proposed_add_shard(struct decision *decision, const struct configuration_sh
 void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
 void decision_put_map(struct decision *decision, uint32_t number);
+/* Replaces the proposed record with this number, or appends it if the number is the next one. */
+void decision_put_host(struct decision *decision, const struct host_record *host);
+void decision_put_tokens(struct decision *decision);
 /* Removes all nodes, shards and log floors from the proposed placement and from the store. The
  * caller must reload the store afterwards, because state_apply cannot remove them. */
 void decision_clear_placement(struct decision *decision);

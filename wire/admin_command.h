@@ -9,6 +9,14 @@
 enum admin_command {
     /* Changes nothing. The reply's payload is the leading controller's status as JSON. */
     ADMIN_DESCRIBE = 1,
+    /* Records the cluster's first host. The payload is its record (wire/host.h). */
+    ADMIN_FOUND = 10,
+    /* Adds a token. The payload is its SHA-256, and `number` its expiry in seconds since 1970. The
+     * reply's payload is the record of the leader's host. An empty payload revokes all tokens. */
+    ADMIN_INVITE = 11,
+    /* Admits a host (wire/join.h). It is the only command that needs neither the cluster's secret
+     * nor a certificate. The receiving driver sets `number` to the seconds since 1970. */
+    ADMIN_JOIN = 12,
 };
 
 #endif

@@ -2,7 +2,7 @@
  *
  *   | format u8 | revision u64 | durability u8 | replicas u8 |
  *   | node count u16 | shard count u16 | map count u16 | ended count u32 |
- *   | nodes | shards | maps | ended |
+ *   | nodes | shards | maps | ended | and from format 2 on: | host count u8 | hosts |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -14,7 +14,7 @@
  */
 #include "wire/configuration.h"
 
-#define CONFIGURATION_FORMAT    1
+#define CONFIGURATION_FORMAT    2
 #define CONFIGURATION_ENDED_MAX 1000000u
 
 /* Returns how many consecutive buckets, starting at `from`, belong to the same shard. */
@@ -44,7 +44,8 @@ size_t configuration_encoded_size(const struct cluster_configuration *c) {
     for (uint32_t i = 0; i < c->node_count; i++) size += node_size(&c->nodes[i]);
     for (uint32_t i = 0; i < c->shard_count; i++) size += shard_size(&c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
-    return size;
+    for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
+    return size + 1;
 }
 
 static void node_write(struct writer *writer, const struct configuration_node *node) {
@@ -95,6 +96,8 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
     for (uint32_t i = 0; i < c->shard_count; i++) shard_write(writer, &c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) map_write(writer, &c->maps[i]);
     for (uint32_t i = 0; i < c->ended_count; i++) writer_u32(writer, c->ended[i]);
+    writer_u8(writer, (uint8_t)c->host_count);
+    for (uint32_t i = 0; i < c->host_count; i++) host_write(writer, &c->hosts[i]);
 }
 
 static void node_read(struct reader *reader, struct arena *arena, struct configuration_node *node) {
@@ -182,17 +185,32 @@ static void lists_read(struct reader *reader, struct arena *arena,
     for (uint32_t i = 0; i < c->ended_count; i++) c->ended[i] = reader_u32(reader);
 }
 
+static void hosts_read(struct reader *reader, struct arena *arena,
+                       struct cluster_configuration *c) {
+    c->host_count = reader_u8(reader);
+    struct host_record *hosts = arena_array(arena, struct host_record, c->host_count);
+    for (uint32_t i = 0; i < c->host_count && !reader->failed; i++) {
+        host_read(reader, &hosts[i]);
+        if (hosts[i].number != i + 1) reader_fail(reader);
+        hosts[i].name = arena_copy(arena, hosts[i].name);
+        hosts[i].address = arena_copy(arena, hosts[i].address);
+    }
+    c->hosts = hosts;
+}
+
 enum status configuration_read(struct slice bytes, struct arena *arena,
                                struct cluster_configuration **configuration_out) {
     struct reader reader = reader_of(bytes);
     struct cluster_configuration *c = arena_new(arena, struct cluster_configuration);
-    if (reader_u8(&reader) != CONFIGURATION_FORMAT) return STATUS_CORRUPT;
+    uint8_t format = reader_u8(&reader);
+    if (format == 0 || format > CONFIGURATION_FORMAT) return STATUS_CORRUPT;
     c->revision = reader_u64(&reader);
     c->durability = reader_u8(&reader);
     c->replicas_wanted = reader_u8(&reader);
     counts_read(&reader, c);
     if (reader.failed) return STATUS_CORRUPT;
     lists_read(&reader, arena, c);
+    if (format >= 2) hosts_read(&reader, arena, c);
     if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
     if (c->durability > DURABILITY_REPLICATED || !configuration_is_ordered(c))
         return STATUS_CORRUPT;
@@ -206,6 +224,24 @@ const struct configuration_node *configuration_node_find(const struct cluster_co
         if (c->nodes[i].node == node) return &c->nodes[i];
     }
     return NULL;
+}
+
+const struct host_record *configuration_remote_host(const struct cluster_configuration *c,
+                                                    uint16_t from_node, uint16_t node) {
+    const struct host_record *host = host_of_node(c->hosts, c->host_count, node);
+    return host == NULL || host_nodes_have(&host->nodes, from_node) ? NULL : host;
+}
+
+struct slice configuration_node_address(const struct cluster_configuration *c, uint16_t from_node,
+                                        uint16_t node, char buffer[HOST_ENDPOINT_BYTES]) {
+    const struct host_record *host = configuration_remote_host(c, from_node, node);
+    if (host == NULL) {
+        const struct configuration_node *found = configuration_node_find(c, node);
+        return found == NULL ? SLICE_EMPTY : found->address;
+    }
+    if (host->is_removed) return SLICE_EMPTY;
+    host_node_endpoint(host, node, buffer);
+    return slice_of_text(buffer);
 }
 
 const struct configuration_shard *configuration_shard_find(const struct cluster_configuration *c,

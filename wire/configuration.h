@@ -19,7 +19,7 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "base/status.h"
-#include "wire/member.h"
+#include "wire/host.h"
 
 #define SHARD_SYSTEM 1
 #define MAP_DEFAULT  0
@@ -38,8 +38,10 @@ struct configuration_node {
     /* The group of a storage daemon, counted from 1, or 0 for a spare and for other roles. The
      * daemons of a group hold replicas of the same shards. */
     uint16_t group;
-    struct slice name;    /* For example "store1", "sql1" or "meta1". */
-    struct slice address; /* The address to which other nodes connect: unix:/path or host:port. */
+    struct slice name; /* For example "store1", "sql1" or "meta1". */
+    /* The address that the node has registered: unix:/path or host:port. If the node's host has a
+     * record, other hosts use another one (configuration_node_address). */
+    struct slice address;
 };
 
 struct configuration_replica {
@@ -75,6 +77,8 @@ struct cluster_configuration {
     /* The registration numbers (incarnations) of the SQL daemons that the controller has declared
      * dead, in ascending order. */
     uint32_t *ended;
+    uint32_t host_count;
+    const struct host_record *hosts; /* hosts[i] has the number i + 1. */
 };
 
 size_t configuration_encoded_size(const struct cluster_configuration *configuration);
@@ -88,6 +92,16 @@ const struct configuration_node *
 configuration_node_find(const struct cluster_configuration *configuration, uint16_t node);
 const struct configuration_shard *
 configuration_shard_find(const struct cluster_configuration *configuration, uint16_t shard);
+/* Returns the record of a node's host if the node `from_node` is on another host, and otherwise
+ * NULL. */
+const struct host_record *
+configuration_remote_host(const struct cluster_configuration *configuration, uint16_t from_node,
+                          uint16_t node);
+/* Returns the address at which the node `from_node` reaches `node`, which may be in `buffer`. It is
+ * empty if it is unknown, or if the node's host is removed. */
+struct slice configuration_node_address(const struct cluster_configuration *configuration,
+                                        uint16_t from_node, uint16_t node,
+                                        char buffer[HOST_ENDPOINT_BYTES]);
 /* Returns the entry of `node` in the shard's in-sync set, whatever its incarnation, or NULL if the
  * node is not in sync. */
 const struct configuration_replica *

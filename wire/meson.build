@@ -1,5 +1,7 @@
 wire_sources = files(
     'configuration.c',
+    'host.c',
+    'join.c',
     'message.c',
     'pack.c',
     'published_term.c',

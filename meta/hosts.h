@@ -1,0 +1,24 @@
+/* meta/hosts.h: the hosts of a cluster, and the tokens with which further hosts join it (N4c).
+ *
+ * wire/admin_command.h describes the requests and their replies.
+ */
+#ifndef META_HOSTS_H
+#define META_HOSTS_H
+
+#include "meta/state.h"
+
+struct controller;
+struct pending_request;
+
+/* These decide ADMIN_FOUND, ADMIN_INVITE and ADMIN_JOIN, and store the reply in `pending_request`.
+ */
+void hosts_decide_found(struct decision *decision, struct pending_request *pending_request);
+void hosts_decide_invite(struct controller *controller, struct decision *decision,
+                         struct pending_request *pending_request);
+void hosts_decide_join(struct controller *controller, struct decision *decision,
+                       struct pending_request *pending_request);
+
+/* Marks the host with this name as removed (HOST-1). It does nothing if there is none. */
+void hosts_mark_removed(struct decision *decision, struct slice name);
+
+#endif

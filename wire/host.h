@@ -1,0 +1,96 @@
+/* wire/host.h: the record of a host, which the placement stores and every configuration carries.
+ *
+ * A host is one data directory of the `tessera` tool on one machine. A cluster has no host records
+ * until `tessera up --address` has made it reachable, and neither has one whose daemons were
+ * started by hand.
+ *
+ * Each node of a host has two addresses. The one that it registers is a Unix socket, which only the
+ * same host uses. The other is a TCP port, which follows from the host's first port:
+ *
+ *     port        the controller            (only on a host that has one)
+ *     port + 1    etcd, for its clients     (likewise)
+ *     port + 2    etcd, for its members     (likewise)
+ *     port + 3 .. the storage nodes, and after them the SQL daemons
+ *
+ *   (HOST-1) The record of a removed host stays, so that its key is refused and its storage and SQL
+ *       node numbers are not given out again. Its name, address and controller number are free.
+ */
+#ifndef WIRE_HOST_H
+#define WIRE_HOST_H
+
+#include "wire/member.h"
+
+#define HOSTS_MAX              255
+#define HOST_CONTROLLERS_MAX   3
+#define HOST_NAME_BYTES_MAX    63 /* This also limits the address. */
+#define HOST_FINGERPRINT_BYTES 32
+#define HOST_PORT_DEFAULT      7400
+/* The size of a buffer for ADDRESS:PORT, with brackets around an IPv6 address and a final NUL. */
+#define HOST_ENDPOINT_BYTES    (HOST_NAME_BYTES_MAX + 9)
+#define HOST_CONTROLLERS_BYTES (HOST_CONTROLLERS_MAX * HOST_ENDPOINT_BYTES)
+
+enum host_port_offset {
+    HOST_PORT_CONTROLLER,
+    HOST_PORT_ETCD_CLIENT,
+    HOST_PORT_ETCD_PEER,
+    HOST_PORT_NODES,
+};
+
+/* The node numbers of a host. A witness has only a controller. */
+struct host_nodes {
+    uint16_t controller; /* 1 to HOST_CONTROLLERS_MAX, or 0 if the host runs none. */
+    uint16_t storage_first, storage_count;
+    uint16_t sql_first, sql_count;
+};
+
+struct host_record {
+    uint16_t number;      /* Hosts are numbered from 1, in the order in which they have joined. */
+    struct slice name;    /* The label that the host's nodes register as their `host`. */
+    struct slice address; /* An IP address or a DNS name, without a port or brackets. */
+    uint16_t port;        /* The first of the host's ports. */
+    uint8_t key_fingerprint[HOST_FINGERPRINT_BYTES]; /* The SHA-256 of the host's public key. */
+    struct host_nodes nodes;
+    bool is_witness;
+    bool is_removed; /* HOST-1 */
+};
+
+bool host_nodes_have(const struct host_nodes *nodes, uint16_t node);
+/* Returns the distance of a node's port from the host's first port. The host must have the node. */
+uint16_t host_port_offset(const struct host_nodes *nodes, uint16_t node);
+/* Returns how many consecutive ports the host uses. */
+uint32_t host_port_count(const struct host_nodes *nodes);
+/* Formats ADDRESS:PORT as io/socket.h expects it. */
+void host_endpoint(struct slice address, uint32_t port, char endpoint_out[HOST_ENDPOINT_BYTES]);
+/* Formats the address at which other hosts reach a node. The host must have the node. */
+void host_node_endpoint(const struct host_record *host, uint16_t node,
+                        char endpoint_out[HOST_ENDPOINT_BYTES]);
+/* Returns whether the text can be the name or the address of a host. It can if it has 1 to
+ * HOST_NAME_BYTES_MAX letters, digits and characters of ".:_-", and does not begin with "-". */
+bool host_name_is_valid(struct slice text);
+
+/* Returns the host that has this node, or NULL. It may be a removed one, unless a later host has
+ * taken over the number. */
+const struct host_record *host_of_node(const struct host_record *hosts, uint32_t count,
+                                       uint16_t node);
+/* Returns the host with this key, which may be a removed one, or NULL. */
+const struct host_record *host_of_key(const struct host_record *hosts, uint32_t count,
+                                      const uint8_t fingerprint[HOST_FINGERPRINT_BYTES]);
+/* Returns the host that is not removed and has this name or else this address, or NULL. */
+const struct host_record *host_named(const struct host_record *hosts, uint32_t count,
+                                     struct slice name);
+
+/* Lists the addresses of the controllers in the order of their numbers, such as
+ * "10.0.0.1:7400,,10.0.0.3:7400". The entry of a number that no host has is empty. */
+struct slice host_controllers(const struct host_record *hosts, uint32_t count,
+                              char list_out[HOST_CONTROLLERS_BYTES]);
+/* Returns a controller's entry in such a list, or an empty slice. */
+struct slice host_controllers_entry(struct slice list, uint16_t node);
+
+size_t host_encoded_size(const struct host_record *host);
+void host_write(struct writer *writer, const struct host_record *host);
+struct slice host_encode(const struct host_record *host, struct arena *arena);
+/* Decodes a record, whose slices then point into the reader's bytes. Fails the reader if a text, a
+ * node number or a port is out of range. */
+void host_read(struct reader *reader, struct host_record *host_out);
+
+#endif

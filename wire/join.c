@@ -1,0 +1,55 @@
+/* join.c: the encoding of a request to join a cluster, and of the reply.
+ *
+ *   request: | token | host record |
+ *   grant:   | host record | durability u8 | replicas u8 | controllers | secret | authority |
+ */
+#include "wire/join.h"
+
+#include "wire/configuration.h"
+
+enum { OVERHEAD_BYTES_MAX = 64 }; /* The small fields, and the lengths of the texts. */
+
+struct slice join_request_encode(const struct join_request *request, struct arena *arena) {
+    size_t size = request->token.size + host_encoded_size(&request->host) + OVERHEAD_BYTES_MAX;
+    struct writer writer = writer_of(arena_alloc(arena, size), size);
+    writer_slice(&writer, request->token);
+    host_write(&writer, &request->host);
+    CHECK(!writer.failed);
+    return writer_written(&writer);
+}
+
+enum status join_request_decode(struct slice bytes, struct join_request *request_out) {
+    struct reader reader = reader_of(bytes);
+    request_out->token = reader_slice(&reader);
+    host_read(&reader, &request_out->host);
+    bool is_valid = request_out->token.size == JOIN_TOKEN_BYTES && !request_out->host.is_removed;
+    return is_valid && !reader.failed && reader_left(&reader) == 0 ? STATUS_OK : STATUS_CORRUPT;
+}
+
+struct slice join_grant_encode(const struct join_grant *grant, struct arena *arena) {
+    size_t size = host_encoded_size(&grant->host) + grant->controllers.size + grant->secret.size +
+                  grant->authority.size + OVERHEAD_BYTES_MAX;
+    struct writer writer = writer_of(arena_alloc(arena, size), size);
+    host_write(&writer, &grant->host);
+    writer_u8(&writer, grant->durability);
+    writer_u8(&writer, grant->replicas);
+    writer_slice(&writer, grant->controllers);
+    writer_slice(&writer, grant->secret);
+    writer_slice(&writer, grant->authority);
+    CHECK(!writer.failed);
+    return writer_written(&writer);
+}
+
+enum status join_grant_decode(struct slice bytes, struct join_grant *grant_out) {
+    struct reader reader = reader_of(bytes);
+    host_read(&reader, &grant_out->host);
+    grant_out->durability = reader_u8(&reader);
+    grant_out->replicas = reader_u8(&reader);
+    grant_out->controllers = reader_slice(&reader);
+    grant_out->secret = reader_slice(&reader);
+    grant_out->authority = reader_slice(&reader);
+    bool is_valid = grant_out->durability <= DURABILITY_REPLICATED && grant_out->replicas >= 1 &&
+                    grant_out->replicas <= REPLICAS_MAX &&
+                    grant_out->controllers.size < HOST_CONTROLLERS_BYTES;
+    return is_valid && !reader.failed && reader_left(&reader) == 0 ? STATUS_OK : STATUS_CORRUPT;
+}
