@@ -59,6 +59,7 @@ int main(int argument_count, char **arguments) {
     meta.node = (uint16_t)options.node;
     struct driven *driven;
     struct controller *controller = machines_open_meta(&daemon, options.data, &meta, &driven);
+    daemon_connect_controllers(&daemon);
     int exit_status = daemon_run(&daemon, NULL, NULL);
     if (exit_status == 0) machines_flush_meta(&daemon, controller, driven);
     setting_close(&program);

@@ -191,8 +191,7 @@ static void sqld_open_shared_listener(struct sqld *sqld) {
 static void sqld_open_machines(struct sqld *sqld) {
     char directory[4096];
     if (!sqld->is_embedded) {
-        peers_add(driver_peers(sqld->daemon.driver), NODE_META_FIRST,
-                  slice_of_text(sqld->options.meta));
+        daemon_connect_controllers(&sqld->daemon);
         return;
     }
     const struct meta_options meta = {.storage_count = 1,

@@ -55,7 +55,7 @@ int main(int argument_count, char **arguments) {
     daemon_open(&stored.daemon, &options, ROLE_STORAGE);
     stored.node = (uint16_t)options.node;
     machines_open_store(&stored.daemon, options.data, options.name, stored.node);
-    peers_add(driver_peers(stored.daemon.driver), NODE_META_FIRST, slice_of_text(options.meta));
+    daemon_connect_controllers(&stored.daemon);
     int exit_status = daemon_run(&stored.daemon, stored_is_ready, &stored);
     enum stop_kind kind = driver_stop_kind(stored.daemon.driver);
     if (kind == STOP_REBUILD || kind == STOP_ERASE) stored_rebuild(&stored, arguments);

@@ -256,8 +256,9 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .deliver = driver_deliver,
                                                        .changed = driver_on_peer,
                                                        .describe = driver_describe_to});
-    driver->liveness_monitor = liveness_monitor_open(&(struct liveness_monitor_options){
-        options->loop, options->role, driver, options->watches_liveness ? driver_on_dead : NULL});
+    driver->liveness_monitor = liveness_monitor_open(
+        &(struct liveness_monitor_options){options->loop, options->node, options->role, driver,
+                                           options->watches_liveness ? driver_on_dead : NULL});
     return driver;
 }
 
@@ -462,17 +463,36 @@ static void describe_shard(const struct cluster_configuration *configuration,
     json_add(shards, NULL, &json.value);
 }
 
-static void describe_node(const struct configuration_node *node, struct json_builder *nodes) {
+static void describe_host(const struct host_record *host, struct json_builder *hosts) {
+    struct json_builder json = json_build_object(hosts->arena);
+    json_add_slice(&json, "name", host->name);
+    json_add_slice(&json, "address", host->address);
+    json_add_number(&json, "port", host->port);
+    json_add_number(&json, "controller", host->nodes.controller);
+    json_add_number(&json, "first_storage", host->nodes.storage_first);
+    json_add_number(&json, "storage", host->nodes.storage_count);
+    json_add_number(&json, "first_sql", host->nodes.sql_first);
+    json_add_number(&json, "sql", host->nodes.sql_count);
+    json_add_bool(&json, "witness", host->is_witness);
+    json_add(hosts, NULL, &json.value);
+}
+
+/* The description has the address at which this process reaches the node. */
+static void describe_node(const struct driver *driver, const struct configuration_node *node,
+                          struct json_builder *nodes) {
+    char *endpoint = arena_alloc(nodes->arena, HOST_ENDPOINT_BYTES);
     struct json_builder json = json_build_object(nodes->arena);
     json_add_number(&json, "node", node->node);
     json_add_number(&json, "role", node->role);
     json_add_slice(&json, "name", node->name);
-    json_add_slice(&json, "address", node->address);
+    json_add_slice(&json, "address",
+                   configuration_node_address(driver->configuration, driver->options.node,
+                                              node->node, endpoint));
     json_add(nodes, NULL, &json.value);
 }
 
-static void describe_configuration(const struct cluster_configuration *configuration,
-                                   struct json_builder *json) {
+static void describe_configuration(const struct driver *driver, struct json_builder *json) {
+    const struct cluster_configuration *configuration = driver->configuration;
     if (configuration == NULL) return;
     struct json_builder shards = json_build_array(json->arena);
     struct json_builder live = json_build_array(json->arena);
@@ -482,8 +502,12 @@ static void describe_configuration(const struct cluster_configuration *configura
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->is_live) json_add_number(&live, NULL, node->node);
-        describe_node(node, &nodes);
+        describe_node(driver, node, &nodes);
     }
+    struct json_builder hosts = json_build_array(json->arena);
+    for (uint32_t i = 0; i < configuration->host_count; i++)
+        if (!configuration->hosts[i].is_removed) describe_host(&configuration->hosts[i], &hosts);
+    json_add(json, "hosts", &hosts.value);
     json_add_number(json, "revision", configuration->revision);
     json_add_number(json, "replicas", configuration->replicas_wanted);
     json_add(json, "nodes", &nodes.value);
@@ -499,7 +523,7 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
     json_add_number(json, "published_term_reads", driver->published_count);
     if (driver->options.describe_process != NULL)
         driver->options.describe_process(driver->options.process, json);
-    describe_configuration(driver->configuration, json);
+    describe_configuration(driver, json);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *driven = &driver->machines[i];
         if (driven->machine == NULL || driven->options.describe == NULL) continue;

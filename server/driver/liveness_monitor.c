@@ -1,7 +1,7 @@
 /* liveness_monitor.c: finds and maps the liveness pages (io/liveness.h) of local storage daemons.
  *
- * A storage daemon that listens on a Unix socket is on this host, and its page is next to that
- * socket. The monitor opens the page once for each incarnation in a configuration. By then the page
+ * A storage daemon that listens on a Unix socket is on this host, unless a host record says
+ * otherwise. Its page is next to that socket. The monitor opens the page once for each incarnation in a configuration. By then the page
  * may belong to a later incarnation. That is harmless, because the later one's death implies the
  * earlier one's, and its published terms carry a different incarnation number.
  *
@@ -75,7 +75,9 @@ void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
                             const struct cluster_configuration *configuration) {
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
-        if (node->role == ROLE_STORAGE && node->is_live &&
+        bool is_remote = configuration_remote_host(configuration, liveness_monitor->options.node,
+                                                   node->node) != NULL;
+        if (node->role == ROLE_STORAGE && node->is_live && !is_remote &&
             node->node < ARRAY_COUNT(liveness_monitor->by_node))
             liveness_monitor_open_page(liveness_monitor, node);
     }

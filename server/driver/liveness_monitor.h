@@ -19,6 +19,7 @@ struct liveness_monitor;
 
 struct liveness_monitor_options {
     struct loop *loop;
+    uint16_t node; /* This process's node number. */
     /* This process's role. Only SQL daemons read the terms that backups publish in shared memory.
      */
     uint8_t role;

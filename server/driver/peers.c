@@ -657,7 +657,22 @@ static bool peers_connects_to(const struct peers *peers, const struct configurat
 
 void peers_add_local(struct peers *peers, uint16_t node) { peer_of(peers, node)->is_local = true; }
 
+/* Connects to a node at the address that this host has to use, unless its host is removed. */
+static void peers_aim(struct peers *peers, const struct cluster_configuration *configuration,
+                      uint16_t node) {
+    char endpoint[HOST_ENDPOINT_BYTES];
+    uint16_t own = peers->options.node;
+    const struct host_record *host = configuration_remote_host(configuration, own, node);
+    if (host != NULL && host->is_removed) peer_of(peers, node)->is_connected_by_us = false;
+    peers_add(peers, node, configuration_node_address(configuration, own, node, endpoint));
+}
+
 void peers_learn(struct peers *peers, const struct cluster_configuration *configuration) {
+    /* The controller of a new host may not be among the nodes yet. */
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
+        if (node < peers->options.node &&
+            configuration_remote_host(configuration, peers->options.node, node) != NULL)
+            peers_aim(peers, configuration, node);
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->node >= NODE_NUMBERS_MAX) continue;
@@ -671,7 +686,7 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
         /* An attempt that began while the node's host was off would take CONNECT_US to fail. */
         if (is_restarted && peer->link != NULL && peer->link->machine.state == CONNECTING)
             link_close(peer->link);
-        peers_add(peers, node->node, node->address);
+        peers_aim(peers, configuration, node->node);
         if (!is_restarted || peer->link != NULL || !peer->is_connected_by_us) continue;
         peer->retry_us = RETRY_US_MIN; /* The node has restarted, so reset the backoff. */
         peer_connect(peers, peer);

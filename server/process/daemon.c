@@ -58,11 +58,17 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .what = "ADDRESS",
          .help =
              "The address for other daemons, unix:PATH or HOST:PORT. Default: unix:DIR/peer.sock."},
+        {.name = "network-listen",
+         .kind = SETTING_TEXT,
+         .value = &options->network_listen,
+         .what = "HOST:PORT",
+         .help = "A second address for other daemons. `tessera` sets it for those of other hosts."},
         {.name = "meta",
          .kind = SETTING_TEXT,
          .value = &options->meta,
          .what = "ADDRESS",
-         .help = "The --listen address of the controller, tessera-metad."},
+         .help = "The --listen address of the controller, tessera-metad. Separate those of the "
+                 "controllers 1, 2 and 3 with commas."},
         {.name = "secret-file",
          .kind = SETTING_TEXT,
          .value = &options->secret_file,
@@ -134,9 +140,12 @@ static void daemon_lock(struct daemon *daemon) {
  * interface that leads to the controller. The controller announces none, because every node has its
  * address from --meta. */
 static void daemon_announce_interface(struct daemon *daemon, int fd) {
-    const char *meta = daemon->options.meta;
+    char meta[SOCKET_ADDRESS_BYTES_MAX];
+    const char *list = daemon->options.meta;
     daemon->listen_address[0] = '\0';
-    if (daemon->options.node < NODE_STORAGE_FIRST || meta == NULL) return;
+    if (daemon->options.node < NODE_STORAGE_FIRST || list == NULL) return;
+    list += strspn(list, ",");
+    snprintf(meta, sizeof meta, "%.*s", (int)strcspn(list, ","), list);
     if (socket_address_towards(fd, meta, daemon->listen_address) != STATUS_OK)
         die("cannot tell other hosts how to reach this daemon, because --listen %s names no "
             "interface, and no network route leads to --meta %s. Put this host's address in "
@@ -149,6 +158,37 @@ static void daemon_listen(struct daemon *daemon) {
     int fd = socket_must_listen(daemon->listen_address, SOCKET_OWNER);
     if (socket_is_wildcard(fd)) daemon_announce_interface(daemon, fd);
     peers_accept_on(driver_peers(daemon->driver), fd);
+    if (daemon->options.network_listen == NULL) return;
+    fd = socket_must_listen(daemon->options.network_listen, SOCKET_OWNER);
+    peers_accept_on(driver_peers(daemon->driver), fd);
+}
+
+void daemon_connect_controllers(struct daemon *daemon) {
+    if (daemon->options.meta == NULL) return;
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++) {
+        struct slice address = host_controllers_entry(slice_of_text(daemon->options.meta), node);
+        if (address.size > 0 && node < daemon->options.node)
+            peers_add(driver_peers(daemon->driver), node, address);
+    }
+}
+
+/* Writes CONTROLLERS_FILE if the controllers have changed, which only joining and leaving do. */
+static void daemon_note_controllers(struct daemon *daemon) {
+    char path[4096], list[HOST_CONTROLLERS_BYTES], text[HOST_CONTROLLERS_BYTES + 32];
+    const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
+    if (configuration == NULL || configuration->host_count < 2 ||
+        configuration->revision == daemon->controllers_revision)
+        return;
+    daemon->controllers_revision = configuration->revision;
+    host_controllers(configuration->hosts, configuration->host_count, list);
+    if (strcmp(list, daemon->controllers) == 0) return;
+    daemon_path(daemon, CONTROLLERS_FILE, path);
+    snprintf(text, sizeof text, "%lu %s\n", (unsigned long)configuration->revision, list);
+    enum status status = file_write(path, slice_of_text(text));
+    if (status == STATUS_OK)
+        strcpy(daemon->controllers, list);
+    else
+        log_warning("cannot write %s: %s", path, file_status_text(status));
 }
 
 /* Sets listen_address from --listen, or to the default socket in the data directory. */
@@ -277,6 +317,7 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
     daemon_bind(daemon);
     while (!loop_is_asked_to_stop(daemon->loop)) {
         driver_turn(daemon->driver, UINT64_MAX);
+        daemon_note_controllers(daemon);
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason != NULL) return daemon_stop(daemon, reason);

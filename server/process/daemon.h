@@ -20,17 +20,25 @@
 #define REMOVED_FILE "removed"
 #define REMOVED_TEXT "`tessera leave` has removed this node from its cluster.\n"
 
+/* Once a cluster has several hosts, each daemon keeps the controllers' addresses in this file, so
+ * that the tool finds controllers that have joined later than this host. It has the revision of a
+ * configuration, a space, and the list of host_controllers. */
+#define CONTROLLERS_FILE "controllers"
+
 #define DAEMON_DURABILITY_HELP                                                                     \
     "sync (default): acknowledge a commit after fdatasync on every in-sync replica. replicated: "  \
     "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \
     "be lost, some of them only in part."
 
 struct daemon_options {
-    char *data;        /* This node's own directory. */
-    char *name;        /* The node's name, such as "sql1". */
-    char *host;        /* The name of the node's host. All nodes with NULL count as one host. */
-    char *listen;      /* The address for peers and tools. NULL means peer.sock in `data`. */
-    char *meta;        /* The controller's address, or NULL if it runs in this process. */
+    char *data;           /* This node's own directory. */
+    char *name;           /* The node's name, such as "sql1". */
+    char *host;           /* The name of the node's host. All nodes with NULL count as one host. */
+    char *listen;         /* The address for peers and tools. NULL means peer.sock in `data`. */
+    char *network_listen; /* A second address for them, which other hosts use, or NULL. */
+    /* The controllers' addresses as host_controllers lists them, or NULL if there is only the one
+     * in this process. */
+    char *meta;
     char *secret_file; /* NULL means the file `secret` in `data`. A missing file is created. */
     char *processors;  /* The processors to which the event loop is pinned, or NULL for any. */
     uint64_t node;
@@ -48,17 +56,22 @@ struct daemon {
     char listen_address[SOCKET_ADDRESS_BYTES_MAX];
     const char *client_address; /* The TCP address of a SQL daemon for clients, or NULL. */
     uint64_t started_us;
+    /* The last configuration that was compared with CONTROLLERS_FILE, and its controllers. */
+    uint64_t controllers_revision;
+    char controllers[HOST_CONTROLLERS_BYTES];
     int lock_fd;
     bool is_ready;
 };
 
-#define DAEMON_SETTING_COUNT 10
+#define DAEMON_SETTING_COUNT 11
 /* Writes the DAEMON_SETTING_COUNT option definitions that all daemons have to `rows_out`. */
 void daemon_settings(struct daemon_options *options, struct setting *rows_out);
 
 /* Locks the data directory, creates the event loop and the driver, and listens for peers. The
  * process exits with a message if the directory or the address is in use. */
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role);
+/* Connects to the controllers of --meta that have a lower node number than this daemon. */
+void daemon_connect_controllers(struct daemon *daemon);
 /* Runs the event loop until a signal or a state machine stops it. Returns the exit status, which is
  * 0 after a signal. `is_ready` is polled after each iteration of the loop until it returns true,
  * and the daemon then reports that it serves. If `is_ready` is NULL, it does so after the first

@@ -24,30 +24,46 @@
 enum {
     SOCKET_PATH_MAX = 96,
     DEPLOYMENT_SETTING_COUNT = 13,
+    HOST_SETTING_COUNT = 8,
     PORTS_TEXT_MAX = DEPLOYMENT_SQL_MAX * 6 + 1
 };
 
 struct node_list {
     struct deployment_node *nodes;
     uint32_t count, hosts;
+    const char *host;
 };
+
+static uint16_t role_first(uint8_t role) {
+    if (role == ROLE_META) return NODE_META_FIRST;
+    return role == ROLE_STORAGE ? NODE_STORAGE_FIRST : NODE_SQL_FIRST;
+}
+
+static uint16_t first_or_lowest(uint64_t first, uint8_t role) {
+    return first != 0 ? (uint16_t)first : role_first(role);
+}
 
 static void node_add(struct node_list *list, const struct deployment_node *base, uint64_t index) {
     struct deployment_node *node = &list->nodes[list->count++];
     *node = *base;
-    snprintf(node->name, sizeof node->name, "%.8s%u", base->name, (unsigned)(index + 1));
     node->node = (uint16_t)(base->node + index);
+    node->index = (uint32_t)index;
+    snprintf(node->name, sizeof node->name, "%.8s%u", base->name,
+             (unsigned)(uint16_t)(node->node - role_first(node->role) + 1));
+    snprintf(node->host, sizeof node->host, "%s", list->host);
     if (list->hosts > 1)
         snprintf(node->host, sizeof node->host, "host%u", (unsigned)(index % list->hosts + 1));
 }
 
 uint32_t deployment_nodes(const struct deployment *deployment,
                           struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]) {
-    struct node_list list = {.nodes = nodes_out, .hosts = (uint32_t)deployment->hosts};
-    struct deployment_node meta = {.name = "meta", .node = NODE_META_FIRST, .role = ROLE_META};
+    const struct host_nodes numbers = deployment_host_record(deployment).nodes;
+    struct node_list list = {
+        .nodes = nodes_out, .hosts = (uint32_t)deployment->hosts, .host = deployment->host.name};
+    struct deployment_node meta = {.name = "meta", .node = numbers.controller, .role = ROLE_META};
     struct deployment_node store = {
-        .name = "store", .node = NODE_STORAGE_FIRST, .role = ROLE_STORAGE};
-    struct deployment_node sql = {.name = "sql", .node = NODE_SQL_FIRST, .role = ROLE_SQL};
+        .name = "store", .node = numbers.storage_first, .role = ROLE_STORAGE};
+    struct deployment_node sql = {.name = "sql", .node = numbers.sql_first, .role = ROLE_SQL};
     for (uint64_t i = 0; i < deployment->meta && !deployment->is_embedded; i++)
         node_add(&list, &meta, i);
     for (uint64_t i = 0; i < deployment->storage && !deployment->is_embedded; i++)
@@ -69,6 +85,55 @@ bool deployment_find(const struct deployment *deployment, const char *name,
             return true;
         }
     return false;
+}
+
+bool deployment_find_role(const struct deployment *deployment, enum node_role role,
+                          struct deployment_node *node_out) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    uint32_t count = deployment_nodes(deployment, nodes);
+    for (uint32_t i = 0; i < count; i++)
+        if (nodes[i].role == role) {
+            *node_out = nodes[i];
+            return true;
+        }
+    return false;
+}
+
+struct host_record deployment_host_record(const struct deployment *deployment) {
+    const struct deployment_host *host = &deployment->host;
+    return (struct host_record){
+        .name = slice_of_text(host->name),
+        .address = slice_of_text(host->address),
+        .port = (uint16_t)host->port,
+        .nodes = {.controller =
+                      deployment->meta == 0 ? 0 : first_or_lowest(host->first_meta, ROLE_META),
+                  .storage_first = first_or_lowest(host->first_storage, ROLE_STORAGE),
+                  .storage_count = (uint16_t)deployment->storage,
+                  .sql_first = first_or_lowest(host->first_sql, ROLE_SQL),
+                  .sql_count = (uint16_t)deployment->sql},
+        .is_witness = deployment->storage == 0};
+}
+
+bool deployment_controllers(const struct deployment *deployment,
+                            char list_out[HOST_CONTROLLERS_BYTES]) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    unsigned long newest = 0;
+    strcpy(list_out, deployment->host.controllers);
+    if (deployment->host.address[0] == '\0') return false;
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
+        struct slice text;
+        char *list;
+        deployment_path(deployment, &nodes[i], CONTROLLERS_FILE, path);
+        if (file_read_owned(path, 2 * HOST_CONTROLLERS_BYTES, &text) != STATUS_OK) continue;
+        unsigned long revision = strtoul((const char *)text.data, &list, 10);
+        if (revision > newest && *list++ == ' ') {
+            newest = revision;
+            snprintf(list_out, HOST_CONTROLLERS_BYTES, "%.*s", (int)strcspn(list, "\n"), list);
+        }
+        free((void *)(uintptr_t)text.data);
+    }
+    return list_out[0] != '\0';
 }
 
 void deployment_path(const struct deployment *deployment, const struct deployment_node *node,
@@ -109,7 +174,7 @@ void deployment_socket(const struct deployment *deployment, const struct deploym
 void deployment_client_socket(const struct deployment *deployment,
                               const struct deployment_node *node,
                               char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
-    bool is_main = node == NULL || (deployment->port == 0 && node->node == NODE_SQL_FIRST);
+    bool is_main = node == NULL || (deployment->port == 0 && node->index == 0);
     if (is_main && deployment->clients.socket[0] != '\0')
         snprintf(path_out, DEPLOYMENT_PATH_BYTES_MAX, "%s", deployment->clients.socket);
     else
@@ -157,7 +222,6 @@ static void deployment_settings(struct deployment *deployment, char **ports,
         {.name = "storage",
          .kind = SETTING_NUMBER,
          .value = &deployment->storage,
-         .least = 1,
          .greatest = NODES_MAX},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
@@ -169,15 +233,10 @@ static void deployment_settings(struct deployment *deployment, char **ports,
          .value = &deployment->shards,
          .least = 1,
          .greatest = SHARDS_MAX},
-        {.name = "meta",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->meta,
-         .least = 1,
-         .greatest = 1},
+        {.name = "meta", .kind = SETTING_NUMBER, .value = &deployment->meta, .greatest = 1},
         {.name = "sql",
          .kind = SETTING_NUMBER,
          .value = &deployment->sql,
-         .least = 1,
          .greatest = DEPLOYMENT_SQL_MAX},
         {.name = "hosts",
          .kind = SETTING_NUMBER,
@@ -202,6 +261,37 @@ static void deployment_settings(struct deployment *deployment, char **ports,
          .value = &deployment->port,
          .greatest = UINT16_MAX},
         {.name = "ports", .kind = SETTING_TEXT, .value = ports},
+    };
+    memcpy(rows_out, rows, sizeof rows);
+}
+
+static struct setting word_setting(const char *name, char *word, size_t capacity) {
+    return (struct setting){
+        .name = name, .kind = SETTING_WORD, .value = word, .greatest = capacity - 1};
+}
+
+static struct setting number_setting(const char *name, uint64_t *number, uint64_t least,
+                                     uint64_t greatest) {
+    return (struct setting){.name = name,
+                            .kind = SETTING_NUMBER,
+                            .value = number,
+                            .least = least,
+                            .greatest = greatest};
+}
+
+static void host_settings(struct deployment_host *host,
+                          struct setting rows_out[HOST_SETTING_COUNT]) {
+    const struct setting rows[HOST_SETTING_COUNT] = {
+        word_setting("address", host->address, sizeof host->address),
+        word_setting("name", host->name, sizeof host->name),
+        number_setting("cluster-port", &host->port, 1, UINT16_MAX),
+        {.name = "joined", .kind = SETTING_FLAG, .value = &host->is_joined},
+        number_setting("first-meta", &host->first_meta, NODE_META_FIRST, HOST_CONTROLLERS_MAX),
+        number_setting("first-storage", &host->first_storage, NODE_STORAGE_FIRST,
+                       NODE_STORAGE_FIRST + NODES_MAX),
+        number_setting("first-sql", &host->first_sql, NODE_SQL_FIRST,
+                       NODE_SQL_FIRST + SQL_NODES_MAX),
+        word_setting("controllers", host->controllers, sizeof host->controllers),
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -249,12 +339,17 @@ void deployment_client_settings(struct client_options *clients,
     for (size_t i = 0; i < CLIENT_SETTING_COUNT; i++) rows_out[i].daemon_group = "sqld";
 }
 
-/* Appends a line for each client option that does not have its default. */
-static void clients_write(struct client_options clients, char *text, size_t capacity) {
-    struct setting rows[CLIENT_SETTING_COUNT];
+/* Appends a line for each option of the clients and of the host that does not have its default. */
+static void optional_lines_write(const struct deployment *deployment, char *text, size_t capacity) {
+    struct setting rows[CLIENT_SETTING_COUNT + HOST_SETTING_COUNT];
+    struct client_options clients = deployment->clients;
+    struct deployment_host host = deployment->host;
     deployment_client_settings(&clients, rows);
-    for (const struct setting *row = rows; row < rows + CLIENT_SETTING_COUNT; row++) {
+    host_settings(&host, rows + CLIENT_SETTING_COUNT);
+    for (const struct setting *row = rows; row < rows + ARRAY_COUNT(rows); row++) {
         size_t size = strlen(text);
+        if (row->kind == SETTING_FLAG && *(bool *)row->value)
+            snprintf(text + size, capacity - size, "%s = on\n", row->name);
         if (row->kind == SETTING_WORD && *(char *)row->value != '\0')
             snprintf(text + size, capacity - size, "%s = %s\n", row->name, (char *)row->value);
         if (row->kind == SETTING_NUMBER && *(uint64_t *)row->value != 0)
@@ -305,9 +400,18 @@ bool deployment_check_for_start(const struct deployment *deployment) {
     return true;
 }
 
+static bool deployment_is_complete(const struct deployment *deployment) {
+    const struct host_record host = deployment_host_record(deployment);
+    bool has_daemons = deployment->sql > 0 && deployment->storage > 0;
+    if (host.address.size == 0) return has_daemons && !deployment->host.is_joined;
+    bool is_witness = deployment->host.is_joined && deployment->sql + deployment->storage == 0;
+    return (has_daemons || is_witness) && host_name_is_valid(host.address) &&
+           host_name_is_valid(host.name) && host.port != 0;
+}
+
 enum status deployment_read(const char *directory, struct deployment *deployment_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], *ports = NULL;
-    struct setting settings[DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT];
+    struct setting settings[DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT + HOST_SETTING_COUNT];
     *deployment_out = (struct deployment){0};
     if (deployment_set_directory(deployment_out, directory) != STATUS_OK) return STATUS_NOT_FOUND;
     deployment_path(deployment_out, NULL, "cluster.conf", path);
@@ -321,13 +425,15 @@ enum status deployment_read(const char *directory, struct deployment *deployment
     }
     deployment_settings(deployment_out, &ports, settings);
     deployment_client_settings(&deployment_out->clients, settings + DEPLOYMENT_SETTING_COUNT);
+    host_settings(&deployment_out->host,
+                  settings + DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT);
     struct program_options program = {.name = "tessera",
                                       .group = "cluster",
                                       .settings = settings,
                                       .setting_count = ARRAY_COUNT(settings)};
-    bool is_right = setting_read_file(&program, path) == SETTING_RUN && deployment_out->sql > 0 &&
-                    deployment_out->storage > 0 && ports != NULL &&
-                    ports_parse(deployment_out, ports);
+    bool is_right = setting_read_file(&program, path) == SETTING_RUN &&
+                    deployment_is_complete(deployment_out) &&
+                    ports_parse(deployment_out, ports == NULL ? "" : ports);
     setting_close(&program);
     /* Earlier releases did not store the number of shards. */
     if (deployment_out->shards == 0) deployment_out->shards = deployment_out->replicas;
@@ -336,7 +442,7 @@ enum status deployment_read(const char *directory, struct deployment *deployment
 }
 
 enum status deployment_write(const struct deployment *deployment) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], ports[PORTS_TEXT_MAX] = "", text[2048];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], ports[PORTS_TEXT_MAX] = "", text[4096];
     for (uint64_t i = 0; i < deployment->sql; i++) {
         size_t size = strlen(ports);
         snprintf(ports + size, sizeof ports - size, "%s%lu", i == 0 ? "" : ",",
@@ -346,19 +452,20 @@ enum status deployment_write(const struct deployment *deployment) {
              "# The nodes of this cluster. `tessera up` writes this file.\n"
              "[cluster]\nstorage = %lu\nreplicas = %lu\nshards = %lu\nmeta = %lu\nsql = %lu\n"
              "hosts = %lu\nembedded = %s\n"
-             "bind = %s\ndurability = %s\nmemory = %lu\nport = %lu\nports = %s\n",
+             "bind = %s\ndurability = %s\nmemory = %lu\nport = %lu\n%s%s\n",
              (unsigned long)deployment->storage, (unsigned long)deployment->replicas,
              (unsigned long)deployment->shards, (unsigned long)deployment->meta,
              (unsigned long)deployment->sql, (unsigned long)deployment->hosts,
              deployment->is_embedded ? "on" : "off", deployment->is_bound ? "on" : "off",
              deployment->durability == 0 ? "sync" : "replicated",
-             (unsigned long)deployment->memory_bytes, (unsigned long)deployment->port, ports);
+             (unsigned long)deployment->memory_bytes, (unsigned long)deployment->port,
+             deployment->sql == 0 ? "" : "ports = ", ports);
     if (deployment->batch_rows != 0) {
         size_t size = strlen(text);
         snprintf(text + size, sizeof text - size, "batch-rows = %lu\n",
                  (unsigned long)deployment->batch_rows);
     }
-    clients_write(deployment->clients, text, sizeof text);
+    optional_lines_write(deployment, text, sizeof text);
     deployment_path(deployment, NULL, "cluster.conf", path);
     /* An unchanged file is not written again, so that a cluster can start on a full disk. */
     struct slice stored;

@@ -10,7 +10,7 @@
 #include "base/limits.h"
 #include "io/io.h"
 #include "server/process/setting.h"
-#include "wire/member.h"
+#include "wire/host.h"
 
 #define DEPLOYMENT_PATH_BYTES_MAX 512
 #define DEPLOYMENT_SQL_MAX        64
@@ -23,6 +23,18 @@ struct client_options {
     char socket[93];    /* The Unix socket for clients, if it is not in the cluster's directory. */
     uint64_t http_port; /* The HTTP port of sql1. Further SQL daemons get the following ones. */
     uint64_t connections_max, connect_timeout_s;
+};
+
+/* This directory as one host of a cluster that may have several (wire/host.h). */
+struct deployment_host {
+    char address[HOST_NAME_BYTES_MAX + 1]; /* Empty if other hosts cannot reach the cluster. */
+    char name[HOST_NAME_BYTES_MAX + 1];
+    uint64_t port;
+    bool is_joined; /* `tessera join` has created the directory. */
+    /* The numbers of the first node of each role. 0 means the lowest number of that role. */
+    uint64_t first_meta, first_storage, first_sql;
+    /* The controllers at the time of the join, as host_controllers lists them. */
+    char controllers[HOST_CONTROLLERS_BYTES];
 };
 
 struct deployment {
@@ -40,6 +52,7 @@ struct deployment {
     uint64_t port; /* The port that all SQL daemons share, or 0 if there is only one daemon. */
     uint64_t ports[DEPLOYMENT_SQL_MAX]; /* Each SQL daemon's own port. */
     struct client_options clients;
+    struct deployment_host host;
     /* How long a command waits for daemons that make no progress, or 0 for the default. This is not
      * stored in cluster.conf. */
     uint64_t start_timeout_s;
@@ -53,9 +66,10 @@ void deployment_client_settings(struct client_options *clients,
 struct deployment_node {
     char name[16]; /* A name such as meta1, store1 or sql1. */
     uint16_t node;
-    uint8_t role;  /* enum node_role */
-    char host[16]; /* A name such as host1, or empty if there is only one host. */
-    uint64_t port; /* A SQL daemon's own port. */
+    uint8_t role;                       /* enum node_role */
+    char host[HOST_NAME_BYTES_MAX + 1]; /* The host's name, or empty if it has none. */
+    uint32_t index; /* The node's position among this host's nodes of its role. */
+    uint64_t port;  /* A SQL daemon's own port. */
 };
 
 /* Lists all nodes in the order in which they start, and returns their number. */
@@ -64,6 +78,17 @@ uint32_t deployment_nodes(const struct deployment *deployment,
 /* Looks up a node by name. Returns false if there is none. */
 bool deployment_find(const struct deployment *deployment, const char *name,
                      struct deployment_node *node_out);
+
+/* Looks up the first node of a role. Returns false if there is none. */
+bool deployment_find_role(const struct deployment *deployment, enum node_role role,
+                          struct deployment_node *node_out);
+
+/* Returns the host's record without its number and key. The slices point into the deployment. */
+struct host_record deployment_host_record(const struct deployment *deployment);
+/* Gets the newest list of the controllers' network addresses (host_controllers) that this host has
+ * seen. Returns false, and an empty list, if it has never known of another host. */
+bool deployment_controllers(const struct deployment *deployment,
+                            char list_out[HOST_CONTROLLERS_BYTES]);
 
 /* Stores the absolute path of the directory. Returns NOT_FOUND or TOO_LARGE if it cannot. */
 MUST_USE enum status deployment_set_directory(struct deployment *deployment, const char *directory);

@@ -22,7 +22,7 @@
 
 #define SAFE_MODE_OPTION "--safe-mode"
 
-enum { ARGUMENTS_MAX = 32, ARGUMENT_BYTES_MAX = 600, LOG_TAIL_BYTES = 2000 };
+enum { ARGUMENTS_MAX = 40, ARGUMENT_BYTES_MAX = 600, LOG_TAIL_BYTES = 2000 };
 
 struct arguments {
     char texts[ARGUMENTS_MAX][ARGUMENT_BYTES_MAX];
@@ -70,9 +70,8 @@ static void arguments_of_layout(const struct deployment *deployment,
     if (node->role != ROLE_STORAGE)
         argument_add(arguments, "--statement-memory=%lu", (unsigned long)layout.statement_bytes);
     if (layout.placement != LAYOUT_BOUND) return;
-    uint16_t core = node->role == ROLE_STORAGE
-                        ? layout.storage_cores[node->node - NODE_STORAGE_FIRST]
-                        : layout.sql_cores[node->node - NODE_SQL_FIRST];
+    uint16_t core = node->role == ROLE_STORAGE ? layout.storage_cores[node->index]
+                                               : layout.sql_cores[node->index];
     core_list(&topology.cores[core], processors);
     argument_add(arguments, "--processors=%s", processors);
 }
@@ -83,7 +82,7 @@ static void arguments_of_clients(const struct client_options *clients,
         argument_add(arguments, "--bind-address=%s", clients->bind_address);
     if (clients->http_port != 0)
         argument_add(arguments, "--http-port=%lu",
-                     (unsigned long)(clients->http_port + node->node - NODE_SQL_FIRST));
+                     (unsigned long)(clients->http_port + node->index));
     if (clients->connections_max != 0)
         argument_add(arguments, "--max-connections=%lu", (unsigned long)clients->connections_max);
     if (clients->connect_timeout_s != 0)
@@ -116,16 +115,47 @@ static void arguments_of_ports(const struct inherited_ports *ports, struct argum
 }
 
 static void arguments_of_meta(const struct deployment *deployment, struct arguments *arguments) {
+    if (deployment->host.is_joined) return; /* Only the first host forms the cluster. */
     argument_add(arguments, "--storage=%lu", (unsigned long)deployment->storage);
     argument_add(arguments, "--replicas=%lu", (unsigned long)deployment->replicas);
     argument_add(arguments, "--shards=%lu", (unsigned long)deployment->shards);
     argument_add(arguments, "--durability=%s", deployment->durability == 0 ? "sync" : "replicated");
 }
 
+/* Adds the addresses of the controllers. The one of this host is reached through its socket. */
+static void arguments_of_controllers(const struct deployment *deployment,
+                                     struct arguments *arguments) {
+    char known[HOST_CONTROLLERS_BYTES], path[DEPLOYMENT_PATH_BYTES_MAX], list[ARGUMENT_BYTES_MAX];
+    struct deployment_node own = {0};
+    size_t size = 0;
+    if (deployment_find_role(deployment, ROLE_META, &own))
+        deployment_socket(deployment, &own, "peer.sock", path);
+    bool has_others = deployment_controllers(deployment, known);
+    if (own.node == 0 && !has_others) return;
+    for (uint16_t node = NODE_META_FIRST; node <= (has_others ? HOST_CONTROLLERS_MAX : 1); node++) {
+        struct slice address = node == own.node
+                                   ? slice_of_text(path)
+                                   : host_controllers_entry(slice_of_text(known), node);
+        size +=
+            (size_t)snprintf(list + size, sizeof list - size, "%s%s%.*s",
+                             node == NODE_META_FIRST ? "" : ",", node == own.node ? "unix:" : "",
+                             (int)address.size, address.size > 0 ? (const char *)address.data : "");
+    }
+    argument_add(arguments, "--meta=%s", list);
+}
+
+static void arguments_of_network(const struct deployment *deployment,
+                                 const struct deployment_node *node, struct arguments *arguments) {
+    char endpoint[HOST_ENDPOINT_BYTES];
+    const struct host_record host = deployment_host_record(deployment);
+    if (host.address.size == 0 || !host_nodes_have(&host.nodes, node->node)) return;
+    host_node_endpoint(&host, node->node, endpoint);
+    argument_add(arguments, "--network-listen=%s", endpoint);
+}
+
 static void arguments_of(const struct deployment *deployment, const struct deployment_node *node,
                          struct arguments *arguments) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], program[PATH_MAX];
-    struct deployment_node meta;
     program_path(node->role == ROLE_META      ? "tessera-metad"
                  : node->role == ROLE_STORAGE ? "tessera-stored"
                                               : "tessera-sqld",
@@ -144,9 +174,8 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     if (node->role == ROLE_META) arguments_of_meta(deployment, arguments);
     if (node->role == ROLE_SQL) arguments_of_sql(deployment, node, arguments);
     if (node->role != ROLE_META) arguments_of_layout(deployment, node, arguments);
-    if (node->role == ROLE_META || !deployment_find(deployment, "meta1", &meta)) return;
-    deployment_socket(deployment, &meta, "peer.sock", path);
-    argument_add(arguments, "--meta=unix:%s", path);
+    arguments_of_network(deployment, node, arguments);
+    arguments_of_controllers(deployment, arguments);
 }
 
 /* Runs in the forked child. It redirects the output, keeps only the inherited sockets open, and

@@ -39,6 +39,13 @@ static struct contacts contacts_of_host(const struct deployment *deployment, str
         contacts_add(&contacts, (struct contact){controller, nodes[i].node,
                                                  arena_printf(arena, "unix:%s", path)});
     }
+    char list[HOST_CONTROLLERS_BYTES];
+    if (!deployment_controllers(deployment, list)) return contacts;
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++) {
+        struct slice address = host_controllers_entry(slice_of_text(list), node);
+        if (address.size > 0)
+            contacts_add(&contacts, (struct contact){node, node, arena_text(arena, address)});
+    }
     return contacts;
 }
 

@@ -182,9 +182,11 @@ int tool_reset_root(int argument_count, char **arguments) {
         .own = {tool_safe_mode_setting(&is_safe_mode)}};
     struct deployment_node node;
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!deployment_check_for_start(&call.deployment) ||
-        !deployment_find(&call.deployment, "sql1", &node))
+    if (!deployment_check_for_start(&call.deployment)) return 1;
+    if (!deployment_find_role(&call.deployment, ROLE_SQL, &node)) {
+        log_error("a witness runs no SQL daemon. Run this command on another host.");
         return 1;
+    }
     call.deployment.is_safe_mode =
         is_safe_mode || process_is_in_safe_mode(deployment_node_pid(&call.deployment, &node));
     return reset_root(&call.deployment, &node);

@@ -62,7 +62,7 @@ static bool root_is_open(const struct deployment *deployment) {
     const struct json *reply = NULL;
     heap_open(&heap);
     arena_open(&arena, &heap.source, 0);
-    if (deployment_find(deployment, "sql1", &node))
+    if (deployment_find_role(deployment, ROLE_SQL, &node))
         (void)!request_state(deployment, &node, &arena, &reply); /* A failure leaves it NULL. */
     const struct json *answer = json_get(reply, "root_is_open");
     bool is_open = answer != NULL && answer->kind == JSON_TRUE;
@@ -85,8 +85,8 @@ static void listeners_print(const struct deployment *deployment) {
         deployment_listen_address(deployment, nodes[i].port, address);
         printf("%s serves MySQL clients at %s and %s\n", nodes[i].name, address, path);
         if (deployment->clients.http_port == 0) continue;
-        deployment_listen_address(
-            deployment, deployment->clients.http_port + nodes[i].node - NODE_SQL_FIRST, address);
+        deployment_listen_address(deployment, deployment->clients.http_port + nodes[i].index,
+                                  address);
         printf("%s answers health checks at http://%s/ready\n", nodes[i].name, address);
     }
 }
