@@ -50,7 +50,8 @@ static const char *const query_texts[QUERY_COUNT] = {
     [QUERY_RAISE] = "UPDATE store SET revision = ?1",
 };
 
-struct config_store {
+struct sqlite_store {
+    struct config_store interface;
     struct mailbox requests, finished;
     struct loop_watch watch;
     struct config_job stop;
@@ -75,7 +76,7 @@ struct config_answer {
     size_t byte_count, byte_capacity;
 };
 
-static struct config_answer *answer_open(struct config_store *store, struct config_job *job) {
+static struct config_answer *answer_open(struct sqlite_store *store, struct config_job *job) {
     struct config_answer *answer = calloc(1, sizeof *answer);
     if (answer == NULL) die_no_memory("the configuration store");
     answer->job = job;
@@ -122,7 +123,7 @@ static void answer_add(struct config_answer *answer, const struct config_pair *p
     };
 }
 
-static void answer_post(struct config_store *store, struct config_answer *answer) {
+static void answer_post(struct sqlite_store *store, struct config_answer *answer) {
     for (uint32_t i = 0; i < answer->pair_count; i++) {
         struct config_pair *pair = &answer->pairs[i];
         pair->key.data = bytes_after(answer->bytes, (size_t)(uintptr_t)pair->key.data);
@@ -131,7 +132,7 @@ static void answer_post(struct config_store *store, struct config_answer *answer
     mailbox_post(&store->finished, &answer->mail);
 }
 
-static sqlite3_stmt *query_start(struct config_store *store, int query) {
+static sqlite3_stmt *query_start(struct sqlite_store *store, int query) {
     sqlite3_reset(store->queries[query]);
     return store->queries[query];
 }
@@ -147,7 +148,7 @@ static struct slice query_blob(sqlite3_stmt *statement, int at) {
 }
 
 /* Adds all pairs whose key starts with the prefix of the job to the answer. */
-static enum status config_collect(struct config_store *store, struct config_answer *answer) {
+static enum status config_collect(struct sqlite_store *store, struct config_answer *answer) {
     sqlite3_stmt *statement = query_start(store, QUERY_PREFIX);
     int outcome;
     query_bind(statement, 1, answer->job->prefix);
@@ -162,7 +163,7 @@ static enum status config_collect(struct config_store *store, struct config_answ
 }
 
 /* Looks up the revision of a key's last change, which is 0 if the key is absent. */
-static enum status config_revision_of(struct config_store *store, struct slice key,
+static enum status config_revision_of(struct sqlite_store *store, struct slice key,
                                       uint64_t *revision_out) {
     sqlite3_stmt *statement = query_start(store, QUERY_REVISION_OF);
     query_bind(statement, 1, key);
@@ -174,7 +175,7 @@ static enum status config_revision_of(struct config_store *store, struct slice k
     return outcome == SQLITE_ROW || outcome == SQLITE_DONE ? STATUS_OK : STATUS_UNAVAILABLE;
 }
 
-static enum status config_compare(struct config_store *store, const struct config_job *job) {
+static enum status config_compare(struct sqlite_store *store, const struct config_job *job) {
     for (uint32_t i = 0; i < job->pair_count; i++) {
         uint64_t revision;
         if (job->pairs[i].revision == UINT64_MAX) continue;
@@ -187,12 +188,12 @@ static enum status config_compare(struct config_store *store, const struct confi
 
 /* Converts SQLite's last error to a status. STATUS_FULL tells the caller that the disk is full and
  * the change was not made. */
-static enum status config_refusal(const struct config_store *store) {
+static enum status config_refusal(const struct sqlite_store *store) {
     bool is_full = (sqlite3_extended_errcode(store->database) & 0xff) == SQLITE_FULL;
     return is_full ? STATUS_FULL : STATUS_UNAVAILABLE;
 }
 
-static enum status config_run(struct config_store *store, const char *text) {
+static enum status config_run(struct sqlite_store *store, const char *text) {
     if (sqlite3_exec(store->database, text, NULL, NULL, NULL) == SQLITE_OK) return STATUS_OK;
     int error = sqlite3_extended_errcode(store->database);
     /* A failed sync is fatal, because a retry could falsely succeed (IO-CONFIG-STORE-3). */
@@ -201,7 +202,7 @@ static enum status config_run(struct config_store *store, const char *text) {
     return config_refusal(store);
 }
 
-static enum status config_put(struct config_store *store, const struct config_pair *pair,
+static enum status config_put(struct sqlite_store *store, const struct config_pair *pair,
                               uint64_t revision) {
     sqlite3_stmt *statement = query_start(store, QUERY_PUT);
     query_bind(statement, 1, pair->key);
@@ -212,7 +213,7 @@ static enum status config_put(struct config_store *store, const struct config_pa
     return outcome == SQLITE_DONE ? STATUS_OK : config_refusal(store);
 }
 
-static enum status config_raise(struct config_store *store, uint64_t revision) {
+static enum status config_raise(struct sqlite_store *store, uint64_t revision) {
     sqlite3_stmt *statement = query_start(store, QUERY_RAISE);
     sqlite3_bind_int64(statement, 1, (sqlite3_int64)revision);
     int outcome = sqlite3_step(statement);
@@ -220,7 +221,7 @@ static enum status config_raise(struct config_store *store, uint64_t revision) {
     return outcome == SQLITE_DONE ? STATUS_OK : config_refusal(store);
 }
 
-static enum status config_change_inside(struct config_store *store, const struct config_job *job) {
+static enum status config_change_inside(struct sqlite_store *store, const struct config_job *job) {
     enum status status = config_compare(store, job);
     for (uint32_t i = 0; i < job->pair_count && status == STATUS_OK; i++)
         status = config_put(store, &job->pairs[i], store->revision + 1);
@@ -228,7 +229,7 @@ static enum status config_change_inside(struct config_store *store, const struct
     return status;
 }
 
-static enum status config_commit(struct config_store *store, const struct config_job *job) {
+static enum status config_commit(struct sqlite_store *store, const struct config_job *job) {
     enum status status = config_run(store, "BEGIN IMMEDIATE");
     if (status == STATUS_OK) {
         status = config_change_inside(store, job);
@@ -244,7 +245,7 @@ static enum status config_commit(struct config_store *store, const struct config
     return status;
 }
 
-static void config_change(struct config_store *store, struct config_job *job) {
+static void config_change(struct sqlite_store *store, struct config_job *job) {
     enum status status = config_commit(store, job);
     while (status == STATUS_FULL && reserve_release(store->directory, RESERVE_PIECE_BYTES, 0))
         status = config_commit(store, job);
@@ -255,7 +256,7 @@ static void config_change(struct config_store *store, struct config_job *job) {
     answer_post(store, answer);
 }
 
-static void config_do(struct config_store *store, struct config_job *job) {
+static void config_do(struct sqlite_store *store, struct config_job *job) {
     struct config_answer *answer;
     switch (job->kind) {
     case CONFIG_CHANGE: config_change(store, job); return;
@@ -270,7 +271,7 @@ static void config_do(struct config_store *store, struct config_job *job) {
 
 /* The main function of the store's thread. Shape fixed by pthread. */
 static void *config_main(void *argument) {
-    struct config_store *store = argument;
+    struct sqlite_store *store = argument;
     for (;;) {
         struct mail *mail = mailbox_wait(&store->requests);
         while (mail != NULL) {
@@ -284,7 +285,7 @@ static void *config_main(void *argument) {
 
 static void config_on_finished(struct loop_watch *watch, enum loop_interest what) {
     (void)what;
-    struct config_store *store = CONTAINER_OF(watch, struct config_store, watch);
+    struct sqlite_store *store = CONTAINER_OF(watch, struct sqlite_store, watch);
     struct mail *mail = mailbox_take(&store->finished);
     while (mail != NULL) {
         struct config_answer *answer = CONTAINER_OF(mail, struct config_answer, mail);
@@ -309,7 +310,7 @@ static enum status config_status(int outcome) {
     return STATUS_CORRUPT;
 }
 
-static enum status config_prepare(struct config_store *store) {
+static enum status config_prepare(struct sqlite_store *store) {
     /* The table `pair` is not declared WITHOUT ROWID, so its keys are in an index of their own.
      * Otherwise SQLite would read a whole value to compare its key, and large table definitions
      * would slow down every change. */
@@ -335,7 +336,7 @@ static enum status config_prepare(struct config_store *store) {
     return STATUS_OK;
 }
 
-static void config_close_database(struct config_store *store) {
+static void config_close_database(struct sqlite_store *store) {
     for (int i = 0; i < QUERY_COUNT; i++) sqlite3_finalize(store->queries[i]);
     sqlite3_close(store->database);
 }
@@ -354,9 +355,29 @@ static enum status config_make_private(const char *path) {
     return chmod(path, 0600) == 0 ? STATUS_OK : STATUS_DENIED;
 }
 
+static void config_close(struct config_store *interface) {
+    struct sqlite_store *store = CONTAINER_OF(interface, struct sqlite_store, interface);
+    mailbox_post(&store->requests, &store->stop.mail);
+    pthread_join(store->thread, NULL);
+    for (struct mail *mail = mailbox_take(&store->finished), *next; mail != NULL; mail = next) {
+        next = mail->next;
+        answer_free(CONTAINER_OF(mail, struct config_answer, mail));
+    }
+    loop_watch_close(&store->watch);
+    mailbox_close(&store->requests);
+    mailbox_close(&store->finished);
+    config_close_database(store);
+    free(store);
+}
+
+static void config_submit(struct config_store *interface, struct config_job *job) {
+    struct sqlite_store *store = CONTAINER_OF(interface, struct sqlite_store, interface);
+    mailbox_post(&store->requests, &job->mail);
+}
+
 enum status config_store_open(struct loop *loop, const char *path,
                               struct config_store **store_out) {
-    struct config_store *store = calloc(1, sizeof *store);
+    struct sqlite_store *store = calloc(1, sizeof *store);
     if (store == NULL) die_no_memory("the configuration store");
     char copy[PATH_MAX];
     snprintf(copy, sizeof copy, "%s", path);
@@ -376,25 +397,7 @@ enum status config_store_open(struct loop *loop, const char *path,
     loop_watch_want(&store->watch, LOOP_READ);
     if (pthread_create(&store->thread, NULL, config_main, store) != 0)
         die_no_thread("the configuration store");
-    *store_out = store;
+    store->interface = (struct config_store){config_submit, config_close};
+    *store_out = &store->interface;
     return STATUS_OK;
-}
-
-void config_store_close(struct config_store *store) {
-    mailbox_post(&store->requests, &store->stop.mail);
-    pthread_join(store->thread, NULL);
-    for (struct mail *mail = mailbox_take(&store->finished), *next; mail != NULL; mail = next) {
-        next = mail->next;
-        answer_free(CONTAINER_OF(mail, struct config_answer, mail));
-    }
-    loop_watch_close(&store->watch);
-    mailbox_close(&store->requests);
-    mailbox_close(&store->finished);
-    config_close_database(store);
-    free(store);
-}
-
-void config_store_submit(struct config_store *store, struct config_job *job) {
-    CHECK(job->done != NULL);
-    mailbox_post(&store->requests, &job->mail);
 }

@@ -1,7 +1,9 @@
-/* io/config_store.h: the controller's key-value store with compare-and-set, on SQLite.
+/* io/config_store.h: the controller's key-value store with compare-and-set.
  *
- * Only one process can have the database open. A separate thread executes the jobs, and their
- * results arrive through the event loop. A change that returns STATUS_OK is durable.
+ * The interface has two implementations. config_store.c keeps the pairs in a SQLite database, which
+ * only one process can have open. server/driver/etcd_store.h keeps them in etcd, where several
+ * controllers share them. Results arrive through the event loop. Reads are linearizable, and a
+ * change that returns STATUS_OK is durable. Revisions grow, but may have gaps.
  */
 #ifndef IO_CONFIG_STORE_H
 #define IO_CONFIG_STORE_H
@@ -10,8 +12,6 @@
 #include "base/status.h"
 #include "io/loop.h"
 #include "io/mailbox.h"
-
-struct config_store;
 
 enum config_job_kind { CONFIG_READ, CONFIG_CHANGE };
 
@@ -32,19 +32,32 @@ struct config_job {
     struct config_pair *pairs; /* CONFIG_CHANGE writes these pairs atomically. */
     uint32_t pair_count;
     /* The result. A change returns STATUS_INVALID if an expected revision did not match,
-     * STATUS_FULL if the disk is full, and STATUS_UNAVAILABLE for other errors of SQLite. Nothing
-     * was changed in those cases. */
+     * STATUS_FULL if the disk is full, STATUS_TOO_LARGE if it exceeds etcd's limits, and
+     * STATUS_UNAVAILABLE for other errors. Nothing was changed in those cases. After
+     * STATUS_UNKNOWN_OUTCOME, the change may have been made, and it may still be made later. */
     enum status status;
     uint64_t revision; /* The store's revision after the job. */
 };
 
-/* Opens the database, and creates it if it is missing. Returns STATUS_CORRUPT if the file is not
- * such a database, and STATUS_BUSY if another process has it open. It can also return STATUS_DENIED
- * and STATUS_FULL. */
+/* An implementation embeds this, and fills it in when it is opened. */
+struct config_store {
+    void (*submit)(struct config_store *store, struct config_job *job);
+    void (*close)(struct config_store *store);
+};
+
+/* Starts a job. Its done() is never called before this function has returned. */
+static inline void config_store_submit(struct config_store *store, struct config_job *job) {
+    CHECK(job->done != NULL);
+    store->submit(store, job);
+}
+/* Closes the store. It does not call done() for the jobs in progress, which may still take effect.
+ */
+static inline void config_store_close(struct config_store *store) { store->close(store); }
+
+/* Opens a store on a SQLite database, and creates the file if it is missing. Returns STATUS_CORRUPT
+ * if the file is not such a database, and STATUS_BUSY if another process has it open. It can also
+ * return STATUS_DENIED and STATUS_FULL. */
 MUST_USE enum status config_store_open(struct loop *loop, const char *path,
                                        struct config_store **store_out);
-/* Finishes the submitted jobs without calling their done(), and closes the store. */
-void config_store_close(struct config_store *store);
-void config_store_submit(struct config_store *store, struct config_job *job);
 
 #endif

@@ -1,4 +1,4 @@
-/* machine_meta.c: runs the controller under the driver, with its SQLite configuration store and a
+/* machine_meta.c: runs the controller under the driver, with its configuration store and a
  * random seed from the operating system. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,12 +39,19 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
     char path[4096 + 16];
     machines_make_directory(directory);
     snprintf(path, sizeof path, "%s/meta.sqlite", directory);
+    bool uses_etcd = options->etcd.urls[0] != '\0';
+    if (uses_etcd && file_exists(path))
+        die("%s holds the placement of this cluster, so --etcd cannot be used. Omit it.", path);
+    struct etcd_store_options etcd = etcd_options_for_store(&options->etcd);
+    etcd.gateway.loop = daemon->loop;
+    etcd.gateway.source = &daemon->heap.source;
     struct driven *driven = machines_add(daemon, &(struct machine_options){
                                                      .node = options->node,
                                                      .name = "meta",
                                                      .step = step_controller,
                                                      .describe = describe_controller,
                                                      .store_path = path,
+                                                     .etcd = uses_etcd ? &etcd : NULL,
                                                  });
     struct controller_options controller_options = {
         .node = options->node,

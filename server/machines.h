@@ -6,12 +6,14 @@
 #include "cluster/cluster.h"
 #include "meta/meta.h"
 #include "server/process/daemon.h"
+#include "server/process/etcd_options.h"
 #include "storage/storage.h"
 
 struct meta_options {
     uint64_t storage_count, replicas, shards_per_group, durability;
     const char *node_name;
     uint16_t node;
+    struct etcd_options etcd; /* It must outlive the controller. */
 };
 /* Each of these opens a state machine under the daemon's driver. Its files are in `directory`,
  * which is created if it is missing. On failure, the process exits with a message. */

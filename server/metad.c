@@ -13,7 +13,7 @@ enum { OWN_SETTING_COUNT = 4 };
 int main(int argument_count, char **arguments) {
     struct daemon_options options = {.node = NODE_META_FIRST, .name = "meta1"};
     struct meta_options meta = {.storage_count = 1, .replicas = 1};
-    struct setting settings[DAEMON_SETTING_COUNT + OWN_SETTING_COUNT] = {
+    struct setting settings[OWN_SETTING_COUNT + ETCD_SETTING_COUNT + DAEMON_SETTING_COUNT] = {
         {.name = "storage",
          .kind = SETTING_NUMBER,
          .value = &meta.storage_count,
@@ -42,7 +42,8 @@ int main(int argument_count, char **arguments) {
          .choices = "sync|replicated",
          .help = DAEMON_DURABILITY_HELP},
     };
-    daemon_settings(&options, settings + OWN_SETTING_COUNT);
+    etcd_options_settings(&meta.etcd, settings + OWN_SETTING_COUNT);
+    daemon_settings(&options, settings + OWN_SETTING_COUNT + ETCD_SETTING_COUNT);
     struct program_options program = {.name = "tessera-metad",
                                       .group = "metad",
                                       .usage = usage,
@@ -53,6 +54,7 @@ int main(int argument_count, char **arguments) {
     if (options.data == NULL) die("--data DIR is required. See --help.");
     if (meta.storage_count % meta.replicas != 0) die("--storage must be a multiple of --replicas");
     if (meta.shards_per_group == 0) meta.shards_per_group = meta.replicas;
+    if (!etcd_options_check(&meta.etcd)) return 1;
     struct daemon daemon;
     daemon_open(&daemon, &options, ROLE_META);
     meta.node_name = options.name;

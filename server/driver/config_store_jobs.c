@@ -1,4 +1,4 @@
-/* config_store_jobs.c: turns a configuration store operation into a job for the store's thread.
+/* config_store_jobs.c: turns a configuration store operation into a job for the store.
  *
  * Each job has its own copy of the keys and values. Such operations are rare, so jobs are allocated
  * with malloc and not pooled.
@@ -12,7 +12,8 @@
 struct config_store_jobs {
     struct config_store_jobs_options options;
     struct config_store *store;
-    struct list jobs; /* The jobs in progress (struct store_job). */
+    struct etcd_gateway *gateway; /* That of the store in etcd, or NULL if there is none. */
+    struct list jobs;             /* The jobs in progress (struct store_job). */
 };
 
 struct store_job {
@@ -56,7 +57,13 @@ enum status config_store_jobs_open(const struct config_store_jobs_options *optio
     if (ops == NULL) die_no_memory("the configuration store");
     ops->options = *options;
     list_open(&ops->jobs);
-    enum status status = config_store_open(options->loop, options->path, &ops->store);
+    enum status status = STATUS_OK;
+    if (options->etcd != NULL) {
+        ops->store = etcd_store_open(options->etcd);
+        ops->gateway = etcd_store_gateway(ops->store);
+    } else {
+        status = config_store_open(options->loop, options->path, &ops->store);
+    }
     if (status == STATUS_OK)
         *ops_out = ops;
     else
@@ -68,6 +75,13 @@ void config_store_jobs_close(struct config_store_jobs *ops) {
     config_store_close(ops->store);
     LIST_EACH(link, &ops->jobs) store_job_free(CONTAINER_OF(link, struct store_job, link));
     free(ops);
+}
+
+void config_store_jobs_describe(const struct config_store_jobs *ops, struct json_builder *json) {
+    if (ops->gateway == NULL) return;
+    struct json_builder etcd = json_build_object(json->arena);
+    etcd_gateway_describe(ops->gateway, &etcd);
+    json_add(json, "etcd", &etcd.value);
 }
 
 static size_t config_store_op_bytes(const struct config_store_op *op) {

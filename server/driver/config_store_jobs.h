@@ -1,16 +1,17 @@
 /* server/driver/config_store_jobs.h: executes the controller's configuration store operations
- * (wire/step.h) on the SQLite store of io/config_store.h. */
+ * (wire/step.h) on a store of io/config_store.h, which is SQLite or etcd. */
 #ifndef SERVER_DRIVER_CONFIG_STORE_JOBS_H
 #define SERVER_DRIVER_CONFIG_STORE_JOBS_H
 
-#include "io/io.h"
+#include "server/driver/etcd_store.h"
 #include "wire/step.h"
 
 struct config_store_jobs;
 
 struct config_store_jobs_options {
     struct loop *loop;
-    const char *path; /* The path of the SQLite database. */
+    const char *path;                      /* The path of the SQLite database. */
+    const struct etcd_store_options *etcd; /* The etcd to use instead, or NULL. */
     /* Called when an operation has finished. The bytes of `done` are valid only during the call. */
     void (*done)(void *context, const struct config_store_done *done);
     void *context;
@@ -22,5 +23,7 @@ MUST_USE enum status config_store_jobs_open(const struct config_store_jobs_optio
 void config_store_jobs_close(struct config_store_jobs *ops);
 /* Starts an operation. Its keys and values are copied. */
 void config_store_jobs_submit(struct config_store_jobs *ops, const struct config_store_op *op);
+/* Adds "etcd" with the health of its members to a JSON object, if an etcd is in use. */
+void config_store_jobs_describe(const struct config_store_jobs *ops, struct json_builder *json);
 
 #endif

@@ -287,7 +287,8 @@ enum status driver_add(struct driver *driver, const struct machine_options *opti
     effects_open(&driven->effects, &driver->turn_arena);
     if (options->store_path != NULL) {
         const struct config_store_jobs_options store = {driver->options.loop, options->store_path,
-                                                        driven_on_config_store_done, driven};
+                                                        options->etcd, driven_on_config_store_done,
+                                                        driven};
         enum status status = config_store_jobs_open(&store, &driven->ops);
         if (status != STATUS_OK) return status;
     }
@@ -530,6 +531,7 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
         struct json_builder machine = json_build_object(json->arena);
         driven->options.describe(driven->machine, &machine);
         json_add(json, driven->options.name, &machine.value);
+        if (driven->ops != NULL) config_store_jobs_describe(driven->ops, json);
     }
     if (driver->guest.describe != NULL) driver->guest.describe(driver->guest.context, json);
 }

@@ -12,6 +12,7 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
+struct etcd_store_options;
 struct json_builder;
 
 struct driver;
@@ -50,6 +51,7 @@ struct machine_options {
     const char *disk_directory;
     /* The path of the machine's configuration store, or NULL if it has none. */
     const char *store_path;
+    const struct etcd_store_options *etcd; /* An etcd that replaces that file, or NULL. */
 };
 /* Registers a state machine. The caller then opens the machine with the effects from
  * driven_effects, and calls driven_start. Returns the status of config_store_jobs_open. */

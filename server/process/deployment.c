@@ -411,7 +411,8 @@ static bool deployment_is_complete(const struct deployment *deployment) {
 
 enum status deployment_read(const char *directory, struct deployment *deployment_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], *ports = NULL;
-    struct setting settings[DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT + HOST_SETTING_COUNT];
+    struct setting settings[DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT + HOST_SETTING_COUNT +
+                            ETCD_SETTING_COUNT];
     *deployment_out = (struct deployment){0};
     if (deployment_set_directory(deployment_out, directory) != STATUS_OK) return STATUS_NOT_FOUND;
     deployment_path(deployment_out, NULL, "cluster.conf", path);
@@ -427,6 +428,8 @@ enum status deployment_read(const char *directory, struct deployment *deployment
     deployment_client_settings(&deployment_out->clients, settings + DEPLOYMENT_SETTING_COUNT);
     host_settings(&deployment_out->host,
                   settings + DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT);
+    etcd_options_settings(&deployment_out->etcd,
+                          settings + ARRAY_COUNT(settings) - ETCD_SETTING_COUNT);
     struct program_options program = {.name = "tessera",
                                       .group = "cluster",
                                       .settings = settings,
@@ -466,6 +469,7 @@ enum status deployment_write(const struct deployment *deployment) {
                  (unsigned long)deployment->batch_rows);
     }
     optional_lines_write(deployment, text, sizeof text);
+    etcd_options_write(deployment->etcd, text, sizeof text);
     deployment_path(deployment, NULL, "cluster.conf", path);
     /* An unchanged file is not written again, so that a cluster can start on a full disk. */
     struct slice stored;

@@ -9,6 +9,7 @@
 
 #include "base/limits.h"
 #include "io/io.h"
+#include "server/process/etcd_options.h"
 #include "server/process/setting.h"
 #include "wire/host.h"
 
@@ -53,6 +54,7 @@ struct deployment {
     uint64_t ports[DEPLOYMENT_SQL_MAX]; /* Each SQL daemon's own port. */
     struct client_options clients;
     struct deployment_host host;
+    struct etcd_options etcd; /* The operator's etcd, if the placement is kept there. */
     /* How long a command waits for daemons that make no progress, or 0 for the default. This is not
      * stored in cluster.conf. */
     uint64_t start_timeout_s;

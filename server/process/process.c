@@ -114,7 +114,16 @@ static void arguments_of_ports(const struct inherited_ports *ports, struct argum
     if (ports->shared >= 0) argument_add(arguments, "--shared-port-fd=%d", ports->shared);
 }
 
+static void arguments_of_etcd(struct etcd_options options, struct arguments *arguments) {
+    struct setting rows[ETCD_SETTING_COUNT];
+    etcd_options_settings(&options, rows);
+    for (size_t i = 0; i < ETCD_SETTING_COUNT; i++)
+        if (*(char *)rows[i].value != '\0')
+            argument_add(arguments, "--%s=%s", rows[i].name, (char *)rows[i].value);
+}
+
 static void arguments_of_meta(const struct deployment *deployment, struct arguments *arguments) {
+    arguments_of_etcd(deployment->etcd, arguments);
     if (deployment->host.is_joined) return; /* Only the first host forms the cluster. */
     argument_add(arguments, "--storage=%lu", (unsigned long)deployment->storage);
     argument_add(arguments, "--replicas=%lu", (unsigned long)deployment->replicas);

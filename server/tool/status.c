@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "server/tool/disk_note.h"
+#include "server/tool/etcd_note.h"
 #include "server/tool/status_report.h"
 #include "server/tool/tool.h"
 
@@ -136,6 +137,7 @@ static bool has_full_config_store(const struct node_state *node) {
 static void report_note(struct status_report *report, struct node_state *node) {
     bool is_up = node->is_running;
     const char *disk_note = disk_note_of(json_get(node->reply, "store"), &report->arena);
+    const char *etcd_note = etcd_note_of(node->reply, &report->arena);
     if (!is_up && node->supervisor.last_exit[0] != '\0')
         node_note(node, "%s", node->supervisor.last_exit);
     else if (node->mismatch != NULL)
@@ -148,8 +150,8 @@ static void report_note(struct status_report *report, struct node_state *node) {
     else if (is_up && has_full_config_store(node))
         node_note(node, "cannot record failovers or schema changes, because its disk is full. Free "
                         "space on that disk.");
-    else if (is_up && disk_note != NULL)
-        node_note(node, "%s", disk_note);
+    else if (is_up && (disk_note != NULL || etcd_note != NULL))
+        node_note(node, "%s", disk_note != NULL ? disk_note : etcd_note);
     else if (is_up && !report->is_remote && node->supervisor.pid == 0)
         node_note(
             node,

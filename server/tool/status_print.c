@@ -1,6 +1,7 @@
 /* tool/status_print.c: prints the report of `tessera status`, as tables or as JSON. */
 #include <stdio.h>
 
+#include "server/tool/etcd_note.h"
 #include "server/tool/status_report.h"
 #include "server/tool/tool.h"
 
@@ -194,6 +195,13 @@ const char *report_notes_text(struct status_report *report) {
     return arena_text(&report->arena, buffer_slice(&text));
 }
 
+static void etcd_print(struct status_report *report) {
+    const char *line = NULL;
+    for (uint32_t i = 0; i < report->count && line == NULL; i++)
+        line = etcd_note_summary(report->nodes[i].reply, &report->arena);
+    if (line != NULL) printf("\n%s\n", line);
+}
+
 void report_print(struct status_report *report, const struct verdict *verdict) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     const char *notes = report_notes_text(report);
@@ -201,6 +209,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
            verdict->next);
     states_print(report);
     usage_print(report);
+    etcd_print(report);
     if (report->deployment.port != 0) {
         deployment_listen_address(&report->deployment, report->deployment.port, address);
         printf("\nshared port of all SQL daemons: %s\n", address);

@@ -41,8 +41,8 @@ static const char usage[] =
 enum { OWN_SETTING_COUNT = 6, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
 enum { PORT_DEFAULT = 3306 };
 enum {
-    UP_SETTING_COUNT =
-        OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT + DEPLOYMENT_SETTING_COUNT
+    UP_SETTING_COUNT = OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT +
+                       DEPLOYMENT_SETTING_COUNT + ETCD_SETTING_COUNT
 };
 
 struct up {
@@ -233,6 +233,10 @@ static int up_check(struct up *up) {
     if (deployment->is_embedded && (up->gave_storage || up->gave_replicas || up->gave_shards ||
                                     up->gave_sql || up->gave_hosts || up->gave_bind))
         return refuse(embedded_conflict);
+    if (deployment->is_embedded && deployment->etcd.urls[0] != '\0')
+        return refuse("--embedded keeps the placement in its own directory, so it cannot be "
+                      "combined with --etcd");
+    if (!etcd_options_for_new_cluster(&deployment->etcd)) return 1;
     if (deployment->is_embedded)
         deployment->storage = deployment->replicas = deployment->shards = deployment->sql = 1;
     return up_choose_layout(up) ? 0 : 1;
@@ -518,6 +522,7 @@ static int up_again(struct up *up, struct deployment *kept) {
     int outcome = up_compare(up, kept);
     if (outcome != 0) return outcome;
     if (kept->is_embedded && up->gave_bind) return refuse(embedded_conflict);
+    if (!etcd_options_update(&kept->etcd, up->deployment.etcd)) return 1;
     if (up->gave_memory) kept->memory_bytes = up->deployment.memory_bytes;
     if (up->gave_bind) kept->is_bound = up->deployment.is_bound;
     kept->is_safe_mode = up->deployment.is_safe_mode;
@@ -598,6 +603,7 @@ int tool_up(int argument_count, char **arguments) {
     up_clients_settings(&up->clients, next);
     up_count_settings(up, next + CLIENT_SETTING_COUNT);
     up_deployment_settings(up, next + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT);
+    etcd_options_settings(&up->deployment.etcd, settings + UP_SETTING_COUNT - ETCD_SETTING_COUNT);
     struct program_options program = {.name = "tessera up",
                                       .group = "up",
                                       .starts_daemons = true,

@@ -11,6 +11,7 @@ live_tests = {
     'cluster/backup_reads': ['alone'],
     'cluster/demo': [],
     'cluster/deployment': [],
+    'cluster/etcd': ['extended'],
     'cluster/idle_cost': ['extended', 'alone'],
     'cluster/load_balancer': ['extended'],
     'cluster/logs': [],

@@ -1,0 +1,14 @@
+/* server/tool/etcd_note.h: what `tessera status` says about etcd. A controller reports the health
+ * of the members in its status, which is the parameter `reply`. It may be NULL. */
+#ifndef SERVER_TOOL_ETCD_NOTE_H
+#define SERVER_TOOL_ETCD_NOTE_H
+
+#include "row/json/json.h"
+
+/* Returns a note on the members that are not healthy, or NULL if there are none. The note continues
+ * a sentence that begins with the controller's name. */
+const char *etcd_note_of(const struct json *reply, struct arena *arena);
+/* Returns a line that sums up the members, or NULL if the controller uses no etcd. */
+const char *etcd_note_summary(const struct json *reply, struct arena *arena);
+
+#endif
