@@ -341,15 +341,23 @@ enum status socket_receive(int fd, void *memory, size_t size, size_t *size_out) 
     return STATUS_OK;
 }
 
-enum status socket_send(int fd, struct slice bytes, size_t *size_out) {
+static enum status socket_send_with(int fd, struct slice bytes, int flags, size_t *size_out) {
     ssize_t sent;
     *size_out = 0;
     do {
-        sent = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL);
+        sent = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL | flags);
     } while (sent < 0 && errno == EINTR);
     if (sent < 0) return errno == EAGAIN ? STATUS_BUSY : STATUS_END;
     *size_out = (size_t)sent;
     return STATUS_OK;
+}
+
+enum status socket_send(int fd, struct slice bytes, size_t *size_out) {
+    return socket_send_with(fd, bytes, 0, size_out);
+}
+
+enum status socket_send_packet(int fd, struct slice bytes, size_t *size_out) {
+    return socket_send_with(fd, bytes, MSG_EOR, size_out);
 }
 
 void socket_close(int fd) { close(fd); }

@@ -68,6 +68,8 @@ MUST_USE enum status socket_receive(int fd, void *memory, size_t size, size_t *s
 /* Sends as many bytes as the socket takes. Returns STATUS_BUSY if it takes none, and STATUS_END if
  * the peer has gone. */
 MUST_USE enum status socket_send(int fd, struct slice bytes, size_t *size_out);
+/* Works like socket_send, but the kernel puts no later bytes into the same packet. */
+MUST_USE enum status socket_send_packet(int fd, struct slice bytes, size_t *size_out);
 /* Closes the socket. The peer can still read the bytes that were sent. */
 void socket_close(int fd);
 /* Makes the later close of a TCP socket discard the unsent bytes and send a reset. */

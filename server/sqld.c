@@ -240,6 +240,7 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
         .source = &sqld->daemon.heap.source,
         .node = (uint16_t)sqld->options.node,
         .certificate_directory = sqld->tls_directory,
+        .host_certificate_directory = sqld->options.certificates,
         .data_directory = sqld->options.data,
         .variables = variables,
         .variable_count = VARIABLE_COUNT,
@@ -274,9 +275,6 @@ static void sqld_check(struct sqld *sqld) {
 
 static int sqld_serve(struct sqld *sqld) {
     int fds[2];
-    /* Initialize OpenSSL without its exit handler, because a worker thread may still be generating
-     * keys when the process exits. */
-    tls_begin();
     daemon_open(&sqld->daemon, &sqld->options, ROLE_SQL);
     sqld_listen(sqld, fds);
     sqld_open_shared_listener(sqld);

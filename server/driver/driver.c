@@ -252,6 +252,7 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .node = options->node,
                                                        .role = options->role,
                                                        .secret = options->secret,
+                                                       .certificates = options->certificates,
                                                        .context = driver,
                                                        .deliver = driver_deliver,
                                                        .changed = driver_on_peer,

@@ -26,6 +26,7 @@ struct driver_options {
     uint16_t node; /* The node number by which peers know this process. */
     uint8_t role;
     struct slice secret;
+    const char *certificates; /* The folder with the host's certificates, or NULL. */
     /* This process's liveness page, which shows other processes on the host whether it is alive
      * (io/liveness.h), or NULL. */
     struct liveness_page *liveness_page;

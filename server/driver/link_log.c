@@ -21,12 +21,33 @@ static const char *link_failure_text(enum link_failure failure) {
         return "it is another release of Tessera, or another program. Check the address, and run "
                "the same release on all hosts.";
     case LINK_FAILURE_SECRET:
-        return "it has another secret. Give all daemons of the cluster the same --secret-file.";
+        return "it has another secret, or something between the hosts intercepts TLS. Give all "
+               "daemons of the cluster the same --secret-file.";
     case LINK_FAILURE_OTHER_NODE:
         return "it expects another node at this address. Check its --meta, and each --listen.";
     case LINK_FAILURE_LARGE_PACKETS:
         return "small packets arrive, but large ones do not. Check the MTU of both hosts and of "
                "the network between them.";
+    case LINK_FAILURE_FOREIGN:
+        return "it has no certificate from this cluster's CA. Check the address, or add its host "
+               "with `tessera join`.";
+    case LINK_FAILURE_EXPIRED:
+        return "its certificate has expired or is not valid yet. Check the clocks of both hosts.";
+    case LINK_FAILURE_UNKNOWN_KEY:
+        return "its key belongs to no host that this daemon knows. Unless its host is joining just "
+               "now, find out who has the CA's key.";
+    case LINK_FAILURE_REMOVED:
+        return "its host has been removed from the cluster. Run `tessera down` there.";
+    case LINK_FAILURE_OTHER_HOST:
+        return "its node number belongs to another host than its key. Check its --node and its "
+               "address.";
+    case LINK_FAILURE_REJECTED:
+        return "it rejects this host's certificate, or is another release of Tessera. This host "
+               "may have been removed. The log of the daemon there has the cause.";
+    case LINK_FAILURE_TAMPERED:
+        return "encrypted bytes were changed on the way. Check the network between the hosts.";
+    case LINK_FAILURE_SENDER:
+        return "it has sent a message in the name of another node. Check what runs on that host.";
     case LINK_FAILURE_NONE:
     case LINK_FAILURE_COUNT: break;
     }

@@ -18,6 +18,14 @@ enum link_failure {
     LINK_FAILURE_SECRET,
     LINK_FAILURE_OTHER_NODE, /* The connecting end has expected another node at this address. */
     LINK_FAILURE_LARGE_PACKETS,
+    LINK_FAILURE_FOREIGN, /* The next five are verdicts on a certificate (peer_keys.h). */
+    LINK_FAILURE_EXPIRED,
+    LINK_FAILURE_UNKNOWN_KEY,
+    LINK_FAILURE_REMOVED,
+    LINK_FAILURE_OTHER_HOST,
+    LINK_FAILURE_REJECTED, /* The other end has closed the connection after the TLS handshake. */
+    LINK_FAILURE_TAMPERED, /* A TLS record has failed its integrity check. */
+    LINK_FAILURE_SENDER,   /* A message names another sender than the node at the other end. */
     LINK_FAILURE_COUNT
 };
 

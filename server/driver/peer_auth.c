@@ -15,13 +15,14 @@ static enum peer_auth_side peer_auth_peer_side(const struct peer_auth *handshake
  * produce the same input. */
 static void peer_auth_prove(const struct peer_auth *handshake, enum peer_auth_side sender,
                             const struct message *message, uint8_t proof_out[DIGEST_SHA256_BYTES]) {
-    uint8_t memory[128];
+    uint8_t memory[160];
     struct writer writer = writer_of(memory, sizeof memory);
     writer_bytes(&writer, SLICE_LITERAL(PROOF_LABEL));
     /* The HMAC covers the nonces, the sender's side and the receiver. So it cannot be replayed on
      * another connection, sent back to its sender, or passed on to a third node (PEER-AUTH-1,
      * PEER-AUTH-2, PEER-AUTH-3). */
     writer_bytes(&writer, slice_of(handshake->nonces, sizeof handshake->nonces));
+    writer_bytes(&writer, slice_of(handshake->binding, sizeof handshake->binding));
     writer_u8(&writer, (uint8_t)sender);
     writer_u16(&writer, message->header.to_node);
     writer_u16(&writer, message->hello.node);

@@ -16,13 +16,16 @@
  *       that listens in the place of one node cannot pass the proof on to another node.
  *   (PEER-AUTH-4) The acceptor sends its proof only after it has verified the connector's. So an
  *       attacker that connects gets nothing against which to test guesses of the secret.
- *
- * Later messages are neither encrypted nor authenticated. See SECURITY.md.
+ *   (PEER-AUTH-5) Over TCP, the handshake runs inside TLS, and a proof covers the session's channel
+ *       binding (RFC 9266). An attacker in the middle has a different session with each end, so it
+ *       cannot pass the proofs on. The secret thus authenticates all later messages, also between
+ *       processes without certificates.
  */
 #ifndef SERVER_DRIVER_PEER_AUTH_H
 #define SERVER_DRIVER_PEER_AUTH_H
 
 #include "base/codec/digest.h"
+#include "io/tls.h"
 #include "wire/message.h"
 
 /* The longest frame that a process accepts before its peer is authenticated. */
@@ -37,6 +40,7 @@ struct peer_auth {
     uint16_t node;                            /* The node number of this process. */
     struct slice secret;                      /* The caller keeps these bytes alive. */
     uint8_t nonces[2][PEER_AUTH_NONCE_BYTES]; /* The index is the side that chose the nonce. */
+    uint8_t binding[TLS_BINDING_BYTES];       /* The caller sets it for TCP (PEER-AUTH-5). */
     uint8_t proof[DIGEST_SHA256_BYTES];
 };
 

@@ -4,7 +4,9 @@
  *
  *   connects:  CONNECTING --writable--> CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
  *   accepts:                            CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
- *   over TCP:  GREETING --HELLO--> PROBING --KEEPALIVE--> CONFIRMING --KEEPALIVE--> OPEN
+ *   over TCP:  SECURING --TLS handshake--> CHALLENGING comes first, and the end is
+ *              GREETING --HELLO--> PROBING --KEEPALIVE--> CONFIRMING --KEEPALIVE--> OPEN
+ *   a guest:   SECURING --TLS handshake--> APPLYING --ADMIN_JOIN--> APPLIED
  *   any state --failure--> CLOSED
  *
  *   (PEERS-1) Before the HELLO, a link accepts only the two short messages of the handshake. It is
@@ -32,7 +34,12 @@
  *       sends a large KEEPALIVE, and confirms the other's with a small one. A path that drops large
  *       packets thus stays closed, instead of opening and failing again every second.
  *   (PEERS-10) All tools claim the same node number. A tool's link gets a number of its own with
- *       its first ADMIN message, so that the controller's reply finds it. */
+ *       its first ADMIN message, so that the controller's reply finds it. The numbers repeat, so the
+ *       reply must also have the request's nonce.
+ *   (PEERS-11) A TCP link is closed if its certificate is not admitted, also when a later
+ *       configuration removes its host (peer_keys.h), and if a message names another sender.
+ *   (PEERS-12) A controller with certificates accepts guests, which show no certificate. A guest may
+ *       send one ADMIN_JOIN and read the reply. It stays a stranger and never becomes OPEN. */
 #include "server/driver/peers.h"
 
 #include <stdio.h>
@@ -43,7 +50,9 @@
 #include "row/json/json_build.h"
 #include "server/driver/link_health.h"
 #include "server/driver/link_log.h"
+#include "server/driver/link_stream.h"
 #include "server/driver/peer_auth.h"
+#include "server/driver/peer_keys.h"
 #include "wire/admin_command.h"
 
 /* The kernel repeats a SYN at doubling intervals, so a new attempt finds a returned host first. */
@@ -54,29 +63,36 @@
 #define RETRY_US_MAX     500000
 #define ACCEPT_RETRY_US  100000
 #define RECEIVE_BYTES    CHANNEL_RING_BYTES
-#define KEPT_BYTES_MAX   (1 * MIB)
 #define UNSENT_BYTES_MAX (512 * MIB)
 
-enum { NODE_NUMBERS_MAX = 1024, JUMBO_PACKET_BYTES = 9000 };
+enum { NODE_NUMBERS_MAX = 1024, JUMBO_PACKET_BYTES = 9000, GUEST_FRAME_BYTES_MAX = 4096 };
 /* Strangers may have this fraction of the descriptors, but at least STRANGERS_MIN. */
 enum { STRANGERS_DIVISOR = 32, STRANGERS_MIN = 4 };
 
-enum { CONNECTING, CHALLENGING, GREETING, PROBING, CONFIRMING, OPEN, CLOSED };
+enum {
+    CONNECTING,
+    SECURING,
+    APPLYING,
+    APPLIED,
+    CHALLENGING,
+    GREETING,
+    PROBING,
+    CONFIRMING,
+    OPEN,
+    CLOSED
+};
 
 static const struct machine_state link_states[] = {
-    [CONNECTING] = {"connecting", TO(CHALLENGING) | TO(CLOSED)},
+    [CONNECTING] = {"connecting", TO(SECURING) | TO(CHALLENGING) | TO(CLOSED)},
+    [SECURING] = {"securing", TO(APPLYING) | TO(CHALLENGING) | TO(CLOSED)},
+    [APPLYING] = {"applying", TO(APPLIED) | TO(CLOSED)},
+    [APPLIED] = {"applied", TO(CLOSED)},
     [CHALLENGING] = {"challenging", TO(GREETING) | TO(CLOSED)},
     [GREETING] = {"greeting", TO(PROBING) | TO(OPEN) | TO(CLOSED)},
     [PROBING] = {"probing", TO(CONFIRMING) | TO(CLOSED)},
     [CONFIRMING] = {"confirming", TO(OPEN) | TO(CLOSED)},
     [OPEN] = {"open", TO(CLOSED)},
     [CLOSED] = {"closed", 0},
-};
-
-/* A buffer from malloc whose valid bytes are [start, end). */
-struct stream_bytes {
-    uint8_t *data;
-    size_t start, end, capacity;
 };
 
 struct link {
@@ -86,7 +102,8 @@ struct link {
     struct channel channel;
     struct list_link all, dirty, backlog, stranger;
     struct peer_auth handshake;
-    struct stream_bytes in, out;
+    struct link_stream stream;
+    struct tls_peer certificate; /* The peer's, once a TCP link has left SECURING. */
     uint64_t greet_until_us;
     bool is_tcp;
     struct link_health health;
@@ -96,6 +113,7 @@ struct link {
     uint32_t incarnation;
     uint8_t role;
     uint16_t tool_node; /* The number of a tool that has sent a command, or 0 (PEERS-10). */
+    uint64_t tool_nonce;
 };
 
 struct neighbour {
@@ -126,6 +144,8 @@ struct peers {
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
+    struct peer_keys *keys;
+    uint64_t review_us;   /* When to judge the certificates of all links again, or UINT64_MAX. */
     uint64_t deadline_us; /* No handshake timeout, reconnect or accept is due before this time. */
 };
 
@@ -135,42 +155,16 @@ struct listener {
     struct list_link link;
 };
 
-static uint8_t *bytes_room(struct stream_bytes *bytes, size_t more) {
-    if (bytes->start == bytes->end) bytes->start = bytes->end = 0;
-    if (bytes->capacity - bytes->end >= more) return bytes->data + bytes->end;
-    size_t size = bytes->end - bytes->start;
-    if (bytes->start > 0) memmove(bytes->data, bytes->data + bytes->start, size);
-    bytes->start = 0;
-    bytes->end = size;
-    if (bytes->capacity - size < more) {
-        bytes->capacity = MAX(2 * bytes->capacity, size + more);
-        bytes->data = realloc(bytes->data, bytes->capacity);
-        if (bytes->data == NULL) die_no_memory("a peer's bytes");
-    }
-    return bytes->data + bytes->end;
-}
-
-static struct slice bytes_held(const struct stream_bytes *bytes) {
-    return slice_of(bytes_after(bytes->data, bytes->start), bytes->end - bytes->start);
-}
-
-/* Frees the buffer's memory if it is large and empty. */
-static void bytes_shrink(struct stream_bytes *bytes) {
-    if (bytes->start != bytes->end || bytes->capacity <= KEPT_BYTES_MAX) return;
-    free(bytes->data);
-    *bytes = (struct stream_bytes){0};
-}
-
 static void link_mark_dirty(struct link *link) {
     if (!list_holds(&link->dirty)) list_push_last(&link->peers->dirty, &link->dirty);
 }
 
 static void link_encode(struct link *link, const struct message *message) {
     size_t size = message_size(message);
-    struct writer writer = writer_of(bytes_room(&link->out, size), size);
+    struct writer writer = writer_of(stream_bytes_room(&link->stream.out, size), size);
     message_encode(&writer, message);
     CHECK(!writer.failed && writer_written(&writer).size == size);
-    link->out.end += size;
+    link->stream.out.end += size;
     link_mark_dirty(link);
 }
 
@@ -191,8 +185,9 @@ static void link_greet(struct link *link, uint16_t to_node) {
 static void link_greet_back(struct link *link, uint16_t to_node) {
     bool has_rows = link->peers->options.role == ROLE_STORAGE && link->role != ROLE_TOOL;
     link_greet(link, to_node);
-    if (has_rows && channel_hand_over(&link->channel, bytes_held(&link->out)) == STATUS_OK)
-        link->out.start = link->out.end;
+    if (has_rows &&
+        channel_hand_over(&link->channel, stream_bytes_held(&link->stream.out)) == STATUS_OK)
+        link->stream.out.start = link->stream.out.end;
 }
 
 static void link_keep_alive(struct link *link, size_t padding_bytes) {
@@ -223,6 +218,7 @@ static struct link *link_open(struct peers *peers, int fd, uint8_t first_state) 
     uint64_t now_us = clock_monotonic_us();
     link->greet_until_us = now_us + (first_state == CONNECTING ? CONNECT_US : GREETING_US);
     link->is_tcp = !socket_is_unix(fd);
+    if (first_state == SECURING) link->stream.tls = tls_open(peer_keys_context(peers->keys));
     if (link->is_tcp) peers->tick_us = MIN(peers->tick_us, tick_after(now_us));
     peers->deadline_us = MIN(peers->deadline_us, MIN(link->greet_until_us, peers->tick_us));
     channel_open(&link->channel, peers->options.loop, fd,
@@ -240,8 +236,7 @@ static void peer_retry_later(struct peers *peers, struct neighbour *peer) {
 
 static void link_free(struct link *link) {
     channel_close(&link->channel);
-    free(link->in.data);
-    free(link->out.data);
+    link_stream_close(&link->stream);
     free(link);
 }
 
@@ -326,6 +321,29 @@ static struct neighbour *peer_of(struct peers *peers, uint16_t node) {
     return peer;
 }
 
+/* Returns whether the link's certificate is admitted for this node (PEERS-11). */
+static bool link_is_admitted(struct link *link, uint16_t node) {
+    if (link->is_tcp) link->failure = peer_keys_judge(link->peers->keys, &link->certificate, node);
+    return link->failure == LINK_FAILURE_NONE;
+}
+
+/* Ends the state SECURING. Returns false if the link must be closed. */
+static bool link_accept_certificate(struct link *link) {
+    const struct peers *peers = link->peers;
+    link->certificate = tls_peer_of(link->stream.tls);
+    if (link->certificate.trust == TLS_TRUST_ANONYMOUS && link->peer == NULL &&
+        peers->options.role == ROLE_META && peer_keys_has_certificates(peers->keys)) {
+        machine_move(&link->machine, APPLYING); /* PEERS-12 */
+        return true;
+    }
+    if (!link_is_admitted(link, link->peer == NULL ? PEER_KEYS_ANY_NODE : link->peer->node))
+        return false;
+    machine_move(&link->machine, CHALLENGING);
+    tls_binding(link->stream.tls, link->handshake.binding);
+    if (link->handshake.side == PEER_AUTH_CONNECTOR) link_challenge(link);
+    return true;
+}
+
 /* Handles the peer's CHALLENGE. Returns false if the link must be closed. */
 static bool link_accept_challenge(struct link *link, const struct message *message) {
     if (!peer_auth_take_challenge(&link->handshake, message)) return false;
@@ -374,6 +392,9 @@ static bool link_accept_hello(struct link *link, const struct message *message) 
     if (link->peer != NULL && link->peer->node != hello->node) return false;
     if (hello->node == peers->options.node) return false;
     if (peers->by_node[hello->node] != NULL && peers->by_node[hello->node]->is_local) return false;
+    bool is_tool = link->peer == NULL && hello->role == ROLE_TOOL;
+    if (!is_tool && hello->node == PEER_KEYS_ANY_NODE) return false;
+    if (!link_is_admitted(link, is_tool ? PEER_KEYS_ANY_NODE : hello->node)) return false;
     link->role = hello->role;
     link->incarnation = hello->incarnation;
     bool is_accepted = link->peer == NULL;
@@ -418,16 +439,34 @@ static void link_take_command(struct link *link, struct message *message, uint64
     if (link->tool_node == 0)
         link->tool_node = (uint16_t)(NODE_TOOL_FIRST +
                                      peers->tool_count++ % (NODE_NUMBERS_MAX - NODE_TOOL_FIRST));
+    link->tool_nonce = message->admin.nonce;
+    /* The controller has no wall clock, and the sender must not choose when its token expires. */
+    if (message->admin.command == ADMIN_JOIN) message->admin.number = clock_wall_us() / 1000000;
     message->header.from_node = link->tool_node;
     peers->options.deliver(peers->options.context, message, now_us);
 }
 
-/* Sends a reply to the newest tool that has the receiver's number. */
+/* Passes the one request of a guest to the controller (PEERS-12). Returns false for any other. */
+static bool link_take_application(struct link *link, struct message *message, uint64_t now_us) {
+    if (link->machine.state != APPLYING || message->header.kind != MESSAGE_ADMIN ||
+        message->admin.command != ADMIN_JOIN)
+        return false;
+    machine_move(&link->machine, APPLIED);
+    /* The header is rebuilt, because nothing that a guest says about the cluster is trusted. */
+    message->header = (struct message_header){
+        .kind = MESSAGE_ADMIN, .wire_version = WIRE_VERSION, .to_node = link->peers->options.node};
+    link_take_command(link, message, now_us);
+    return true;
+}
+
+/* Sends a reply to the newest tool that has the receiver's number and the request's nonce. */
 static void peers_send_to_tool(struct peers *peers, const struct message *message) {
     struct link *newest = NULL;
     LIST_EACH(place, &peers->strangers) {
         struct link *link = CONTAINER_OF(place, struct link, stranger);
-        if (link->tool_node == message->header.to_node) newest = link;
+        if (link->tool_node == message->header.to_node &&
+            link->tool_nonce == message->admin_reply.nonce)
+            newest = link;
     }
     if (newest != NULL) link_encode(newest, message);
 }
@@ -437,6 +476,7 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
     struct message message;
     if (message_decode(frame, &message) != STATUS_OK) return false;
     if (link->machine.state != OPEN) {
+        if (link->machine.state < CHALLENGING) return link_take_application(link, &message, now_us);
         if (link->machine.state == CHALLENGING) return link_accept_challenge(link, &message);
         if (link->machine.state == GREETING) return link_accept_hello(link, &message);
         return link_accept_probe(link, &message);
@@ -456,6 +496,10 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
     if (link->peer == NULL || message.header.kind == MESSAGE_PEER ||
         message.header.kind == MESSAGE_CHALLENGE || message.header.kind == MESSAGE_HELLO)
         return false;
+    if (link->is_tcp && message.header.from_node != link->peer->node) { /* PEERS-11 */
+        link->failure = LINK_FAILURE_SENDER;
+        return false;
+    }
     if (message.header.from_incarnation != 0) link->incarnation = message.header.from_incarnation;
     link->peers->options.deliver(link->peers->options.context, &message, now_us);
     return true;
@@ -466,12 +510,15 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
 static bool link_take_frames(struct link *link) {
     for (uint64_t end_us = UINT64_MAX;;) {
         size_t size;
-        struct slice held = bytes_held(&link->in);
+        struct slice held = stream_bytes_held(&link->stream.in);
         if (message_frame(held, &size) != STATUS_OK) return false;
         /* An unauthenticated peer must not make this process allocate a large buffer (PEERS-1). */
-        if (link->machine.state < PROBING && size > PEER_AUTH_FRAME_BYTES_MAX) return false;
+        if (link->machine.state < PROBING &&
+            size > (link->machine.state == APPLYING ? GUEST_FRAME_BYTES_MAX
+                                                    : PEER_AUTH_FRAME_BYTES_MAX))
+            return false;
         if (size == 0 || size > held.size) {
-            if (size > held.size) bytes_room(&link->in, size - held.size);
+            if (size > held.size) stream_bytes_room(&link->stream.in, size - held.size);
             return true;
         }
         uint64_t now_us = clock_monotonic_us();
@@ -483,23 +530,27 @@ static bool link_take_frames(struct link *link) {
         }
         end_us = MIN(end_us, now_us + SLICE_US);
         if (!link_take_frame(link, slice_part(held, 0, size), now_us)) return false;
-        link->in.start += size;
+        link->stream.in.start += size;
     }
 }
 
 static void link_work(struct link *link) {
     if (link_take_frames(link)) {
-        bytes_shrink(&link->in);
+        stream_bytes_shrink(&link->stream.in);
         return;
     }
     if (link->machine.state == CHALLENGING) link->failure = LINK_FAILURE_RELEASE;
+    if (link->machine.state < CHALLENGING) link->failure = LINK_FAILURE_FOREIGN;
     link_close(link);
 }
 
-/* Returns the likely reason why the other end has closed a connection. */
-static enum link_failure link_failure_at_end(const struct link *link) {
+/* Returns the likely reason why receiving has failed with `status`. */
+static enum link_failure link_failure_at_end(const struct link *link, enum status status) {
+    if (status == STATUS_CORRUPT)
+        return link->machine.state == SECURING ? LINK_FAILURE_RELEASE : LINK_FAILURE_TAMPERED;
     if (link->peer == NULL || link->machine.state == OPEN) return LINK_FAILURE_NONE;
-    if (link->machine.state == CHALLENGING) return LINK_FAILURE_RELEASE;
+    if (link->machine.state == CHALLENGING && link->is_tcp) return LINK_FAILURE_REJECTED;
+    if (link->machine.state <= CHALLENGING) return LINK_FAILURE_RELEASE;
     return link->machine.state == GREETING ? LINK_FAILURE_SECRET : LINK_FAILURE_LARGE_PACKETS;
 }
 
@@ -508,33 +559,59 @@ static void link_on_readable(struct link *link) {
     /* Receive nothing until the messages that are already buffered have been processed (PEERS-7).
      */
     if (list_holds(&link->backlog)) return;
-    size_t got = 0;
+    size_t size = 0, got = 0;
     bool is_brief = link->machine.state != OPEN && !channel_has_rings(&link->channel);
-    uint8_t *room = bytes_room(&link->in, is_brief ? PEER_AUTH_FRAME_BYTES_MAX : RECEIVE_BYTES);
-    enum status status =
-        channel_receive(&link->channel, room, link->in.capacity - link->in.end, &got);
+    uint8_t *room = link_stream_room(&link->stream,
+                                     is_brief ? PEER_AUTH_FRAME_BYTES_MAX : RECEIVE_BYTES, &size);
+    enum status status = channel_receive(&link->channel, room, size, &got);
     if (status == STATUS_BUSY) return;
-    link->in.end += got;
-    if (status == STATUS_OK) {
-        link_work(link);
+    if (status == STATUS_OK) status = link_stream_take(&link->stream, got);
+    if (status != STATUS_OK) {
+        link->failure = link_failure_at_end(link, status);
+        link_close(link);
         return;
     }
-    link->failure = link_failure_at_end(link);
-    link_close(link);
+    if (link->machine.state == SECURING) {
+        link_mark_dirty(link);
+        if (!tls_is_established(link->stream.tls)) return;
+        if (!link_accept_certificate(link)) {
+            link_close(link);
+            return;
+        }
+    }
+    link_work(link);
+}
+
+static void link_flush_encrypted(struct link *link) {
+    enum status status =
+        link_stream_send(&link->stream, link->channel.socket.fd,
+                         link->machine.state < PROBING ? LINK_PACKETS_SMALL : LINK_PACKETS_FULL);
+    /* The peer has gone or does not read (PEERS-4). */
+    if (status == STATUS_END || stream_bytes_held(&link->stream.out).size > UNSENT_BYTES_MAX) {
+        link->failure = link_failure_at_end(link, STATUS_END);
+        link_close(link);
+        return;
+    }
+    link->health.has_sent = true;
+    channel_want(&link->channel, status == STATUS_BUSY ? LOOP_READ | LOOP_WRITE : LOOP_READ);
 }
 
 static void link_flush(struct link *link) {
+    if (link->stream.tls != NULL) {
+        link_flush_encrypted(link);
+        return;
+    }
     size_t sent = 0;
-    struct slice unsent = bytes_held(&link->out);
+    struct slice unsent = stream_bytes_held(&link->stream.out);
     if (link->machine.state == CONNECTING || unsent.size == 0) return;
     if (channel_send(&link->channel, unsent, &sent) == STATUS_END ||
         unsent.size - sent > UNSENT_BYTES_MAX) { /* The peer has gone or does not read (PEERS-4). */
         link_close(link);
         return;
     }
-    link->out.start += sent;
+    link->stream.out.start += sent;
     link->health.has_sent = true;
-    bytes_shrink(&link->out);
+    stream_bytes_shrink(&link->stream.out);
     channel_want(&link->channel, sent < unsent.size ? LOOP_READ | LOOP_WRITE : LOOP_READ);
 }
 
@@ -552,10 +629,14 @@ static void link_on_ready(struct channel *channel, enum loop_interest what) {
         link_abort(link, LINK_FAILURE_NO_CONNECTION);
         return;
     }
-    machine_move(&link->machine, CHALLENGING);
+    machine_move(&link->machine, link->is_tcp ? SECURING : CHALLENGING);
     link->greet_until_us = clock_monotonic_us() + GREETING_US;
     channel_want(channel, LOOP_READ);
-    link_challenge(link);
+    if (link->is_tcp)
+        link->stream.tls = tls_connect(peer_keys_context(link->peers->keys));
+    else
+        link_challenge(link);
+    link_mark_dirty(link);
 }
 
 static void peer_connect(struct peers *peers, struct neighbour *peer) {
@@ -587,7 +668,7 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     /* Close the oldest stranger (PEERS-1). */
     if (peers->stranger_count == peers->stranger_count_max)
         link_close(CONTAINER_OF(list_first(&peers->strangers), struct link, stranger));
-    struct link *link = link_open(peers, fd, CHALLENGING);
+    struct link *link = link_open(peers, fd, socket_is_unix(fd) ? CHALLENGING : SECURING);
     memcpy(link->host, from.host, sizeof link->host);
     list_push_last(&peers->strangers, &link->stranger);
     peers->stranger_count++;
@@ -608,8 +689,12 @@ struct peers *peers_open(const struct peers_options *options) {
     list_open(&peers->strangers);
     uint64_t share = MAX(descriptors_raise(0) / STRANGERS_DIVISOR, (uint64_t)STRANGERS_MIN);
     peers->stranger_count_max = (uint32_t)MIN(share, (uint64_t)PEERS_STRANGERS_MAX);
-    peers->tick_us = UINT64_MAX;
+    peers->tick_us = peers->review_us = UINT64_MAX;
     list_open(&peers->neighbours);
+    enum status status = peer_keys_open(options->certificates, options->loop, &peers->keys);
+    if (status != STATUS_OK)
+        die("cannot use the certificates in %s: %s", options->certificates,
+            certificate_status_text(status));
     return peers;
 }
 
@@ -624,6 +709,7 @@ void peers_close(struct peers *peers) {
     }
     LIST_EACH(place, &peers->links) link_free(CONTAINER_OF(place, struct link, all));
     for (uint32_t i = 0; i < NODE_NUMBERS_MAX; i++) free(peers->by_node[i]);
+    peer_keys_close(peers->keys);
     free(peers->secret);
     free(peers);
 }
@@ -668,6 +754,11 @@ static void peers_aim(struct peers *peers, const struct cluster_configuration *c
 }
 
 void peers_learn(struct peers *peers, const struct cluster_configuration *configuration) {
+    /* The links are reviewed a little later, so that a removed host is still sent this news. */
+    if (peer_keys_learn(peers->keys, configuration)) {
+        peers->review_us = MIN(peers->review_us, clock_monotonic_us() + LINK_TICK_US);
+        peers->deadline_us = 0;
+    }
     /* The controller of a new host may not be among the nodes yet. */
     for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
         if (node < peers->options.node &&
@@ -730,7 +821,7 @@ bool peers_has_work(const struct peers *peers) {
 uint64_t peers_deadline_us(const struct peers *peers) { return peers->deadline_us; }
 
 static uint64_t peers_next_due_us(const struct peers *peers) {
-    uint64_t deadline_us = peers->tick_us;
+    uint64_t deadline_us = MIN(peers->tick_us, peers->review_us);
     LIST_EACH(place, &peers->neighbours) {
         const struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
         if (peer->is_connected_by_us && peer->link == NULL)
@@ -775,7 +866,26 @@ static void peers_tick(struct peers *peers, uint64_t now_us) {
     }
 }
 
+/* Closes the links of hosts that are no longer admitted (PEERS-11). The search starts over after
+ * each, because the state machines may react by closing other links. */
+static void peers_review(struct peers *peers) {
+    peers->review_us = UINT64_MAX;
+    for (;;) {
+        struct link *refused = NULL;
+        LIST_EACH(place, &peers->links) {
+            struct link *link = CONTAINER_OF(place, struct link, all);
+            uint16_t node = link->peer == NULL ? PEER_KEYS_ANY_NODE : link->peer->node;
+            if (refused == NULL && link->machine.state >= CHALLENGING &&
+                !link_is_admitted(link, node))
+                refused = link;
+        }
+        if (refused == NULL) return;
+        link_close(refused);
+    }
+}
+
 void peers_on_deadline(struct peers *peers, uint64_t now_us) {
+    if (peers->review_us <= now_us) peers_review(peers);
     if (peers->tick_us <= now_us) peers_tick(peers, now_us);
     LIST_EACH(place, &peers->links) {
         struct link *link = CONTAINER_OF(place, struct link, all);
@@ -791,7 +901,8 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us) {
     LIST_EACH(place, &peers->listeners) {
         loop_watch_want(&CONTAINER_OF(place, struct listener, link)->watch, LOOP_READ);
     }
-    peers->deadline_us = peers_next_due_us(peers);
+    uint64_t keys_us = peer_keys_maintain(peers->keys, now_us);
+    peers->deadline_us = MIN(keys_us, peers_next_due_us(peers));
 }
 
 struct peers_count peers_connected(const struct peers *peers) {

@@ -1,7 +1,8 @@
 /* server/driver/peers.h: the connections between the daemons of a cluster.
  *
  * Of two nodes, the one with the larger number connects. Both prove that they know the cluster's
- * secret (peer_auth.h) before any other message is accepted.
+ * secret (peer_auth.h) before any other message is accepted. Every TCP connection uses TLS 1.3, and
+ * peer_keys.h states which certificates are admitted.
  */
 #ifndef SERVER_DRIVER_PEERS_H
 #define SERVER_DRIVER_PEERS_H
@@ -23,6 +24,8 @@ struct peers_options {
     uint16_t node; /* This process's node number. */
     uint8_t role;  /* enum node_role */
     struct slice secret;
+    /* The folder with the host's certificates, or NULL. The process exits if it cannot be used. */
+    const char *certificates;
     void *context;
     /* Called for each received message, which is valid only during the call. */
     void (*deliver)(void *context, const struct message *message, uint64_t now_us);

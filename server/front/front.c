@@ -338,7 +338,8 @@ static struct sql_server *front_open_server(struct front *front) {
 
 static void front_prepare_login(struct front *front) {
     const char *directory = front->options.certificate_directory;
-    enum status status = tls_context_open(directory, NULL, &front->tls);
+    enum status status =
+        tls_context_open(directory, front->options.host_certificate_directory, &front->tls);
     if (status == STATUS_INVALID)
         log_error("TLS is disabled, because server-cert.pem and server-key.pem in %s are not a "
                   "readable certificate and its unencrypted key in PEM format. Replace them, or "

@@ -25,8 +25,9 @@ struct front_options {
     struct chunk_source *source;
     uint64_t memory_bytes; /* The memory limit for all connections, or 0 if it is unknown. */
     uint16_t node;
-    const char *certificate_directory; /* An existing directory for the TLS and RSA keys. */
-    const char *data_directory;        /* The directory for spill files, or NULL to disable them. */
+    const char *certificate_directory;      /* An existing directory for the TLS and RSA keys. */
+    const char *host_certificate_directory; /* The host's certificates, or NULL. */
+    const char *data_directory; /* The directory for spill files, or NULL to disable them. */
     /* The values of system variables that come from options, such as @@port. */
     const struct front_variable *variables;
     uint32_t variable_count;

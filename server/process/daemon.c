@@ -74,6 +74,11 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .value = &options->secret_file,
          .what = "FILE",
          .help = "The secret with which daemons authenticate each other. Default: DIR/secret."},
+        {.name = "certificates",
+         .kind = SETTING_TEXT,
+         .value = &options->certificates,
+         .what = "DIR",
+         .help = "This host's certificates. Daemons on other hosts then need one too."},
         {.name = "memory",
          .kind = SETTING_SIZE,
          .value = &options->memory_bytes,
@@ -232,6 +237,9 @@ static void daemon_describe(void *process, struct json_builder *json) {
 
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
     *daemon = (struct daemon){.options = *options, .started_us = clock_monotonic_us()};
+    /* OpenSSL must have no exit handler, because a worker thread may still be using it when the
+     * process exits. */
+    tls_begin();
     log_set_name(options->name);
     log_info("%s " TESSERA_VERSION " is starting in %s (pid %d)", program_invocation_short_name,
              options->data, (int)getpid());
@@ -256,6 +264,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
                                  .node = (uint16_t)options->node,
                                  .role = role,
                                  .secret = secret,
+                                 .certificates = options->certificates,
                                  .liveness_page = daemon_hold_liveness_page(daemon, role),
                                  .watches_liveness = role == ROLE_META,
                                  .describe_process = daemon_describe,

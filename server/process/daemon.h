@@ -39,8 +39,9 @@ struct daemon_options {
     /* The controllers' addresses as host_controllers lists them, or NULL if there is only the one
      * in this process. */
     char *meta;
-    char *secret_file; /* NULL means the file `secret` in `data`. A missing file is created. */
-    char *processors;  /* The processors to which the event loop is pinned, or NULL for any. */
+    char *secret_file;  /* NULL means the file `secret` in `data`. A missing file is created. */
+    char *certificates; /* The folder with the host's certificates, or NULL. */
+    char *processors;   /* The processors to which the event loop is pinned, or NULL for any. */
     uint64_t node;
     uint64_t memory_bytes;
     /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows.
@@ -63,7 +64,7 @@ struct daemon {
     bool is_ready;
 };
 
-#define DAEMON_SETTING_COUNT 11
+#define DAEMON_SETTING_COUNT 12
 /* Writes the DAEMON_SETTING_COUNT option definitions that all daemons have to `rows_out`. */
 void daemon_settings(struct daemon_options *options, struct setting *rows_out);
 

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "server/process/layout.h"
+#include "server/process/secret.h"
 
 #define SAFE_MODE_OPTION "--safe-mode"
 
@@ -164,7 +165,7 @@ static void arguments_of_network(const struct deployment *deployment,
 
 static void arguments_of(const struct deployment *deployment, const struct deployment_node *node,
                          struct arguments *arguments) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], program[PATH_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], program[PATH_MAX], certificates[PATH_MAX];
     program_path(node->role == ROLE_META      ? "tessera-metad"
                  : node->role == ROLE_STORAGE ? "tessera-stored"
                                               : "tessera-sqld",
@@ -176,6 +177,8 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     if (node->host[0] != '\0') argument_add(arguments, "--host=%s", node->host);
     deployment_path(deployment, NULL, "secret", path);
     argument_add(arguments, "--secret-file=%s", path);
+    if (secret_certificates(path, certificates) != NULL)
+        argument_add(arguments, "--certificates=%s", certificates);
     deployment_socket(deployment, node, "peer.sock", path);
     argument_add(arguments, "--listen=unix:%s", path);
     if (deployment->batch_rows != 0)

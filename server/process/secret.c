@@ -34,6 +34,17 @@ struct slice secret_read(const char *path) {
     return secret;
 }
 
+const char *secret_certificates(const char *secret_path, char path_out[PATH_MAX]) {
+    const char *slash = strrchr(secret_path, '/');
+    int size = slash == NULL ? 0 : (int)(slash + 1 - secret_path);
+    if (snprintf(path_out, PATH_MAX, "%.*s" CERTIFICATE_FOLDER "/" CERTIFICATE_HOST_FILE, size,
+                 secret_path) >= PATH_MAX ||
+        !file_exists(path_out))
+        return NULL;
+    path_out[size + sizeof CERTIFICATE_FOLDER - 1] = '\0';
+    return path_out;
+}
+
 void secret_free(struct slice secret) {
     void *bytes = (void *)(uintptr_t)secret.data;
     explicit_bzero(bytes, secret.size);

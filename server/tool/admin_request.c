@@ -70,11 +70,11 @@ static void contacts_learn(struct contacts *contacts, const struct deployment *d
 }
 
 /* Returns whether the controller has given a final answer, and stores that in *result_out. */
-static bool contact_ask(const struct contact *contact, struct slice secret,
+static bool contact_ask(const struct contact *contact, struct status_target target,
                         const struct admin *request, struct arena *arena,
                         struct admin_result *result_out) {
-    const struct status_target target = {
-        .address = contact->address, .node = contact->process, .secret = secret};
+    target.address = contact->address;
+    target.node = contact->process;
     struct message message = {.header = {.kind = MESSAGE_ADMIN, .to_node = contact->controller}};
     message.admin = *request;
     const struct message *reply = NULL;
@@ -90,9 +90,11 @@ static bool contact_ask(const struct contact *contact, struct slice secret,
 
 struct admin_result admin_request(const struct deployment *deployment, const struct admin *request,
                                   struct arena *arena) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], certificates[PATH_MAX];
     deployment_path(deployment, NULL, "secret", path);
     struct slice secret = file_exists(path) ? secret_read(path) : SLICE_EMPTY;
+    const struct status_target target = {.secret = secret,
+                                         .certificates = secret_certificates(path, certificates)};
     struct admin numbered = *request;
     numbered.nonce = entropy_u64();
     struct admin_result result = {
@@ -105,7 +107,7 @@ struct admin_result admin_request(const struct deployment *deployment, const str
         if (round > 1) usleep(RETRY_US);
         if (round > 0) contacts_learn(&contacts, deployment, arena);
         for (uint32_t i = 0; i < contacts.count && !is_answered; i++)
-            is_answered = contact_ask(&contacts.items[i], secret, &numbered, arena, &result);
+            is_answered = contact_ask(&contacts.items[i], target, &numbered, arena, &result);
     }
     if (secret.size > 0) secret_free(secret);
     return result;

@@ -29,7 +29,8 @@ struct node_state {
 };
 
 struct status_report {
-    bool is_remote; /* The controller has named the nodes, and `deployment` is zeroed. */
+    const char *certificates; /* The folder with this host's certificates, or NULL. */
+    bool is_remote;           /* The controller has named the nodes, and `deployment` is zeroed. */
     struct deployment deployment;
     struct node_state nodes[REPORT_NODES_MAX]; /* The controller comes first, if there is one. */
     uint32_t count;

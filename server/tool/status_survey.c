@@ -106,7 +106,8 @@ static void report_ask_all(struct status_report *report, struct slice secret) {
     for (uint32_t i = 0; i < report->count; i++) {
         struct node_state *node = &report->nodes[i];
         if ((!report->is_remote && !node->is_running) || node->is_paused) continue;
-        inquiries[i] = (struct inquiry){node, {node->address, node->node.node, secret}, 0, 0};
+        inquiries[i] = (struct inquiry){
+            node, {node->address, node->node.node, secret, report->certificates}, 0, 0};
         if (pthread_create(&inquiries[i].thread, NULL, inquiry_run, &inquiries[i]) != 0)
             die_no_thread("a status request");
     }
@@ -180,6 +181,7 @@ struct status_report *report_survey_directory(const struct deployment *deploymen
     }
     deployment_path(deployment, NULL, "secret", path);
     struct slice secret = is_any_running && file_exists(path) ? secret_read(path) : SLICE_EMPTY;
+    report->certificates = secret_certificates(path, arena_alloc(&report->arena, PATH_MAX));
     report_ask_all(report, secret);
     if (secret.size > 0) secret_free(secret);
     for (uint32_t i = 0; i < report->count; i++) local_node_finish(report, &report->nodes[i]);
@@ -220,7 +222,7 @@ static void remote_node_finish(struct status_report *report, struct node_state *
 
 static bool remote_ask_controller(struct status_report *report, const char *address,
                                   struct slice secret) {
-    const struct status_target target = {address, NODE_META_FIRST, secret};
+    const struct status_target target = {address, NODE_META_FIRST, secret, report->certificates};
     const struct json *reply = NULL;
     enum status status = request_status(&target, &report->arena, &reply);
     report_adopt_configuration(report, reply);
@@ -246,6 +248,7 @@ struct status_report *report_survey_remote(const char *address, const char *secr
     ownership_adopt_file(secret_path);
     struct slice secret = secret_read(secret_path);
     report->is_remote = true;
+    report->certificates = secret_certificates(secret_path, arena_alloc(&report->arena, PATH_MAX));
     if (!remote_ask_controller(report, address, secret)) {
         secret_free(secret);
         report_free(report);
