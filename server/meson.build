@@ -18,6 +18,7 @@ server_sources = files(
     'driver/redo_directory.c',
     'driver/config_store_jobs.c',
     'front/admission.c',
+    'front/client_tls.c',
     'front/command.c',
     'front/connection.c',
     'front/credential.c',

@@ -56,6 +56,10 @@ struct sql_server_options {
     enum status (*password_check)(void *context, struct slice plugin, struct slice password,
                                   struct slice stored);
     void *password_context;
+    /* Loads the certificate for clients again. Returns NULL, or the cause of a failure. If this
+     * pointer is NULL, ALTER INSTANCE RELOAD TLS is not supported. */
+    const char *(*tls_reload)(void *context);
+    void *tls_context;
     /* A precise clock, used only by EXPLAIN ANALYZE. If it is NULL, the time at which the current
      * turn of the event loop began is used. */
     uint64_t (*clock_ns)(void);

@@ -148,7 +148,7 @@ enum status connection_await(struct connection *connection) {
 /* ---- the task ---- */
 
 static void connection_start_tls(struct connection *connection, struct slice received) {
-    connection->tls = tls_open(connection->front->tls);
+    connection->tls = client_tls_accept(&connection->front->tls);
     enum status status = tls_feed(connection->tls, received);
     protocol_tls_started(connection->protocol);
     connection_mark_dirty(connection);
@@ -384,7 +384,7 @@ static struct protocol *connection_protocol(struct connection *connection) {
         .connection_id = connection->id,
         .offered = CAPABILITY_LOCAL_FILES | CAPABILITY_COMPRESS | CAPABILITY_ZSTD |
                    CAPABILITY_EXPIRED_PASSWORDS |
-                   (front->tls == NULL ? 0 : (uint32_t)CAPABILITY_SSL),
+                   (client_tls_is_enabled(&front->tls) ? (uint32_t)CAPABILITY_SSL : 0),
         .transport = connection->peer.is_local ? TRANSPORT_LOOPBACK : TRANSPORT_PLAIN,
         .collation_id = 255,
         .packet_bytes_max = 64 * MIB,

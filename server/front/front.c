@@ -303,6 +303,10 @@ static void front_describe(void *context, struct json_builder *json) {
 
 static void front_log(const char *line) { log_warning("%s", line); }
 
+static const char *front_reload_tls(void *context) {
+    return client_tls_reload(&((struct front *)context)->tls);
+}
+
 static struct sql_server *front_open_server(struct front *front) {
     const struct front_options *options = &front->options;
     struct slice *names = calloc(options->variable_count + 1, sizeof *names);
@@ -326,6 +330,8 @@ static struct sql_server *front_open_server(struct front *front) {
         .zone_bytes = zone_read,
         .password_make = credential_make_password,
         .password_check = credential_check_password,
+        .tls_reload = front_reload_tls,
+        .tls_context = front,
         .clock_ns = clock_monotonic_ns,
         .spill_files = front->spill_files,
         .log = front_log,
@@ -337,17 +343,8 @@ static struct sql_server *front_open_server(struct front *front) {
 }
 
 static void front_prepare_login(struct front *front) {
-    const char *directory = front->options.certificate_directory;
-    enum status status =
-        tls_context_open(directory, front->options.host_certificate_directory, &front->tls);
-    if (status == STATUS_INVALID)
-        log_error("TLS is disabled, because server-cert.pem and server-key.pem in %s are not a "
-                  "readable certificate and its unencrypted key in PEM format. Replace them, or "
-                  "delete both to get new ones, and restart this daemon.",
-                  directory);
-    else if (status != STATUS_OK)
-        log_error("TLS is disabled, because the certificate or key in %s cannot be used: %s",
-                  directory, file_status_text(status));
+    client_tls_open(&front->tls, front->options.certificate_directory,
+                    front->options.host_certificate_directory);
     front->worker = worker_open(front->options.loop);
     front_make_rsa(front);
 }
@@ -418,7 +415,7 @@ void front_close(struct front *front) {
     deadline_close(&front->deadlines);
     compressor_close(front->compressor);
     if (front->rsa != NULL) rsa_pair_close(front->rsa);
-    if (front->tls != NULL) tls_context_close(front->tls);
+    client_tls_close(&front->tls);
     free(front->scratch);
     free(front);
 }

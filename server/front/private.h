@@ -7,6 +7,7 @@
 #include "base/slice_map.h"
 #include "protocol/protocol.h"
 #include "server/front/admission.h"
+#include "server/front/client_tls.h"
 #include "server/front/front.h"
 #include "server/front/task.h"
 
@@ -23,7 +24,7 @@ struct front {
     struct sql_server *server;
     struct spill_files *spill_files; /* NULL if there is no data directory. */
     struct sql_counters *counters;
-    struct tls_context *tls;
+    struct client_tls tls;
     struct worker *worker;
     struct rsa_pair *rsa;       /* NULL until the worker has loaded or generated it. */
     struct slice_map passwords; /* The cache of password digests for fast logins (credential.c). */

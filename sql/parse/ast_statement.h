@@ -62,6 +62,7 @@
     S(KILL, kill, "KILL")                                                                          \
     S(FLUSH, flush, "FLUSH")                                                                       \
     S(RESET, flush, "RESET")                                                                       \
+    S(ALTER_INSTANCE, flush, "ALTER INSTANCE")                                                     \
     S(ANALYZE_TABLE, maintain, "ANALYZE TABLE")                                                    \
     S(CHECK_TABLE, maintain, "CHECK TABLE")                                                        \
     S(OPTIMIZE_TABLE, maintain, "OPTIMIZE TABLE")                                                  \
@@ -156,12 +157,13 @@ struct ast_set_transaction {
     S(PLUGINS, "PLUGINS")                                                                          \
     S(CREATE_TABLE, "CREATE TABLE")                                                                \
     S(CREATE_VIEW, "CREATE VIEW")                                                                  \
-    S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE, "CREATE PROCEDURE")                  \
-        S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")                  \
-            S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER")                          \
-                S(BINARY_LOGS, "BINARY LOGS") S(BINARY_LOG_STATUS, "BINARY LOG STATUS")            \
-                    S(BINLOG_EVENTS, "BINLOG EVENTS") S(RELAYLOG_EVENTS, "RELAYLOG EVENTS")        \
-                        S(REPLICAS, "REPLICAS") S(REPLICA_STATUS, "REPLICA STATUS")                \
+    S(CREATE_DATABASE, "CREATE DATABASE")                                                          \
+    S(CREATE_PROCEDURE, "CREATE PROCEDURE") S(CREATE_FUNCTION, "CREATE FUNCTION")                  \
+        S(CREATE_TRIGGER, "CREATE TRIGGER") S(CREATE_EVENT, "CREATE EVENT")                        \
+            S(CREATE_USER, "CREATE USER") S(BINARY_LOGS, "BINARY LOGS")                            \
+                S(BINARY_LOG_STATUS, "BINARY LOG STATUS") S(BINLOG_EVENTS, "BINLOG EVENTS")        \
+                    S(RELAYLOG_EVENTS, "RELAYLOG EVENTS") S(REPLICAS, "REPLICAS")                  \
+                        S(REPLICA_STATUS, "REPLICA STATUS")                                        \
                             S(PROCEDURE_STATUS, "PROCEDURE STATUS")                                \
                                 S(FUNCTION_STATUS, "FUNCTION STATUS")                              \
                                     S(PROCEDURE_CODE, "PROCEDURE CODE")                            \
@@ -240,7 +242,7 @@ struct ast_flush {
     struct ast_identifiers what;
     struct ast_names tables; /* The tables in FLUSH TABLES t1, t2. */
     bool with_read_lock, for_export;
-    /* The channel of FLUSH RELAY LOGS FOR CHANNEL, or the variable of RESET PERSIST. */
+    /* The name after FOR CHANNEL, or the variable of RESET PERSIST. */
     struct slice channel;
     bool if_exists;
 };

@@ -1,4 +1,4 @@
-/* admin.c: FLUSH, RESET PERSIST, HELP, and table maintenance such as ANALYZE and CHECK TABLE.
+/* admin.c: FLUSH, RESET PERSIST, ALTER INSTANCE, HELP, and table maintenance such as ANALYZE.
  *
  *   (ADMIN-1) FLUSH succeeds without doing anything if Tessera has no such cache or log, because
  *       its promise already holds. Privileges and table definitions, for example, are always read
@@ -16,7 +16,7 @@
 #include "sql/statement/authorize.h"
 #include "sql/statement/statement.h"
 
-/* ---- FLUSH, RESET ---- */
+/* ---- FLUSH, RESET, ALTER INSTANCE ---- */
 
 static enum status flush_word(struct session *session, struct slice word) {
     static const char *const accepted[] = {
@@ -76,6 +76,22 @@ enum status reset_run(struct session *session, const struct ast_statement *state
     if (!reset->if_exists) return diagnostics_error(diagnostics, ER_VAR_DOES_NOT_EXIST, name);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_VAR_DOES_NOT_EXIST, name);
     return STATUS_OK;
+}
+
+/* Runs ALTER INSTANCE RELOAD TLS. Tessera has only the channel mysql_main. */
+enum status alter_instance_run(struct session *session, const struct ast_statement *statement) {
+    const struct sql_server_options *options = &session->server->options;
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    struct slice action = statement->flush->what.items[0], channel = statement->flush->channel;
+    if (!slice_equal(action, SLICE_LITERAL("RELOAD TLS")) || options->tls_reload == NULL)
+        return diagnostics_unsupported(diagnostics,
+                                       arena_printf(session->frame->arena, "ALTER INSTANCE %s",
+                                                    arena_text(session->frame->arena, action)));
+    if (channel.size > 0 && !slice_equal_nocase(channel, SLICE_LITERAL("mysql_main")))
+        return diagnostics_unsupported(diagnostics, "a TLS channel other than mysql_main");
+    const char *cause = options->tls_reload(options->tls_context);
+    return cause == NULL ? STATUS_OK
+                         : diagnostics_error(diagnostics, ER_DA_SSL_LIBRARY_ERROR, cause);
 }
 
 /* ---- ANALYZE, CHECK, OPTIMIZE, REPAIR, CHECKSUM ---- */

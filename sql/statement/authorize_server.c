@@ -124,6 +124,12 @@ enum status needs_for_backup_lock(struct session *session, const struct ast_stat
     return privilege_check_global(session, PRIVILEGE(BACKUP_ADMIN));
 }
 
+enum status needs_for_alter_instance(struct session *session,
+                                     const struct ast_statement *statement) {
+    (void)statement;
+    return privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(CONNECTION_ADMIN));
+}
+
 enum status needs_for_shutdown(struct session *session, const struct ast_statement *statement) {
     (void)statement;
     return privilege_check_global(session, PRIVILEGE(SHUTDOWN));

@@ -86,6 +86,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_DESCRIBE] = {describe_run, needs_for_describe, 0},
     [AST_USE] = {use_run, needs_for_use, RULE_UNPREPARED},
     [AST_EXPLAIN] = {explain_run, needs_checked_by_binder, 0},
+    [AST_ALTER_INSTANCE] = {alter_instance_run, needs_for_alter_instance, RULE_COMMITS},
     [AST_FLUSH] = {flush_run, needs_for_flush, RULE_COMMITS},
     [AST_RESET] = {reset_run, needs_for_reset, 0},
     [AST_HANDLER] = {handler_run, needs_for_handler, RULE_UNPREPARED},

@@ -162,6 +162,14 @@ flush_item(A) ::= BINARY(T) LOGS(L). { A = build_words(p, build_words(p, NULL, &
 flush_item(A) ::= IDENT(T) LOGS(L) channel_opt(C). {
     A = build_words(p, build_words(p, NULL, &T), &L);
     p->channel = C; }
+statement ::= ALTER INSTANCE instance_action(W). { build_statement(p, AST_ALTER_INSTANCE, build_flush(p, NULL, W)); }
+statement ::= ALTER INSTANCE instance_action(W) NO(T) ROLLBACK(R) ON ERROR. {
+    build_words(p, build_words(p, W, &T), &R);
+    build_statement(p, AST_ALTER_INSTANCE, build_flush(p, NULL, W)); }
+%type instance_action {struct ast_identifiers *}
+instance_action(A) ::= IDENT(T) IDENT(O) channel_opt(C). {
+    A = build_words(p, build_words(p, NULL, &T), &O);
+    p->channel = C; }
 statement ::= RESET reset_items(F). { build_statement(p, AST_RESET, F); }
 statement ::= RESET PERSIST. { build_reset_persist(p, 0, SLICE_EMPTY); }
 statement ::= RESET PERSIST if_exists(I) ident(N). { build_reset_persist(p, I, N); }
