@@ -93,3 +93,11 @@ Test(peer_auth, messages_out_of_order_and_short_nonces_are_rejected) {
     challenge.challenge.nonce.size--;
     cr_assert_not(peer_auth_take_challenge(&acceptor, &challenge));
 }
+
+/* An attacker in the middle has a different TLS session with each end (PEER-AUTH-5). */
+Test(peer_auth, a_proof_is_valid_only_in_its_own_tls_session) {
+    acceptor.binding[TLS_BINDING_BYTES - 1] = 1;
+    struct message first = connector_hello(), second = acceptor_hello();
+    cr_assert_not(peer_auth_verify(&acceptor, &first));
+    cr_assert_not(peer_auth_verify(&connector, &second));
+}
