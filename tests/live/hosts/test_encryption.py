@@ -1,0 +1,123 @@
+"""Tests that the traffic between hosts is encrypted, for daemons that have only the secret."""
+import contextlib
+import select
+import socket
+import ssl
+import subprocess
+import threading
+
+import pytest
+
+from hosts import DISK, Hosts, needs_hosts
+from live import TOOL, wait_until
+
+pytestmark = needs_hosts
+
+ETH_P_ALL = 3
+SO_RCVBUFFORCE = 33
+
+
+@contextlib.contextmanager
+def capture(host):
+    """Collects every packet that enters or leaves the host, into the bytearray that it yields."""
+    with host.network():
+        tap = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))
+    with tap:
+        tap.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 256 << 20)
+        tap.bind(("eth0", 0))
+        packets = bytearray()
+        yield packets
+        while select.select([tap], [], [], 0)[0]:
+            packets += tap.recv(1 << 17)
+
+
+def test_a_capture_contains_no_row_name_or_secret():
+    with Hosts(3) as hosts, capture(hosts[3]) as from_sql, capture(hosts[2]) as from_store:
+        hosts.start_cluster(stores=[1, 2], sql=[3])
+        secret = hosts[1].run("cat", f"{DISK}/secret").strip()
+        for sql in ("CREATE DATABASE hidden_database", "CREATE USER hidden_account IDENTIFIED BY 'x'",
+                    "CREATE TABLE hidden_database.hidden_table (id INT PRIMARY KEY, hidden_column TEXT)",
+                    "INSERT INTO hidden_database.hidden_table VALUES (1, REPEAT('hidden row ', 5000)), (2, 'hidden row')"):
+            hosts[3].query(sql)
+        assert hosts[3].query("SELECT hidden_column FROM hidden_database.hidden_table WHERE id = 1")[0][0] == "hidden row " * 5000
+        assert "store2" in hosts[3].run(TOOL, "status", "--meta", "10.0.1.1:7000", "--secret-file", f"{DISK}/secret")
+        with hosts[3].network(), socket.socket(type=socket.SOCK_DGRAM) as sender:
+            sender.sendto(b"the capture works", (hosts[2].address, 9))
+    for packets in (from_sql, from_store):
+        assert len(packets) > 55000 and b"the capture works" in packets
+        for text in ("hidden", "store2", "meta1", "host2", secret[:16]):
+            assert text.encode() not in packets
+
+
+@pytest.fixture(scope="module")
+def hosts():
+    with Hosts(3) as hosts:
+        hosts.start_cluster(stores=[1], sql=[1])
+        yield hosts
+
+
+def client_context(version=ssl.TLSVersion.TLSv1_3):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode, context.maximum_version = False, ssl.CERT_NONE, version
+    return context
+
+
+@contextlib.contextmanager
+def relay(hosts, port, wrap=lambda near, far: (near, far), change=lambda data: data):
+    """Forwards the connections to this port of host 3 to the controller, one after the other."""
+    def forward(near, far):
+        while not is_over.is_set():
+            for source in select.select([near, far], [], [], 0.1)[0]:
+                data = source.recv(1 << 16)
+                if not data:
+                    return
+                (far if source is near else near).sendall(change(data) if source is far else data)
+
+    def serve():
+        while not is_over.is_set():
+            with contextlib.suppress(OSError), listener.accept()[0] as near, \
+                    socket.create_connection((hosts[1].address, 7000), 10) as far:
+                near, far = wrap(near, far)
+                with near, far:
+                    forward(near, far)
+
+    is_over = threading.Event()
+    with hosts[3].network():
+        listener = socket.create_server((hosts[3].address, port))
+        listener.settimeout(0.1)
+        thread = threading.Thread(target=serve)
+        thread.start()
+    try:
+        yield f"{hosts[3].address}:{port}"
+    finally:
+        is_over.set()
+        thread.join()
+        listener.close()
+
+
+def test_a_relay_that_ends_tls_cannot_pass_the_proof_of_the_secret_on(hosts, tmp_path):
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=a",
+                    "-keyout", tmp_path / "key", "-out", tmp_path / "cert"], check=True, capture_output=True)
+    server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    server.load_cert_chain(tmp_path / "cert", tmp_path / "key")
+    with relay(hosts, 7000, lambda near, far: (server.wrap_socket(near, True), client_context().wrap_socket(far))) as address:
+        hosts[2].add("sql2", "--meta", address)
+        assert wait_until(lambda: "something between the hosts intercepts TLS" in hosts[1].log("meta1"))
+        hosts[2].kill("sql2")
+    assert "ready to serve" not in hosts[2].log("sql2")
+
+
+def test_a_changed_byte_closes_the_link(hosts):
+    is_changing = threading.Event()
+    with relay(hosts, 7001, change=lambda data: data[:-1] + bytes([data[-1] ^ is_changing.is_set()])) as address:
+        hosts[2].add("sql3", "--meta", address)
+        assert wait_until(lambda: "ready to serve" in hosts[2].log("sql3"))
+        is_changing.set()
+        assert wait_until(lambda: "encrypted bytes were changed on the way" in hosts[2].log("sql3"))
+        hosts[2].kill("sql3")
+
+
+def test_older_versions_of_tls_are_refused_with_a_log_line(hosts):
+    with hosts[3].network(), socket.create_connection((hosts[1].address, 7100), 30) as stranger, pytest.raises(OSError):
+        client_context(ssl.TLSVersion.TLSv1_2).wrap_socket(stranger)
+    assert wait_until(lambda: "refused a connection from 10.0.3.1: it is another release" in hosts[1].log("store1"))
