@@ -44,6 +44,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     route_open(&cluster->route, options->source);
     reach_open(&cluster->reach, options->node);
     rpc_table_open(&cluster->rpcs, options->source);
+    recalls_open(&cluster->recalls);
     leader_checks_open(&cluster->leader_checks, options->source);
     read_balancer_open(&cluster->read_balancer, options->source);
     schemas_open(&cluster->schemas, options->source);
@@ -124,6 +125,7 @@ struct message *cluster_message_to_shard(struct cluster *cluster, enum message_k
     header->to_incarnation = shard->incarnation;
     header->term = shard->term;
     header->config_version = shard->version;
+    if (!list_is_empty(&cluster->recalls.open)) recalls_mark(cluster, header);
     return message;
 }
 
@@ -217,6 +219,7 @@ void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
     case RPC_OF_SNAPSHOT: snapshot_on_answer(cluster); return;
     case RPC_OF_REPORT: snapshot_on_reported(cluster); return;
     case RPC_OF_NAMED_LOCK: name_requests_on_answer(cluster, rpc); return;
+    case RPC_OF_RECALL: recall_on_answer(cluster, rpc); return;
     case RPC_OF_STATISTICS: statistics_on_answer(cluster, rpc); return;
     case RPC_OF_SEQUENCE: sequences_on_answer(cluster, rpc); return;
     }
@@ -302,6 +305,7 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
 static void cluster_reregister(struct cluster *cluster) {
     cluster->incarnation = 0;
     cluster->nonce = random_u64(&cluster->random);
+    recalls_forget(cluster);
     uint32_t cursor = 0;
     const struct cluster_configuration *configuration = cluster->route.configuration;
     for (uint32_t i = 0; i < configuration->node_count; i++, cursor = 0) {
@@ -318,9 +322,7 @@ static void cluster_reregister(struct cluster *cluster) {
     cluster_register(cluster);
 }
 
-/* Fails the outstanding RPCs whose shard has a new primary, because the old one may never answer.
- * An RPC to a backup also fails if its shard's configuration version has changed (RPC-3). */
-static void cluster_lose_outdated(struct cluster *cluster) {
+void cluster_lose_outdated(struct cluster *cluster) {
     uint32_t cursor = 0;
     for (struct rpc *rpc; (rpc = rpc_next_outdated(cluster, &cursor)) != NULL;)
         cluster_on_rpc_done(cluster, rpc);
@@ -328,10 +330,13 @@ static void cluster_lose_outdated(struct cluster *cluster) {
 
 static void on_configuration(struct cluster *cluster, const struct message *message) {
     const struct configuration *pushed = &message->configuration;
+    /* The previous configuration stays readable until the one after this arrives. */
+    const struct cluster_configuration *before = cluster->route.configuration;
     if (route_take(&cluster->route, pushed->configuration, pushed->revision) != STATUS_OK) return;
     if (cluster->incarnation != 0 && cluster_incarnation_is_over(cluster, cluster->incarnation)) {
         cluster_reregister(cluster);
     } else {
+        recalls_on_configuration(cluster, before);
         sequences_on_configuration(cluster);
         cluster_lose_outdated(cluster);
         leader_checks_review(cluster);
@@ -403,6 +408,8 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     if (message->header.to_incarnation != cluster->incarnation) return;
     if (message->header.kind == MESSAGE_PEER_QUERY)
         sql_peer_on_query(cluster, message);
+    else if (message->header.kind == MESSAGE_RETURNED)
+        recall_on_returned(cluster, message);
     else
         on_answer(cluster, message);
 }
@@ -416,6 +423,7 @@ static void on_deadline(struct cluster *cluster) {
     }
     if (cluster->leader_checks.review_at_us <= cluster->now_us) leader_checks_review(cluster);
     if (reach_due_us(&cluster->reach) <= cluster->now_us) reach_on_deadline(cluster);
+    if (!list_is_empty(&cluster->recalls.open)) recalls_on_deadline(cluster);
     snapshot_on_deadline(cluster);
     low_watermark_on_deadline(cluster);
 }
@@ -424,6 +432,8 @@ static void cluster_set_deadline(struct cluster *cluster) {
     uint64_t at_us = MIN(cluster->register_at_us, cluster->retry_at_us);
     at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->low_watermark.report_at_us));
     at_us = MIN(at_us, reach_due_us(&cluster->reach));
+    if (!list_is_empty(&cluster->recalls.open))
+        at_us = MIN(at_us, recalls_deadline(&cluster->recalls));
     effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.review_at_us));
 }
 

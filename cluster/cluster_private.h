@@ -8,6 +8,7 @@
 #include "cluster/rpc/backup_read.h"
 #include "cluster/rpc/leader_check.h"
 #include "cluster/rpc/reach.h"
+#include "cluster/rpc/recall.h"
 #include "cluster/rpc/route.h"
 #include "cluster/rpc/rpc.h"
 #include "cluster/txn/low_watermark.h"
@@ -41,6 +42,7 @@ struct cluster {
     struct route route;
     struct reach reach;
     struct rpc_table rpcs;
+    struct recalls recalls;
     struct leader_checks leader_checks;
     struct read_balancer read_balancer;
     struct schemas schemas;
@@ -76,6 +78,9 @@ struct message *cluster_message_to_shard(struct cluster *cluster, enum message_k
                                          const struct route_shard *shard);
 /* Notifies the owner of an RPC that was answered or lost. */
 void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc);
+/* Fails the outstanding RPCs whose shard has a new primary, because the old one may never answer.
+ * An RPC to a backup also fails if its shard's configuration version has changed (RPC-3). */
+void cluster_lose_outdated(struct cluster *cluster);
 /* Returns whether the connection to the controller is open, and the controller answers. */
 bool cluster_has_controller(const struct cluster *cluster);
 /* Schedules a call of cluster_step at `at_us` or earlier, which retries the messages that could not

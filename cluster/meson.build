@@ -27,6 +27,7 @@ cluster_sources = files(
     'scan/positions.c',
     'rpc/probe.c',
     'rpc/reach.c',
+    'rpc/recall.c',
     'rpc/refusal.c',
     'rpc/route.c',
     'scan/scan.c',

@@ -105,6 +105,10 @@ void placement_decide(struct controller *controller, struct decision *decision);
  * `sync` mode. Returns the status for the DECIDED reply. */
 MUST_USE enum status placement_propose(struct controller *controller, struct decision *decision,
                                        const struct message *message);
+/* Asks the shard's primary to pass its role and its open transactions to an in-sync backup (E2).
+ * It changes nothing in the placement, and may be repeated until the primary has changed. */
+void hand_over_request(struct controller *controller, const struct configuration_shard *shard,
+                       const struct configuration_replica *successor);
 /* Returns whether moving some primary would spread the primaries more evenly (PLACEMENT-5). */
 bool placement_is_unbalanced(const struct placement *placement);
 uint64_t placement_deadline(const struct controller *controller);
@@ -322,7 +326,8 @@ struct controller {
     struct member *members;
     uint32_t member_count;
     uint64_t placement_changed_us, beat_at_us;
-    uint64_t balance_tried_us; /* When balancing last found no move that it may make. */
+    uint64_t balance_tried_us; /* When balancing last looked for a primary to move. */
+    uint32_t balance_place;    /* The index of the shard at which it looks first next time. */
     struct reachability reachability;
     struct changes changes;
 };

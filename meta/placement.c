@@ -19,7 +19,8 @@
  *       term and configuration version of the proposal (R2). The controller removes replicas on its
  *       own only when it replaces a primary that is dead or unreachable.
  *   (PLACEMENT-5) After BALANCE_US without a change, primaries move to nodes that lead fewer
- *       shards. Each decision moves one primary.
+ *       shards. One primary at a time is asked to hand over, and it proposes the new term itself
+ *       when its successor is ready (E2).
  *   (PLACEMENT-6) Node groups are formed once, when all storage nodes have registered. The nodes of
  *       each host are assigned to the groups round-robin, which separates replicas as far as
  *       possible. All replicas of a shard are on different hosts if no host has more nodes than
@@ -276,16 +277,26 @@ static const struct configuration_replica *shard_better(const struct decision *d
     return NULL;
 }
 
-static void placement_balance(struct controller *controller, struct decision *decision) {
-    struct placement *proposed = &decision->proposed;
+void hand_over_request(struct controller *controller, const struct configuration_shard *shard,
+                       const struct configuration_replica *successor) {
+    controller_message_to_shard(controller, MESSAGE_HAND_OVER, shard)->hand_over =
+        (struct hand_over){successor->node, successor->incarnation};
+}
+
+/* The search begins after the shard that was asked last, because that one may have to wait. */
+static void placement_balance(struct controller *controller, const struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    if (controller->now_us < controller->balance_tried_us + BALANCE_US) return;
+    if (controller->is_unbalanced) controller->balance_tried_us = controller->now_us;
     for (uint32_t i = 0; i < proposed->shard_count; i++) {
-        struct configuration_shard *shard = &proposed->shards[i];
+        uint32_t place = (controller->balance_place + i) % proposed->shard_count;
+        const struct configuration_shard *shard = &proposed->shards[place];
         const struct configuration_replica *better = shard_better(decision, shard);
         if (better == NULL || reachability_avoids(controller, better)) continue;
-        shard_elect(decision, shard, better->node, better->incarnation);
+        hand_over_request(controller, shard, better);
+        controller->balance_place = place + 1;
         return;
     }
-    if (controller->is_unbalanced) controller->balance_tried_us = controller->now_us;
 }
 
 bool placement_is_unbalanced(const struct placement *placement) {
@@ -400,6 +411,22 @@ static enum status propose_take_over(struct decision *decision, struct configura
     return STATUS_OK;
 }
 
+/* Makes an in-sync backup the primary at the request of the old one, which stays in sync (E2). */
+static enum status propose_hand_over(struct controller *controller, struct decision *decision,
+                                     struct configuration_shard *shard,
+                                     const struct propose *propose) {
+    const struct configuration_replica *successor =
+        configuration_replica_find(shard, propose->node);
+    if (successor == NULL || successor->incarnation != propose->node_incarnation ||
+        successor->node == shard->primary)
+        return STATUS_INVALID;
+    if (!replica_is_live(&decision->proposed, successor->node, successor->incarnation) ||
+        !node_is_present(controller, successor->node))
+        return STATUS_BUSY;
+    shard_elect(decision, shard, successor->node, successor->incarnation);
+    return STATUS_OK;
+}
+
 enum status placement_propose(struct controller *controller, struct decision *decision,
                               const struct message *message) {
     const struct propose *propose = &message->propose;
@@ -416,6 +443,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
         if (shard_needs_backup(controller, &decision->proposed, shard, propose)) return STATUS_BUSY;
         return propose_remove_in_sync(decision, shard, propose);
     case PROPOSAL_TAKE_OVER: return propose_take_over(decision, shard, message);
+    case PROPOSAL_HAND_OVER: return propose_hand_over(controller, decision, shard, propose);
     case PROPOSAL_SYNC:
         if (shard->durability == DURABILITY_SYNC) return STATUS_OK;
         shard->durability = DURABILITY_SYNC;

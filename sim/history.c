@@ -19,3 +19,11 @@ void history_violation(struct history *history, enum found found, const char *fo
     vsnprintf(history->violation, sizeof history->violation, format, args);
     va_end(args);
 }
+
+void history_interruption(struct history *history, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(history->interruption, sizeof history->interruption, format, args);
+    va_end(args);
+    history->interruptions++;
+}

@@ -72,6 +72,7 @@ enum history_outcome {
     F(IDENTITY, "identity")       /* wrong files were used, or a number was reused */              \
     F(COPIES, "copies")           /* a planned change gave up a copy that was needed */            \
     F(MEMBERS, "members")         /* the groups do not have the wanted members */                  \
+    F(HAND_OVER, "hand-over")     /* a client noticed a planned move of a primary */               \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */
 
@@ -95,6 +96,9 @@ struct history {
      * changes, comparisons of an index with its table, and inserts or updates that committed under
      * a range lock (`bookings`). */
     uint64_t statements, errors, full_errors, changes, comparisons, bookings;
+    /* The errors that only a failure should cause, and a description of the last one. */
+    uint64_t interruptions;
+    char interruption[160];
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
     enum found found; /* The kind of the first violation, or FOUND_NOTHING. */
     char violation[256]; /* The message of the first violation. */
@@ -104,5 +108,7 @@ struct history {
  * excludes its kind. The run continues. */
 void history_violation(struct history *history, enum found found, const char *format, ...)
     PRINTF_LIKE(3, 4);
+/* Counts an error that a planned move of a primary must not cause (E2). */
+void history_interruption(struct history *history, const char *format, ...) PRINTF_LIKE(2, 3);
 
 #endif

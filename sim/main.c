@@ -75,6 +75,9 @@ static const struct {
     [FAULT_KEEP_STALLED] = {"keep-stalled", FOUND_DISK, SCENARIO_DISKS},
     [FAULT_SKIP_PROBES] = {"skip-probes", FOUND_DISK, SCENARIO_DISKS},
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
+    [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
+    [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_LOST, SCENARIO_RESTARTS},
+    [FAULT_RESTORE_VOIDED] = {"restore-voided", FOUND_PROGRESS, SCENARIO_RESTARTS},
     [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_NARROW},
     [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_NARROW},
 };
@@ -147,6 +150,8 @@ struct totals {
     T(disasters.without, "of those without a replica")                                             \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
+    T(restarts.orderly, "orderly restarts")                                                        \
+    T(restarts.disturbed, "faults during a hand-over")                                             \
     T(partitions.partial, "hosts isolated")                                                        \
     T(partitions.silent_hosts, "silent power failures")                                            \
     T(events, "events")
@@ -301,6 +306,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
     if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
+    if (strcmp(name, "restarts") == 0) return SCENARIO_RESTARTS;
     if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
@@ -321,6 +327,7 @@ static const char usage[] =
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
     "                  limits. xa, named-locks, lock-order, columns, migrations, rebuild: that\n"
     "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
+    "                  restarts: planned moves of primaries in every seed.\n"
     "                  disks: a full or stalled disk in every seed.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"

@@ -21,6 +21,7 @@ sim_sources = files(
     'node_memory.c',
     'order_client.c',
     'rebuild_client.c',
+    'restart.c',
     'run.c',
     'seed_options.c',
     'oltp_client.c',

@@ -4,8 +4,8 @@
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted.
  *   4. Some seeds run scripted recovery checks (sim/outage.c, sim/mix_up.c, sim/disaster.c), a
- *      partition (sim/partition.c), a check of full or stalled disks (sim/disk_trouble.c), or a
- *      long outage during a job.
+ *      partition (sim/partition.c), a check of full or stalled disks (sim/disk_trouble.c), orderly
+ *      restarts (sim/restart.c), or a long outage during a job.
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive.
@@ -53,6 +53,7 @@ struct run {
     struct link_cuts link_cuts;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
+    struct restart_counts restarts;
     struct mix_up_counts mix_ups;
     struct disaster_counts disasters;
 };
@@ -462,6 +463,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     result_out->migration_checks = migrations->check_count;
     result_out->resolved_changes = migrations->resolved_count;
     result_out->partitions = run->partitions;
+    result_out->restarts = run->restarts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
     result_out->job_crashes = run->job_crashes;
@@ -494,6 +496,8 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     outage_run(run.sim_cluster, options->seed, &outages);
     if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run.random, 0.15))
         partition_run(run.sim_cluster, &run.partitions);
+    if (options->scenario == SCENARIO_RESTARTS || options->seed % 16 == 0)
+        restart_run(run.sim_cluster, &run.restarts);
     mix_up_run(run.sim_cluster, options->seed, &run.mix_ups);
     disaster_run(run.sim_cluster, options->seed, &run.disasters);
     wait_for_audit(&run);

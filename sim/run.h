@@ -6,6 +6,7 @@
 #include "sim/job_crash.h"
 #include "sim/mix_up.h"
 #include "sim/partition.h"
+#include "sim/restart.h"
 #include "sim/seed_options.h"
 
 /* The number of stages of a full shard copy. The replica receives the rows, builds their indexes,
@@ -54,6 +55,7 @@ struct seed_result {
     /* Failures of a whole host, and those among them that also destroyed its disks. */
     uint64_t hosts, hosts_lost;
     struct partition_counts partitions;
+    struct restart_counts restarts;
 };
 
 void run_seed(const struct run_options *options, struct seed_result *result_out);

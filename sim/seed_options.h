@@ -19,6 +19,7 @@ enum scenario {
     SCENARIO_REBUILD,
     SCENARIO_PARTITIONS, /* Every seed with several hosts runs a fault of sim/partition.h. */
     SCENARIO_DISKS,      /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */
+    SCENARIO_RESTARTS,   /* Like SCENARIO_NARROW, but every seed runs sim/restart.c. */
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

@@ -79,6 +79,14 @@ static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t
            number == ER_ACCESS_DENIED_ERROR || number == ER_TABLEACCESS_DENIED_ERROR;
 }
 
+/* Returns whether an error reports the failure of a node. */
+static bool error_is_interruption(uint16_t number, struct slice message) {
+    static const char cause[] = "rolled back because";
+    return number == ER_UNKNOWN_ERROR ||
+           (number == ER_LOCK_DEADLOCK &&
+            memmem(message.data, message.size, cause, sizeof cause - 1) != NULL);
+}
+
 static void answer_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
                          struct slice message) {
     struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
@@ -87,6 +95,9 @@ static void answer_error(struct result_sink *sink, uint16_t number, const char *
     answer->error = number;
     history->errors++;
     history->full_errors += number == ER_RECORD_FILE_FULL && !names_disk(message);
+    if (error_is_interruption(number, message))
+        history_interruption(history, "error %u %.*s", number, (int)message.size,
+                             (const char *)message.data);
     if (!error_is_impossible(answer, number, message)) return;
     history_violation(history, FOUND_REFUSAL, "sql: error %u %.*s: %.*s", number, (int)message.size,
                       (const char *)message.data, (int)MIN(answer->text.size, (size_t)80),

@@ -78,6 +78,9 @@ static enum history_outcome kv_close(struct kv_txn *kv) {
     case STATUS_SNAPSHOT_ENDED: outcome = HISTORY_ABSENT; break;
     default: outcome = HISTORY_IN_DOUBT; break;
     }
+    if (outcome == HISTORY_IN_DOUBT || kv->status == STATUS_ABORTED ||
+        kv->status == STATUS_OLD_SNAPSHOT || kv->status == STATUS_SNAPSHOT_ENDED)
+        history_interruption(history, "a transaction ended with %s", status_name(kv->status));
     history->commits += outcome == HISTORY_COMMITTED;
     history->aborts += outcome == HISTORY_ABSENT;
     history->unknowns += outcome == HISTORY_IN_DOUBT;

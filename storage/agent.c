@@ -201,6 +201,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
     agent->configuration = configuration;
     agent->arena_used = 1 - agent->arena_used;
     agent->revision = message->configuration.revision;
+    store->drain.has_controller = true;
     directory_log_configuration(store, &message->configuration, out);
     agent_take_peers(store);
     unreached_on_configuration(&agent->unreached, store->common.now_us);
@@ -225,6 +226,7 @@ static void agent_on_peer(struct store *store, const struct message *message, st
     struct agent *agent = &store->agent;
     bool is_meta_open =
         event->peer_state == PEER_OPEN && event->node == store->common.options.meta_node;
+    if (event->node == store->common.options.meta_node) store->drain.has_controller = is_meta_open;
     if (is_meta_open && agent_may_register(agent))
         agent_register(store, out); /* the controller may have restarted (AGENT-1) */
     struct agent_peer *peer = agent_peer_find(agent, event->node);

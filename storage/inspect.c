@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "row/format/stub.h"
+#include "storage/hand_over.h"
 #include "storage/replica/backup.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/store_private.h"
@@ -347,6 +348,21 @@ enum inspect_copy inspect_copy_of(const struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++)
         furthest = MAX(furthest, seen[backup_copy_stage(store->shards[i])]);
     return furthest;
+}
+
+_Static_assert(INSPECT_HAND_OVER_LAST == HAND_OVER_RETURNING, "the last state");
+
+struct inspect_hand_over inspect_hand_over_of(const struct store *store) {
+    struct inspect_hand_over seen = {0};
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct hand_over_attempt *attempt = store->shards[i]->hand_over;
+        if (attempt->machine.state >= HAND_OVER_SETTLING)
+            seen.paused_us = MAX(seen.paused_us, store->common.now_us - attempt->paused_us);
+        if (attempt->machine.state <= seen.state) continue;
+        seen.state = attempt->machine.state;
+        seen.successor = attempt->successor.node;
+    }
+    return seen;
 }
 
 /* Returns a hash of all tables of the shard. It skips dropped tables, because each replica frees

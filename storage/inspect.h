@@ -95,6 +95,14 @@ uint64_t inspect_position_sum(const struct store *store, enum inspect_position w
  * primaries (enum copy_stage in storage/replica/copy.h). */
 enum inspect_copy { INSPECT_NONE, INSPECT_TAKING, INSPECT_FILLING, INSPECT_KEEPING };
 enum inspect_copy inspect_copy_of(const struct store *store);
+/* The most advanced hand-over among the store's shards (storage/hand_over.h). */
+#define INSPECT_HAND_OVER_LAST 6
+struct inspect_hand_over {
+    uint8_t state; /* enum hand_over_state, from 0 to INSPECT_HAND_OVER_LAST */
+    uint16_t successor;
+    uint64_t paused_us; /* the longest time for which one of them has held requests so far */
+};
+struct inspect_hand_over inspect_hand_over_of(const struct store *store);
 /* Describes the store's replica at index `place`, and CHECKs all of its fragments. Returns false if
  * there is no such replica. */
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,

@@ -11,11 +11,13 @@
 
 #include "base/deadline.h"
 #include "storage/compare.h"
+#include "storage/hand_over.h"
 #include "storage/replica/backup.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/backup_read.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/carry.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
 #include "storage/txn/orphan_resolver.h"
@@ -69,6 +71,8 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->leader_check = leader_check_open(shard);
     shard->orphan_resolver = orphan_resolver_open(shard);
     shard->comparison = compare_open(shard);
+    shard->hand_over = hand_over_open(shard);
+    shard->carried = carried_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
     shard_service_open(shard);
     return shard;
@@ -80,6 +84,8 @@ void shard_close(struct shard *shard) {
     shard_service_close(shard);
     system_shard_close(shard->system);
     compare_close(shard->comparison);
+    hand_over_close(shard);
+    carried_forget(shard);
     orphan_resolver_close(shard->orphan_resolver);
     leader_check_close(shard->leader_check);
     backup_reads_close(shard->backup_reads);
@@ -94,6 +100,7 @@ void shard_forget(struct shard *shard) {
     CHECK(list_is_empty(&shard->log.waiters));
     participant_forget(shard);
     chains_forget(shard->chains);
+    carried_forget(shard);
     /* Reopen with the same number of transaction slots, because the report of lock waits
      * (wait_report.c) may still refer to any of them. */
     uint32_t slot_count = shard->writers->slot_count;
@@ -124,9 +131,11 @@ void shard_settle(struct shard *shard, struct effects *out) {
         backup_on_applied(shard);
         backup_read_on_applied(shard);
     }
-    if (!shard_leads(shard)) return;
-    leader_check_send_confirmed(shard, out);
-    participant_on_round(shard, out);
+    if (shard_leads(shard)) {
+        leader_check_send_confirmed(shard, out);
+        participant_on_round(shard, out);
+    }
+    if (!hand_over_is_idle(shard)) hand_over_advance(shard, out);
 }
 
 /* ---- incoming messages ---- */
@@ -152,8 +161,16 @@ static bool shard_serves(const struct shard *shard, uint8_t kind) {
     }
 }
 
+static void shard_on_inquire(struct shard *shard, const struct message *message,
+                             struct effects *out) {
+    struct message inquiry = *message;
+    if (hand_over_defers_markers(shard)) inquiry.inquire.place_abort_marker = 0;
+    orphan_resolver_on_inquire(shard, &inquiry, out);
+}
+
 void shard_on_request(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(message->header.shard == shard->id);
+    if (hand_over_concerns(shard, message) && hand_over_holds(shard, message, out)) return;
     enum status status = shard_admit(shard, message);
     if (status != STATUS_OK) {
         shard_refuse(shard, message, status, out);
@@ -178,7 +195,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_BRANCHES: branch_on_list(shard, message, out); return;
     case MESSAGE_DECIDE: branch_on_decide(shard, message, out); return;
     case MESSAGE_QUERY_OUTCOME: orphan_resolver_on_query_outcome(shard, message, out); return;
-    case MESSAGE_INQUIRE: orphan_resolver_on_inquire(shard, message, out); return;
+    case MESSAGE_INQUIRE: shard_on_inquire(shard, message, out); return;
     case MESSAGE_SNAPSHOT:
     case MESSAGE_SEQUENCE:
     case MESSAGE_LIVE:
@@ -232,6 +249,13 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
         shard_settle(shard, out);
         return;
     case MESSAGE_JOIN: replica_on_join(shard, message, out); return;
+    case MESSAGE_RESIGN: replica_on_resign(shard, message, out); return;
+    case MESSAGE_HAND_OVER:
+    case MESSAGE_CHECK_SUCCESSOR:
+    case MESSAGE_SUCCESSOR_CHECKED:
+    case MESSAGE_DECIDED:
+    case MESSAGE_RECALL:
+    case MESSAGE_RESENT: hand_over_on_message(shard, message, out); return;
     case MESSAGE_COPY:
         if (backup_wants_part(shard, message, out))
             backup_on_part(shard, message, shard_take_part(shard, &message->copy, out), out);
@@ -320,6 +344,7 @@ void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct e
 void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects *out) {
     CHECK(peer->peer_state >= PEER_OPEN && peer->peer_state <= PEER_DEAD);
     replica_on_peer(shard, peer, out);
+    hand_over_on_peer(shard, peer);
     if (peer->peer_state == PEER_OPEN) system_on_peer_open(shard);
     if (peer->peer_state == PEER_OPEN || peer->incarnation == 0) return;
     participant_on_daemon_gone(shard, peer->incarnation, out);
@@ -330,6 +355,7 @@ uint64_t shard_deadline(const struct shard *shard) {
     uint64_t earliest = deadline_min(backup_deadline(shard), replica_deadline(shard));
     earliest = deadline_min(earliest, backup_read_deadline(shard));
     earliest = deadline_min(earliest, shard_work_deadline(shard));
+    earliest = deadline_min(earliest, hand_over_deadline(shard));
     if (!shard_leads(shard)) return earliest;
     earliest =
         deadline_min(earliest, deadline_min(participant_deadline(shard), system_deadline(shard)));
@@ -339,6 +365,7 @@ uint64_t shard_deadline(const struct shard *shard) {
 
 void shard_on_deadline(struct shard *shard, struct effects *out) {
     shard_work_on_deadline(shard);
+    hand_over_on_deadline(shard, out);
     backup_on_deadline(shard, out);
     backup_read_work(shard, out);
     if (!shard_leads(shard)) return;

@@ -6,6 +6,7 @@
  */
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
+#include "storage/txn/carry.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/participant.h"
 #include "wire/meta.h"
@@ -59,6 +60,7 @@ static enum status apply_term(struct shard *shard, const struct record *record) 
     CHECK(record->kind == RECORD_TERM);
     shard_log_begin_term(shard, record->term, record->position);
     chains_begin_term(shard->chains);
+    carried_apply_term(shard, record->position);
     times_raise_fence(&shard->times, record->term_begin.fence);
     return STATUS_OK;
 }
@@ -70,6 +72,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
     case RECORD_COMMIT: return apply_commit(shard, record);
     case RECORD_PREPARE: return participant_apply_prepare(shard, record, bytes);
     case RECORD_PART: chain_apply_part(shard, record, bytes); return STATUS_OK;
+    case RECORD_HAND_OVER: carried_apply_record(shard, &record->hand_over); return STATUS_OK;
     case RECORD_COMPLETE: return apply_complete(shard, record);
     case RECORD_ABORT_MARKER:
         return apply_outcome(shard, (struct outcome_entry){.id = {record->abort_marker.incarnation,

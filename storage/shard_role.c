@@ -7,17 +7,20 @@
  * A new primary passes through three stages before it serves. In `equalising`, it appends a TERM
  * record and waits until all in-sync replicas have it, which makes their logs equal (R4). This is
  * the reconciliation of PacificA. In `restoring`, it recreates the row versions and locks of
- * undecided prepared transactions (X6). In `fencing`, it fetches the snapshot counter as its max
- * read timestamp, and raises the fence (T9).
+ * undecided prepared transactions (X6), and after a planned hand-over those of the open ones (E2).
+ * In `fencing`, it fetches the snapshot counter as its max read timestamp, and raises the fence
+ * (T9).
  *
  * A replica's term and configuration version never decrease (R2). A primary that steps down removes
  * all unconfirmed changes from its rows.
  */
+#include "storage/hand_over.h"
 #include "storage/log/record.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/replica.h"
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
+#include "storage/txn/carry.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
@@ -68,6 +71,8 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
     leader_check_step_down(shard, out);
     orphan_resolver_step_down(shard);
     system_step_down(shard, out);
+    hand_over_step_down(shard, out);
+    carried_forget(shard);
     participant_step_down(shard, out);
     shard_service_step_down(shard, out);
     replica_step_down(shard);
@@ -122,7 +127,8 @@ static void shard_restore(struct shard *shard, struct effects *out) {
     struct failover *failover = shard->failover;
     if (failover->room == RECLAIM_RUNNING && !shard_make_room(shard)) failover->room = RECLAIM_DONE;
     bool makes_room = failover->room == RECLAIM_RUNNING;
-    enum status status = makes_room ? STATUS_END : participant_take_over(shard);
+    bool may_go_on = !makes_room && carried_restore(shard, out);
+    enum status status = may_go_on ? participant_take_over(shard) : STATUS_END;
     if (status == STATUS_FULL && failover->room == RECLAIM_NONE) {
         failover->room = RECLAIM_RUNNING;
         status = STATUS_END;
@@ -134,6 +140,7 @@ static void shard_restore(struct shard *shard, struct effects *out) {
     } else if (status == STATUS_END) {
         store_want_turn_end(shard->store);
     } else if (status == STATUS_FULL || status == STATUS_BUSY) {
+        carried_abort_all(shard, out);
         failover->full_us = MAX(shard->store->now_us, (uint64_t)1);
         failover->room = RECLAIM_NONE;
         /* The end of the event loop's turn frees the memory of the failed attempt. */
@@ -175,6 +182,8 @@ void shard_on_term_confirmed(struct shard *shard, struct effects *out) {
 static void shard_serve(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_FENCING);
     machine_move(&shard->role, SHARD_PRIMARY);
+    /* A dead SQL daemon's carried transactions must end before its requests can run (V5). */
+    shard_end_incarnations(shard, shard->store->configuration, out);
     struct request_queue *requests = &shard->participants->requests;
     struct list_link *link;
     while ((link = list_pop_first(&shard->failover->waiting)) != NULL) {
@@ -183,7 +192,6 @@ static void shard_serve(struct shard *shard, struct effects *out) {
         request_give(requests, request);
     }
     shard->is_collect_due = true;
-    shard_end_incarnations(shard, shard->store->configuration, out);
     store_want_turn_end(shard->store);
 }
 
@@ -289,4 +297,5 @@ void shard_on_configuration(struct shard *shard, const struct cluster_configurat
         system_on_configuration(shard, configuration);
     }
     shard_end_incarnations(shard, configuration, out);
+    hand_over_advance(shard, out);
 }

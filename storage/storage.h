@@ -87,6 +87,9 @@ enum planted_fault {
     FAULT_DIVERGE,            /* a backup silently omits some row changes (R11) */
     FAULT_REMOVE_FIRST,       /* an old member leaves before the new one is in sync (E1) */
     FAULT_KEEP_OLD_GROUP,     /* a node joins a group with the rows of its previous one (E1) */
+    FAULT_REFUSE_HELD,        /* an old primary refuses requests instead of returning them (E2) */
+    FAULT_FORGET_CARRIED_LOCKS, /* a successor omits the locks of mere readers (E2) */
+    FAULT_RESTORE_VOIDED, /* a successor restores transactions after a voided hand-over (E2) */
     FAULT_COUNT
 };
 
@@ -144,6 +147,11 @@ struct store *store_open(const struct store_options *options, uint64_t now_us, s
 /* Handles one event (a message, a finished disk operation or a deadline), and appends the resulting
  * effects to `out`. */
 void store_step(struct store *store, const struct event *event, struct effects *out);
+/* Makes the store hand over its primaries and leave the in-sync sets, in the following steps. A
+ * further call can only shorten the time. The process may exit as soon as store_is_drained returns
+ * true, which it does in the first step from `until_us` on at the latest. */
+void store_drain(struct store *store, uint64_t now_us, uint64_t until_us, struct effects *out);
+bool store_is_drained(const struct store *store);
 /* Frees the store without writing anything. The simulator uses this as a crash. */
 void store_close(struct store *store);
 /* Adds the node's state to a JSON object, for `tessera status --json`. */

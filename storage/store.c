@@ -19,6 +19,7 @@
 #include "row/json/json_build.h"
 #include "row/table/dictionary_table.h"
 #include "storage/compare.h"
+#include "storage/hand_over.h"
 #include "storage/log/recovery.h"
 #include "storage/log/space.h"
 #include "storage/replica/backup.h"
@@ -461,6 +462,7 @@ static void store_on_deadline(struct store *store, const struct event *event, st
     bool is_turn_end = store->common.is_turn_end_wanted;
     store->common.is_turn_end_wanted = false;
     agent_on_deadline(store, out);
+    drain_on_deadline(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *shard = store->shards[i];
         if (store->common.now_us >= shard_deadline(shard)) shard_on_deadline(shard, out);
@@ -476,6 +478,7 @@ static void store_set_deadline(struct store *store, struct effects *out) {
     if (store->common.is_turn_end_wanted) effects_deadline(out, store->common.now_us);
     effects_deadline(out, agent_deadline(store));
     effects_deadline(out, redo_deadline_us(store->common.redo));
+    effects_deadline(out, drain_deadline(store));
     effects_deadline(out, checkpoint_deadline_us(store->common.checkpoint));
     for (uint32_t i = 0; i < store->shard_count; i++)
         effects_deadline(out, shard_deadline(store->shards[i]));
@@ -594,6 +597,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     json_add_number(&json, "backup_reads", backup_read_count(shard));
     orphan_resolver_describe(shard, &json);
     compare_describe(shard, &json);
+    hand_over_describe(shard, &json);
     json_add(&json, "in_sync", &in_sync.value);
     json_add(shards, NULL, &json.value);
 }
@@ -611,6 +615,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_number(json, "incarnation", store->common.incarnation);
     json_add_text(json, "state", machine_state_name(&store->agent.machine));
     json_add_text(json, "waits_because", store->agent.wait_reason);
+    json_add_bool(json, "draining", store->common.is_draining);
     json_add_number(json, "revision", store->agent.revision);
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);

@@ -6,6 +6,7 @@
 #include "storage/agent.h"
 #include "storage/directory.h"
 #include "storage/disk_watch.h"
+#include "storage/drain.h"
 #include "storage/shard.h"
 
 struct recovery;
@@ -17,6 +18,7 @@ struct store {
     struct agent agent;
     struct directory directory;
     struct disk_watch disk_watch;
+    struct drain drain;
     struct space *space;
     struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
     uint32_t shard_count;

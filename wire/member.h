@@ -62,8 +62,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(u64, seen_revision)                                                                          \
     F(bytes, stores)                                                                               \
     F(u64, cluster_id)                                                                             \
-    F(u32, recorded_incarnation) F(u64, recorded_nonce) F(u8, is_damaged) F(bytes, configuration)  \
-        F(u64, timestamp_max) F(u32, table_id_max)
+    F(u32, recorded_incarnation)                                                                   \
+    F(u64, recorded_nonce)                                                                         \
+    F(u8, is_damaged) F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max)
 #define REGISTERED_FIELDS(F)                                                                       \
     F(u8, status)                                                                                  \
     F(u64, nonce)                                                                                  \
@@ -99,8 +100,7 @@ enum node_verdict {
  * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1). */
 #define BEAT_FIELDS(F)                                                                             \
     F(u64, sequence)                                                                               \
-    F(u8, answer) F(bytes, log_floors) F(u64, memory_bytes) F(u64, memory_used)                    \
-        F(bytes, led_shards)
+    F(u8, answer) F(bytes, log_floors) F(u64, memory_bytes) F(u64, memory_used) F(bytes, led_shards)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */
@@ -115,12 +115,16 @@ enum node_verdict {
  * also pushes the resulting configuration in a CONFIGURATION message.
  *
  * PROPOSAL_TAKE_OVER comes from an in-sync backup instead. It asks to replace the primary `node`,
- * whose disk has stalled (R10). */
+ * whose disk has stalled (R10).
+ *
+ * PROPOSAL_HAND_OVER asks to make the in-sync backup `node` the primary, after the sender has
+ * logged its open transactions for it (E2). */
 enum proposal_kind {
     PROPOSAL_ADD_IN_SYNC = 1,
     PROPOSAL_REMOVE_IN_SYNC = 2,
     PROPOSAL_SYNC = 3,
     PROPOSAL_TAKE_OVER = 4,
+    PROPOSAL_HAND_OVER = 8,
 };
 #define PROPOSE_FIELDS(F) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 #define DECIDED_FIELDS(F) F(u8, status) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)

@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "wire/admin.h"
+#include "wire/hand_over.h"
 #include "wire/member.h"
 #include "wire/meta.h"
 #include "wire/replicate.h"
@@ -83,6 +84,14 @@
     M(73, COMPARED, compared, COMPARED_FIELDS)                                                     \
     M(74, DISK_REPORT, disk_report, DISK_REPORT_FIELDS)                                            \
     M(75, DISK_FULL, disk_full, DISK_FULL_FIELDS)                                                  \
+    M(150, HAND_OVER, hand_over, HAND_OVER_FIELDS)                                                 \
+    M(151, CHECK_SUCCESSOR, check_successor, CHECK_SUCCESSOR_FIELDS)                               \
+    M(152, SUCCESSOR_CHECKED, successor_checked, SUCCESSOR_CHECKED_FIELDS)                         \
+    M(153, RECALL, recall_requests, RECALL_FIELDS)                                                 \
+    M(154, RETURNED, returned, RETURNED_FIELDS)                                                    \
+    M(155, RESENT, resent, RESENT_FIELDS)                                                          \
+    M(156, RESIGN, resign, RESIGN_FIELDS)                                                          \
+    M(157, RESTART, restart, RESTART_FIELDS)                                                       \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \
@@ -129,6 +138,7 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
  *     fence                 The count of failovers that the sender knows of (T9).
  *     caller_checks_leader  The requester itself asks the backups to confirm the term (T10).
  *     busy_percent          In a shard's reply, the recent load of its node (T11).
+ *     order                 An enum request_order, for a request during a hand-over (E2).
  */
 #define HEADER_FIELDS(F)                                                                           \
     F(u8, kind)                                                                                    \
@@ -144,7 +154,8 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u32, schema_version)                                                                         \
     F(u64, request_id)                                                                             \
     F(u64, timestamp_seen)                                                                         \
-    F(u64, fence) F(u8, caller_checks_leader) F(u8, busy_percent) F(u16, spare) F(u32, reserved)
+    F(u64, fence)                                                                                  \
+    F(u8, caller_checks_leader) F(u8, busy_percent) F(u8, order) F(u8, spare) F(u32, reserved)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

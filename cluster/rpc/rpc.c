@@ -261,7 +261,7 @@ struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor) {
         struct rpc *rpc = rpcs->slots[(*cursor)++];
         /* Shard 0 marks an RPC to a node and not to one of its shards. A change of a shard's
          * primary does not affect it. */
-        if (rpc == NULL || rpc->shard == 0) continue;
+        if (rpc == NULL || rpc->shard == 0 || recalls_keep(cluster, rpc)) continue;
         const struct route_shard *route = route_shard_find(&cluster->route, rpc->shard);
         if (route == NULL || route->term != rpc->term) return rpc_lose(rpcs, rpc);
         if (route->node != rpc->node && route->version != rpc->version) return rpc_lose(rpcs, rpc);

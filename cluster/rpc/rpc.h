@@ -13,7 +13,8 @@
  *       gets a new term, because a paused or partitioned node can stay silent without
  *       disconnecting. For the same reason, an RPC to a backup is lost when the shard's
  *       configuration version changes. Finally, it is lost when its node stays unreachable
- *       (REACH-1). A lost request may or may not have been executed.
+ *       (REACH-1). A lost request may or may not have been executed. A planned hand-over loses no
+ *       RPC (recall.h).
  *   (RPC-4) An RPC with a leader check (leader_check.h) stays in RPC_SENT until both the reply and
  *       the confirmations of all backups have arrived.
  */
@@ -36,6 +37,7 @@ enum rpc_owner {
     RPC_OF_REPORT,
     RPC_OF_STATISTICS,
     RPC_OF_NAMED_LOCK,
+    RPC_OF_RECALL,
     RPC_OF_SEQUENCE
 };
 

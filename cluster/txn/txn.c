@@ -81,6 +81,13 @@ struct txn_shard *txn_shard_find(struct txn *txn, uint16_t shard) {
     return NULL;
 }
 
+void txns_follow_hand_over(struct cluster *cluster, uint16_t shard, uint32_t term) {
+    LIST_EACH(link, &cluster->txns) {
+        struct txn_shard *entry = txn_shard_find(CONTAINER_OF(link, struct txn, link), shard);
+        if (entry != NULL && entry->term == term) entry->term++;
+    }
+}
+
 static struct txn_shard *txn_shard_add(struct txn *txn, uint16_t shard, uint32_t term) {
     if (txn->shard_count == txn->shard_capacity) {
         uint32_t capacity = 4 * txn->shard_capacity;

@@ -121,6 +121,9 @@ struct txn_shard *txn_shard_find(struct txn *txn, uint16_t shard);
  * shard's term has changed since the transaction's first request there, it rolls the transaction
  * back and returns ABORTED (X1). */
 MUST_USE enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **out);
+/* Lets the transactions that began in `term` of the shard continue in the next term, because the
+ * primary has handed them over (E2). */
+void txns_follow_hand_over(struct cluster *cluster, uint16_t shard, uint32_t term);
 /* Counts a write request like txn_shard_touch, and records its statement number for txn_undo_from.
  */
 MUST_USE enum status txn_shard_write(struct txn *txn, uint16_t shard, uint32_t statement,

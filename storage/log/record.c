@@ -125,6 +125,9 @@ static bool record_is_sound(const struct record *record) {
     case RECORD_PART:
         return record->part.state <= PART_VOID && record->part.first_position < record->position &&
                ops_are_whole(record->part.ops, record->part.op_count);
+    case RECORD_HAND_OVER:
+        return record->hand_over.state < PART_VOID ||
+               (record->hand_over.state == PART_VOID && record->hand_over.offset == 0);
     case RECORD_LOW_WATERMARK: return numbers_rise(record->low_watermark.exceptions);
     case RECORD_COMPLETE:
     case RECORD_ABORT_MARKER:

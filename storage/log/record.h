@@ -103,6 +103,11 @@ enum part_state {
     PART_LAST, /* the next record is the transaction's COMMIT or PREPARE */
     PART_VOID, /* the transaction ended without COMMIT or PREPARE */
 };
+/* HAND_OVER holds the bytes from `offset` on of a primary's open transactions, for the successor
+ * with this node and incarnation (storage/txn/carry.h). state is an enum part_state. A record with
+ * PART_VOID has no other contents, and cancels the hand-over (E2). */
+#define RECORD_HAND_OVER_FIELDS(F)                                                                 \
+    F(u16, node) F(u32, incarnation) F(u8, state) F(u64, offset) F(bytes, part)
 /* A RESET record voids all earlier records and rows of its shard, because a full copy from the
  * primary replaces them. RESET records are numbered within one redo log, so that a checkpoint can
  * name the last one that it includes. */
@@ -135,6 +140,7 @@ enum part_state {
     R(14, PART, part, RECORD_PART_FIELDS)                                                          \
     R(16, NAMED_LOCK, named_lock, RECORD_NAMED_LOCK_FIELDS)                                        \
     R(20, IDENTITY, identity, RECORD_IDENTITY_FIELDS)                                              \
+    R(24, HAND_OVER, hand_over, RECORD_HAND_OVER_FIELDS)                                           \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -160,6 +166,7 @@ MESSAGE_STRUCT(record_revision, RECORD_REVISION_FIELDS)
 MESSAGE_STRUCT(record_identity, RECORD_IDENTITY_FIELDS)
 MESSAGE_STRUCT(record_empty, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_part, RECORD_PART_FIELDS)
+MESSAGE_STRUCT(record_hand_over, RECORD_HAND_OVER_FIELDS)
 MESSAGE_STRUCT(record_confirmed, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_cut, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_reset, RECORD_RESET_FIELDS)

@@ -366,7 +366,7 @@ void backup_on_checkpoint(struct shard *shard, struct effects *out) {
  * Otherwise each JOIN would start a new copy and restart that checkpoint, and none would finish. */
 static uint64_t backup_join_at(const struct shard *shard) {
     const struct following *following = shard->following;
-    if (shard->role.state != SHARD_LEARNER) return UINT64_MAX;
+    if (shard->role.state != SHARD_LEARNER || shard->store->is_draining) return UINT64_MAX;
     if (following->copy_stage == COPY_CHECKPOINTING || following->copy_stage == COPY_DISCARDING)
         return UINT64_MAX;
     if (following->join_sent_us == 0) return 0;

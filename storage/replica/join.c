@@ -183,6 +183,15 @@ void replica_leave(struct shard *shard, struct replica_peer *peer, struct effect
     replica_propose(shard, peer, out);
 }
 
+void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out) {
+    /* If both are stopping, the backup stays in sync, so that either can restart alone (R5). */
+    if (!shard_leads(shard) || message->header.term != shard->term || shard->store->is_draining)
+        return;
+    struct replica_peer *peer =
+        replica_find(shard, message->header.from_node, message->header.from_incarnation);
+    if (peer != NULL && replica_may_leave(peer)) replica_leave(shard, peer, out);
+}
+
 static bool node_has_ended(const struct cluster_configuration *configuration,
                            const struct replica_peer *peer) {
     const struct configuration_node *node = configuration_node_find(configuration, peer->node);

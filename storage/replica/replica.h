@@ -128,6 +128,8 @@ void replication_close(struct shard *shard);
 uint64_t replica_append(struct shard *shard, struct record *record, struct effects *out);
 void replica_on_confirm(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_join(struct shard *shard, const struct message *message, struct effects *out);
+/* Proposes the removal of a backup that is about to stop. */
+void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out);
 /* Begins a term as primary, with the in-sync replicas of the configuration as peers. */
 void replica_take_over(struct shard *shard);

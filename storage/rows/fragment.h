@@ -209,6 +209,17 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
                            struct fragment_written_cursor *cursor,
                            struct fragment_written *written_out);
 
+/* One pending version, as the statement `statement` has written it. */
+struct fragment_pending {
+    uint32_t table_id, statement;
+    struct slice key, row;
+    bool is_delete;
+};
+/* Lists all write_count pending versions of an ACTIVE writer in `arena`, in the order of the
+ * writes. Unlike fragment_written_next, it includes those that later statements have replaced. */
+struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
+                                             struct arena *arena);
+
 /* Returns a running count of the work spent searching version chains for index keys, in units of
  * rows. That work counts against the budgets of fragment_commit and fragment_undo. */
 uint64_t fragments_search_work(const struct fragments *fragments);

@@ -16,6 +16,7 @@
  *   - Both run incrementally. Readers decide visibility from the transaction's state, so they
  *     cannot observe the progress.
  */
+#include "base/map.h"
 #include "storage/rows/fragment_private.h"
 
 static struct fragment *entry_fragment(const struct fragments *fragments,
@@ -77,6 +78,36 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
         };
         return true;
     }
+}
+
+struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
+                                             struct arena *arena) {
+    uint64_t count = writer_at(&fragments->writers, writer)->write_count;
+    struct writer_entry *entries = arena_array(arena, struct writer_entry, count + 1);
+    struct fragment_pending *list = arena_array(arena, struct fragment_pending, count + 1);
+    uint32_t chunk = 0, index = 0;
+    for (uint64_t i = 0; i < count; i++)
+        entries[i] = *writer_entry_next(&fragments->writers, writer, &chunk, &index);
+    /* A row's versions are chained from newest to oldest, so the entries are visited backwards.
+     * `next` maps a row with several versions to that of its next earlier entry. */
+    struct map next;
+    map_open(&next, arena->source);
+    for (uint64_t i = count; i-- > 0;) {
+        const struct writer_entry *entry = &entries[i];
+        const struct version *version = map_find(&next, entry->row);
+        if (version == NULL) version = entry_newest(fragments, writer, entry);
+        CHECK(version_statement(version) == entry->statement);
+        uint32_t older = version_older(version);
+        if (older != MEMORY_NONE && version_is_pending(version_at(fragments->memory, older)))
+            map_put(&next, entry->row, version_at(fragments->memory, older));
+        list[i] = (struct fragment_pending){.table_id = entry_fragment(fragments, entry)->table_id,
+                                            .statement = entry->statement,
+                                            .key = row_key(row_at(fragments->memory, entry->row)),
+                                            .row = version_row(version),
+                                            .is_delete = version_is_tombstone(version)};
+    }
+    map_close(&next);
+    return list;
 }
 
 /* ---- commit ---- */

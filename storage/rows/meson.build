@@ -11,6 +11,7 @@ sources = files(
     'fragment_scan.c',
     'hash_index.c',
     'lock.c',
+    'lock_copy.c',
     'lock_queue.c',
     'memory.c',
     'ordered_index.c',

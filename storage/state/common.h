@@ -31,6 +31,7 @@ struct store_common {
     /* When a client's read or write last arrived, directly or as a primary's log records. */
     uint64_t client_request_us;
     bool is_recovered;
+    bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */
     /* Requests a call of shard_turn_end once all messages of this iteration of the event loop are
      * delivered. */
     bool is_turn_end_wanted;

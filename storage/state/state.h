@@ -39,6 +39,8 @@ struct system_shard;
 struct chains;
 struct backup_reads;
 struct comparison;
+struct carried;
+struct hand_over_attempt;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
  * SHARD_EQUALISING on belong to a primary. */
@@ -84,6 +86,9 @@ struct shard {
     struct leader_check *leader_check;
     struct orphan_resolver *orphan_resolver;
     struct comparison *comparison;
+    struct hand_over_attempt *hand_over;
+    struct carried
+        *carried; /* the open transactions that the primary has logged for this replica */
     /* On a backup, the log position at which the primary wants rows compared, or 0 (R11). */
     uint64_t compare_position;
     struct system_shard *system; /* NULL unless this is the system shard */

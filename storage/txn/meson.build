@@ -1,6 +1,7 @@
 sources = files(
     'backup_read.c',
     'branch.c',
+    'carry.c',
     'chain.c',
     'dictionary.c',
     'orphan_resolver.c',

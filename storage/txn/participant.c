@@ -539,6 +539,7 @@ static void run_stamping(struct shard *shard) {
 void participant_run(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
     struct participants *participants = shard->participants;
+    if (participants->is_frozen) return;
     if (participants->is_budget_spent) {
         store_want_turn_end(shard->store);
         return;

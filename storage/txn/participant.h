@@ -192,6 +192,9 @@ struct participants {
     /* Whether the work budget is used up, so that further work must wait for the end of the event
      * loop's turn. */
     bool is_budget_spent;
+    /* Whether the open transactions are logged for a successor, so that no waiting request may run
+     * or time out (HAND-OVER-1). */
+    bool is_frozen;
     /* when the outstanding request for the snapshot counter (FETCH) was sent, or 0 */
     uint64_t floor_requested_us;
     uint64_t floor_request_id;

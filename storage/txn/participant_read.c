@@ -82,7 +82,8 @@ static enum status read_view_own(const struct run *run, struct version_view *vie
         return txn->suspended != NULL ? STATUS_END : STATUS_WRONG_ORDER;
     /* Later requests may have run while this one waited. It must not see their writes. */
     view_out->statement_below = MIN(view_out->statement_below, read->request_number + 1);
-    return run->request != NULL ? STATUS_OK : STATUS_WRONG_ORDER;
+    bool has_waited = run->request != NULL || run->message->header.order == ORDER_RETURNED;
+    return has_waited ? STATUS_OK : STATUS_WRONG_ORDER;
 }
 
 /* Chooses the versions that a non-locking read sees, and raises the max read timestamp. */

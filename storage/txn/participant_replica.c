@@ -299,7 +299,7 @@ enum status participant_take_over(struct shard *shard) {
     if (!leaving_work(shard)) return STATUS_END;
     LIST_EACH(link, &shard->participants->transactions) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        CHECK(txn->machine.state == TXN_PREPARED);
+        if (txn->machine.state != TXN_PREPARED) continue; /* It was carried (E2). */
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
             enum status status = txn_restore_part(shard, txn);
@@ -309,8 +309,11 @@ enum status participant_take_over(struct shard *shard) {
             if (status != STATUS_OK) return status;
         }
     }
-    LIST_EACH(link, &shard->participants->transactions)
-    participant_finish_by(shard, CONTAINER_OF(link, struct shard_txn, link), shard->store->now_us);
+    LIST_EACH(link, &shard->participants->transactions) {
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        if (txn->machine.state == TXN_PREPARED)
+            participant_finish_by(shard, txn, shard->store->now_us);
+    }
     return STATUS_OK;
 }
 
@@ -466,6 +469,7 @@ static uint64_t memory_deadline(const struct participants *participants) {
 void participant_on_deadline(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     uint64_t now_us = shard->store->now_us;
+    if (participants->is_frozen) return;
     participant_expire_locks(shard, out);
     participant_expire_outcomes(shard, out);
     while (memory_deadline(participants) <= now_us) {
@@ -492,6 +496,7 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
 
 uint64_t participant_deadline(const struct shard *shard) {
     const struct participants *participants = shard->participants;
+    if (participants->is_frozen) return UINT64_MAX;
     uint64_t earliest = deadline_min(lock_deadline_next(shard->locks),
                                      deadline_earliest_us(&participants->finish_deadlines));
     earliest = deadline_min(earliest, memory_deadline(participants));

@@ -18,8 +18,8 @@ struct meta_world {
     struct controller_options options;
     /* The last configuration that the controller sent. */
     struct cluster_configuration *configuration;
-    struct message last[128]; /* The last message of each kind that the controller sent. */
-    uint32_t sent_count[128];
+    struct message last[256]; /* The last message of each kind that the controller sent. */
+    uint32_t sent_count[256];
     struct buffer notes; /* The controller's log lines. */
     const char *host;    /* The host name for nodes that register next, or NULL for none. */
     /* Whether the fixture plays the system shard, and the last request that it has answered. */

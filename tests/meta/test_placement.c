@@ -191,7 +191,14 @@ Test(placement, primaries_go_back_to_a_node_that_rejoined) {
     list.propose = (struct propose){PROPOSAL_ADD_IN_SYNC, A, a};
     meta_world_send(&world, &list);
     meta_world_live(&world, 10000000, A, B);
-    cr_assert_neq(meta_world_shard(&world, 1)->primary, meta_world_shard(&world, 2)->primary);
+    /* The controller only asks, and the primary proposes the move (E2). */
+    cr_assert_eq(world.last[MESSAGE_HAND_OVER].header.to_node, B);
+    cr_assert_eq(world.last[MESSAGE_HAND_OVER].hand_over.node, A);
+    cr_assert_eq(meta_world_shard(&world, 1)->primary, B);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_HAND_OVER, A, a + 1), STATUS_INVALID);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_HAND_OVER, A, a), STATUS_OK);
+    cr_assert_eq(meta_world_shard(&world, 1)->primary, A);
+    cr_assert_eq(meta_world_shard(&world, 1)->replica_count, 2);
     meta_world_close(&world);
 }
 

@@ -18,6 +18,7 @@ foreach seeds : [
     ['wide', 1, 100, []],
     ['wide', 101, 300, ['extended']],
     ['partitions', 1, 100, ['extended']],
+    ['restarts', 1, 20, []],
     ['migrations', 1, 50, []],
     ['migrations', 51, 300, ['extended']],
 ]
@@ -63,6 +64,9 @@ foreach fault : [
     'ignore-pins',
     'unsynced-dictionary',
     'keep-dropped',
+    'refuse-held',
+    'forget-carried-locks',
+    'restore-voided',
     'ignore-unreached',
     'balance-unreached',
     'trust-directory',

@@ -1,0 +1,82 @@
+/* lock_copy.c: lists the locks of one owner with their history, and recreates them for another.
+ *
+ * Gate locks are not copied, because their names have a meaning only in one lock table. The new
+ * owner gets a gate of its own with its first range (RANGE-LOCK-2).
+ */
+#include "storage/rows/lock_copy.h"
+
+#include "storage/rows/lock_private.h"
+
+/* history: | origin, 2 bits | round_tag, 6 bits | was_shared | is_just_upgraded | */
+enum { TAG_SHIFT = 2, WAS_SHARED = 1 << 8, IS_JUST_UPGRADED = 1 << 9 };
+
+static uint16_t history_of(const struct lock_holding *holding) {
+    return (uint16_t)(holding->origin | holding->round_tag << TAG_SHIFT |
+                      (holding->was_shared ? WAS_SHARED : 0) |
+                      (holding->is_just_upgraded ? IS_JUST_UPGRADED : 0));
+}
+
+static void list_ranges(const struct lock_table *table, uint32_t number, struct arena *arena,
+                        struct lock_copies *copies) {
+    uint32_t cursor = 0, left = owner_at(table, number)->range_count;
+    copies->range_count = left;
+    copies->ranges = arena_array(arena, struct range_copy, left + 1);
+    for (struct range_held held; range_held_next(table, number, &cursor, &held);)
+        copies->ranges[--left] =
+            (struct range_copy){held, range_at(table->memory, cursor)->lock_round};
+    CHECK(left == 0);
+}
+
+struct lock_copies lock_copies_of(const struct lock_table *table, uint32_t number,
+                                  struct arena *arena) {
+    const struct lock_owner *owner = owner_at(table, number);
+    struct lock_copies copies = {.lock_round = owner->lock_round};
+    list_ranges(table, number, arena, &copies);
+    struct lock_copy *locks = arena_array(arena, struct lock_copy, owner->count + 1);
+    uint32_t cursor = 0, first = owner->count, rank = owner->count;
+    for (struct lock_held held; lock_held_next(table, number, &cursor, &held); rank--) {
+        if (lock_is_gate(&held.name)) continue;
+        locks[--first] = (struct lock_copy){
+            .name = held.name,
+            .mode = held.mode,
+            .lock_round = rank > owner->final_count ? owner->lock_round : 0,
+            .history = history_of(holding_at(table, cursor)),
+        };
+    }
+    copies.locks = locks + first;
+    copies.lock_count = owner->count - first;
+    return copies;
+}
+
+enum status range_copy_restore(struct lock_table *table, uint32_t owner,
+                               const struct range_copy *copy) {
+    const struct range_request wanted = {.place = copy->held.place,
+                                         .lower = copy->held.lower,
+                                         .upper = copy->held.upper,
+                                         .owner = owner,
+                                         .need = MEMORY_APPLY,
+                                         .covers_rows = copy->held.covers_rows};
+    lock_enter_round(table, owner, copy->lock_round);
+    enum status status = range_lock(table, &wanted);
+    lock_enter_round(table, owner, 0);
+    return status;
+}
+
+enum status lock_copy_restore(struct lock_table *table, uint32_t owner,
+                              const struct lock_copy *copy) {
+    const struct lock_request wanted = {.name = copy->name,
+                                        .owner = owner,
+                                        .mode = copy->mode,
+                                        .policy = WAIT_NOWAIT,
+                                        .need = MEMORY_APPLY};
+    lock_enter_round(table, owner, copy->lock_round);
+    enum lock_outcome outcome = lock_acquire(table, &wanted);
+    if (outcome != LOCK_GRANTED) return outcome == LOCK_FULL ? STATUS_FULL : STATUS_CORRUPT;
+    struct lock_holding *holding =
+        holding_at(table, granted_find(table, lock_find(table, copy->name), owner));
+    holding->origin = copy->history & 3u;
+    holding->round_tag = (copy->history >> TAG_SHIFT) & 63u;
+    holding->was_shared = (copy->history & WAS_SHARED) != 0;
+    holding->is_just_upgraded = (copy->history & IS_JUST_UPGRADED) != 0;
+    return STATUS_OK;
+}

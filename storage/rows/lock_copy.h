@@ -1,0 +1,40 @@
+/* storage/rows/lock_copy.h: copies the locks of an open transaction to another lock table (E2).
+ *
+ * A prepare record needs only the names and modes of locks. An open transaction may also release
+ * locks early (X15), so its copy includes their order and how each was acquired.
+ */
+#ifndef STORAGE_ROWS_LOCK_COPY_H
+#define STORAGE_ROWS_LOCK_COPY_H
+
+#include "storage/rows/range_lock.h"
+
+struct lock_copy {
+    struct lock_name name;
+    enum lock_mode mode;
+    uint32_t lock_round; /* the round that may still retract the lock, or 0 if it is final */
+    uint16_t history;    /* how the lock was acquired, in a form that only this module reads */
+};
+struct range_copy {
+    struct range_held held;
+    uint32_t lock_round;
+};
+struct lock_copies {
+    struct range_copy *ranges;
+    struct lock_copy *locks;
+    uint32_t range_count, lock_count;
+    uint32_t lock_round; /* the owner's current round */
+};
+
+/* Lists the ranges and row locks that the owner holds, each oldest first, in `arena`. The keys of
+ * the ranges point into the lock table. A lock for which the owner only waits is not listed. */
+struct lock_copies lock_copies_of(const struct lock_table *table, uint32_t owner,
+                                  struct arena *arena);
+/* These give a new owner one range or lock. Restore all ranges, then all locks, and then call
+ * lock_enter_round with the copied round. They return FULL if memory is lacking, and CORRUPT if
+ * another owner holds a conflicting lock. */
+MUST_USE enum status range_copy_restore(struct lock_table *table, uint32_t owner,
+                                        const struct range_copy *copy);
+MUST_USE enum status lock_copy_restore(struct lock_table *table, uint32_t owner,
+                                       const struct lock_copy *copy);
+
+#endif

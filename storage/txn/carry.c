@@ -1,0 +1,441 @@
+/* carry.c: encodes the open transactions for a successor, and restores them there. The invariants
+ * are in carry.h.
+ *
+ * The string is a sequence of entries, each of which begins with a u8 kind. The entries after a
+ * TRANSACTION belong to it, and come in the order of this list:
+ *
+ *     TRANSACTION  u32 incarnation, u64 number, u16 node, u32 requests, u64 locks of lookups
+ *     STATEMENT    u32 statement number, u32 its first request
+ *     TABLE        u32 id of a table that it has written to
+ *     RANGE        u32 round, u32 table, u32 index, u8 covers rows, and twice: u8 side, key
+ *     LOCK         u32 round, u32 table, u64 hash, u8 mode, u16 history
+ *     ROUND        u32 its current lock round
+ *     VERSION      u32 request, u32 table, u8 is a delete, key, row
+ *     ENDED        u32 incarnation, u64 number
+ *
+ * Keys and rows have a u32 length. A row has one VERSION for each request that wrote it, so the
+ * transaction can still roll back to a savepoint.
+ */
+#include "storage/txn/carry.h"
+
+#include "base/grow.h"
+#include "storage/rows/lock_copy.h"
+#include "storage/txn/chain.h"
+#include "storage/txn/run.h"
+#include "wire/pack.h"
+
+enum entry_kind {
+    ENTRY_TRANSACTION = 1,
+    ENTRY_STATEMENT = 2,
+    ENTRY_TABLE = 3,
+    ENTRY_RANGE = 4,
+    ENTRY_LOCK = 5,
+    ENTRY_ROUND = 6,
+    ENTRY_VERSION = 7,
+    ENTRY_ENDED = 8,
+};
+
+enum { ITEM_BYTES = 24, OUTCOMES_PER_ITEM = 16 };
+/* A successor ignores a longer string. The margin is for the ENDED entries. */
+#define COLLECTED_BYTES_MAX (4 * CARRY_BYTES_MAX)
+
+/* ---- measuring ---- */
+
+static struct carry_size txn_size(const struct shard *shard, const struct shard_txn *txn) {
+    const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
+    uint64_t items = 1 + writer->write_count + lock_count_of(shard->locks, txn->slot) +
+                     txn->statement_count + txn->table_count;
+    return (struct carry_size){writer->bytes + ITEM_BYTES * items, items};
+}
+
+struct carry_size carry_measure(const struct shard *shard) {
+    struct carry_size size = {.items = outcome_count(&shard->outcomes) / OUTCOMES_PER_ITEM};
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        if (txn->machine.state != TXN_ACTIVE && !txn_awaits_append(txn)) continue;
+        struct carry_size own = txn_size(shard, txn);
+        size.bytes += own.bytes;
+        size.items += own.items;
+    }
+    return size;
+}
+
+bool carry_is_settled(const struct shard *shard) {
+    if (!list_is_empty(&shard->participants->requests.ready)) return false;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        if (txn_awaits_append(txn)) return false;
+    }
+    return true;
+}
+
+/* ---- encoding ---- */
+
+static void put_bytes(struct buffer *out, struct slice bytes) {
+    pack_u32(out, (uint32_t)bytes.size);
+    if (bytes.size > 0) buffer_append(out, bytes);
+}
+
+static void put_id(struct buffer *out, enum entry_kind kind, struct writer_id id) {
+    buffer_append_byte(out, (uint8_t)kind);
+    pack_u32(out, id.incarnation);
+    pack_u64(out, id.txn_number);
+}
+
+static void put_entry(struct buffer *out, enum entry_kind kind, uint32_t number) {
+    buffer_append_byte(out, (uint8_t)kind);
+    pack_u32(out, number);
+}
+
+static void put_locks(struct buffer *out, const struct shard *shard, const struct shard_txn *txn) {
+    const struct lock_copies copies = lock_copies_of(shard->locks, txn->slot, out->arena);
+    for (uint32_t i = 0; i < copies.range_count; i++) {
+        const struct range_held *held = &copies.ranges[i].held;
+        put_entry(out, ENTRY_RANGE, copies.ranges[i].lock_round);
+        pack_u32(out, held->place.table_id);
+        pack_u32(out, held->place.index_id);
+        buffer_append_byte(out, held->covers_rows);
+        buffer_append_byte(out, (uint8_t)held->lower.side);
+        put_bytes(out, held->lower.key);
+        buffer_append_byte(out, (uint8_t)held->upper.side);
+        put_bytes(out, held->upper.key);
+    }
+    for (uint32_t i = 0; i < copies.lock_count; i++) {
+        const struct lock_copy *lock = &copies.locks[i];
+        put_entry(out, ENTRY_LOCK, lock->lock_round);
+        pack_u32(out, lock->name.table_id);
+        pack_u64(out, lock->name.key_hash);
+        buffer_append_byte(out, (uint8_t)lock->mode);
+        pack_u16(out, lock->history);
+    }
+    put_entry(out, ENTRY_ROUND, copies.lock_round);
+}
+
+static void put_versions(struct buffer *out, const struct shard *shard,
+                         const struct shard_txn *txn) {
+    uint64_t count = writer_at(shard->writers, txn->slot)->write_count;
+    const struct fragment_pending *versions =
+        fragment_pending_of(shard->fragments, txn->slot, out->arena);
+    for (uint64_t i = 0; i < count; i++) {
+        put_entry(out, ENTRY_VERSION, versions[i].statement);
+        pack_u32(out, versions[i].table_id);
+        buffer_append_byte(out, versions[i].is_delete);
+        put_bytes(out, versions[i].key);
+        put_bytes(out, versions[i].row);
+    }
+}
+
+static void put_transaction(struct buffer *out, const struct shard *shard,
+                            const struct shard_txn *txn) {
+    CHECK(txn->undo_from == 0);             /* A ROLL_BACK that is under way is a ready request. */
+    bool uncounts = txn->suspended != NULL; /* CARRY-1 */
+    put_id(out, ENTRY_TRANSACTION, txn->id);
+    pack_u16(out, txn->daemon_node);
+    pack_u32(out, txn->request_count - uncounts);
+    pack_u64(out, txn->lookup_lock_count);
+    for (uint32_t i = 0; i < txn->statement_count; i++) {
+        put_entry(out, ENTRY_STATEMENT, txn->statements[i].statement_number);
+        pack_u32(out, txn->statements[i].first_request);
+    }
+    for (uint32_t i = 0; i < txn->table_count; i++) put_entry(out, ENTRY_TABLE, txn->tables[i]);
+    put_locks(out, shard, txn);
+    put_versions(out, shard, txn);
+}
+
+/* CARRY-2 */
+static void put_ended(struct buffer *out, const struct shard *shard) {
+    uint64_t cursor = 0;
+    const struct outcome_daemon *daemon;
+    while ((daemon = outcome_daemon_next(&shard->outcomes, &cursor)) != NULL) {
+        LIST_EACH(link, &daemon->outcomes) {
+            const struct outcome_entry *outcome = CONTAINER_OF(link, struct outcome_entry, link);
+            if (outcome->kind == OUTCOME_KIND_ENDED) put_id(out, ENTRY_ENDED, outcome->id);
+        }
+    }
+}
+
+struct carry_encoded carry_encode(const struct shard *shard, struct arena *arena) {
+    struct carry_encoded encoded = {0};
+    struct buffer out = buffer_of(arena);
+    uint64_t items = 0;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        /* The controller repeats a change of the dictionary to the next primary. */
+        if (txn->machine.state != TXN_ACTIVE || txn->dictionary != NULL) continue;
+        const struct carry_size own = txn_size(shard, txn);
+        size_t before = out.size;
+        if (carry_fits((struct carry_size){before + own.bytes, items + own.items}))
+            put_transaction(&out, shard, txn);
+        /* The estimate does not include the keys of ranges, so the result is checked too. */
+        if (out.size > before && out.size <= CARRY_BYTES_MAX) {
+            items += own.items;
+            encoded.carried_count++;
+            continue;
+        }
+        out.size = before;
+        put_id(&out, ENTRY_ENDED, txn->id);
+        encoded.omitted_count++;
+    }
+    put_ended(&out, shard);
+    encoded.bytes = buffer_slice(&out);
+    return encoded;
+}
+
+uint64_t carry_log(struct shard *shard, const struct configuration_replica *successor,
+                   struct slice bytes, struct effects *out) {
+    uint32_t option = shard->store->options.part_bytes;
+    size_t part_bytes = MIN(option == 0 ? CHAIN_PART_BYTES : option, txn_op_bytes_max(shard));
+    for (size_t at = 0;; at += part_bytes) {
+        bool is_last = bytes.size - at <= part_bytes;
+        struct record record = {.kind = RECORD_HAND_OVER};
+        record.hand_over = (struct record_hand_over){
+            .node = successor->node,
+            .incarnation = successor->incarnation,
+            .state = is_last ? PART_LAST : PART_MORE,
+            .offset = at,
+            .part = bytes.size == 0 ? SLICE_EMPTY
+                                    : slice_of(bytes.data + at, MIN(part_bytes, bytes.size - at)),
+        };
+        uint64_t position = replica_append(shard, &record, out);
+        if (is_last) return position;
+    }
+}
+
+/* ---- collecting the records (CARRY-3) ---- */
+
+enum carried_stage {
+    CARRIED_NOTHING,
+    CARRIED_PARTIAL,   /* The last record has not been applied yet. */
+    CARRIED_WHOLE,     /* The replica waits for the next TERM record. */
+    CARRIED_RESTORING, /* That record was this replica's own. */
+};
+
+struct carried {
+    enum carried_stage stage;
+    struct arena carried_arena;
+    struct buffer bytes;
+    size_t restored_bytes;
+    /* The transaction that is being restored. It is looked up in each step, because it may end. */
+    struct writer_id current;
+    uint32_t restored_term;
+    uint64_t restored_us;
+};
+
+struct carried *carried_open(struct shard *shard) {
+    struct carried *carried = arena_new(&shard->store->store_arena, struct carried);
+    CHECK(carried->stage == CARRIED_NOTHING);
+    return carried;
+}
+
+void carried_forget(struct shard *shard) {
+    struct carried *carried = shard->carried;
+    if (carried->stage != CARRIED_NOTHING) arena_close(&carried->carried_arena);
+    carried->stage = CARRIED_NOTHING;
+}
+
+void carried_apply_record(struct shard *shard, const struct record_hand_over *record) {
+    struct carried *carried = shard->carried;
+    const struct store_common *store = shard->store;
+    if (record->state == PART_VOID && store_has_fault(store, FAULT_RESTORE_VOIDED)) return;
+    if (record->offset == 0) carried_forget(shard);
+    bool is_ours = record->node == store->options.node && store->incarnation != 0 &&
+                   record->incarnation == store->incarnation;
+    if (!is_ours || record->state == PART_VOID) return;
+    if (record->offset == 0) {
+        arena_open(&carried->carried_arena, store->options.source, 0);
+        carried->bytes = buffer_of(&carried->carried_arena);
+        carried->stage = CARRIED_PARTIAL;
+    }
+    if (carried->stage != CARRIED_PARTIAL || record->offset != carried->bytes.size ||
+        record->offset + record->part.size > COLLECTED_BYTES_MAX) {
+        carried_forget(shard);
+        return;
+    }
+    if (record->part.size > 0) buffer_append(&carried->bytes, record->part);
+    if (record->state == PART_LAST) carried->stage = CARRIED_WHOLE;
+}
+
+void carried_apply_term(struct shard *shard, uint64_t position) {
+    struct carried *carried = shard->carried;
+    if (carried->stage != CARRIED_WHOLE || position != shard->term_position) {
+        carried_forget(shard);
+        return;
+    }
+    carried->stage = CARRIED_RESTORING;
+    carried->restored_bytes = 0;
+    carried->current = (struct writer_id){0};
+}
+
+/* ---- restoring ---- */
+
+static struct slice take_bytes(struct reader *in) { return reader_take(in, reader_u32(in)); }
+
+static struct writer_id take_id(struct reader *in) {
+    uint32_t incarnation = reader_u32(in);
+    struct writer_id id = {incarnation, reader_u64(in)};
+    if (id.incarnation == 0 || id.txn_number == 0) reader_fail(in);
+    return id;
+}
+
+static bool id_is_unknown(const struct shard *shard, struct writer_id id) {
+    return participant_find(shard, id) == NULL && !outcome_is_over(&shard->outcomes, id) &&
+           outcome_find(&shard->outcomes, id) == NULL;
+}
+
+static void restore_ended(struct shard *shard, struct writer_id id) {
+    const struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED};
+    if (id_is_unknown(shard, id)) (void)!outcome_put(&shard->outcomes, &ended);
+}
+
+/* Returns the new transaction, or NULL if its entries must be skipped. */
+static struct shard_txn *restore_transaction(struct shard *shard, struct reader *in) {
+    const struct writer_id id = take_id(in);
+    uint16_t daemon_node = reader_u16(in);
+    uint32_t request_count = reader_u32(in);
+    uint64_t lookup_lock_count = reader_u64(in);
+    if (in->failed || !id_is_unknown(shard, id)) return NULL;
+    struct shard_txn *txn = txn_new(shard, id);
+    if (txn == NULL || txn_give_slot(shard, txn) != STATUS_OK) {
+        if (txn != NULL) txn_free(shard, txn);
+        restore_ended(shard, id);
+        return NULL;
+    }
+    txn->daemon_node = daemon_node;
+    txn->request_count = request_count;
+    txn->lookup_lock_count = lookup_lock_count;
+    return txn;
+}
+
+/* The following functions read the rest of an entry, and apply it unless `txn` is NULL. */
+
+static void restore_statement(struct shard_txn *txn, uint32_t number, struct reader *in) {
+    const struct txn_statement statement = {number, reader_u32(in)};
+    if (txn == NULL) return;
+    txn->statements = array_grow(&txn->transaction_arena, txn->statements, txn->statement_count,
+                                 &txn->statement_capacity, sizeof *txn->statements);
+    txn->statements[txn->statement_count++] = statement;
+}
+
+static struct range_end take_range_end(struct reader *in) {
+    uint8_t side = reader_u8(in);
+    if (side > RECORD_RANGE_SIDE_MAX) reader_fail(in);
+    return (struct range_end){take_bytes(in), (enum ordered_side)side};
+}
+
+static enum status restore_range(struct shard *shard, const struct shard_txn *txn,
+                                 uint32_t lock_round, struct reader *in) {
+    struct range_copy copy = {.lock_round = lock_round};
+    copy.held.place.table_id = reader_u32(in);
+    copy.held.place.index_id = reader_u32(in);
+    copy.held.covers_rows = reader_u8(in) != 0;
+    copy.held.lower = take_range_end(in);
+    copy.held.upper = take_range_end(in);
+    if (txn == NULL || in->failed) return STATUS_OK;
+    return range_copy_restore(shard->locks, txn->slot, &copy);
+}
+
+static enum status restore_lock(struct shard *shard, const struct shard_txn *txn,
+                                uint32_t lock_round, struct reader *in) {
+    struct lock_copy copy = {.lock_round = lock_round};
+    copy.name.table_id = reader_u32(in);
+    copy.name.key_hash = reader_u64(in);
+    copy.mode = reader_u8(in) == LOCK_SHARED ? LOCK_SHARED : LOCK_EXCLUSIVE;
+    copy.history = reader_u16(in);
+    if (lock_is_gate(&copy.name)) reader_fail(in);
+    if (txn == NULL || in->failed) return STATUS_OK;
+    bool is_forgotten = store_has_fault(shard->store, FAULT_FORGET_CARRIED_LOCKS) &&
+                        txn->table_count == 0; /* It has written nothing. */
+    return is_forgotten ? STATUS_OK : lock_copy_restore(shard->locks, txn->slot, &copy);
+}
+
+static enum status restore_version(struct shard *shard, const struct shard_txn *txn,
+                                   uint32_t request_number, struct reader *in) {
+    uint32_t table_id = reader_u32(in);
+    enum write_kind kind = reader_u8(in) != 0 ? WRITE_DELETE : WRITE_PUT;
+    const struct slice key = take_bytes(in), row = take_bytes(in);
+    if (txn == NULL || in->failed) return STATUS_OK;
+    struct shard_table *table = schema_find(&shard->schema, table_id);
+    if (table == NULL) return STATUS_OK; /* The table has been dropped. */
+    const struct fragment_write write = {.key = fragment_key_of(key),
+                                         .kind = kind,
+                                         .row = row,
+                                         .writer = txn->slot,
+                                         .statement = request_number,
+                                         .need = MEMORY_APPLY};
+    enum status status = fragment_write(table->fragment, &write);
+    /* A request that has inserted a row and deleted it again needs no version. */
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status restore_detail(struct shard *shard, struct shard_txn *txn, uint8_t kind,
+                                  struct reader *in) {
+    uint32_t number = reader_u32(in);
+    switch (kind) {
+    case ENTRY_STATEMENT: restore_statement(txn, number, in); return STATUS_OK;
+    case ENTRY_TABLE: {
+        struct shard_table *table = schema_find(&shard->schema, number);
+        if (txn != NULL && table != NULL) txn_note_table(txn, table);
+        return STATUS_OK;
+    }
+    case ENTRY_RANGE: return restore_range(shard, txn, number, in);
+    case ENTRY_LOCK: return restore_lock(shard, txn, number, in);
+    case ENTRY_ROUND:
+        if (txn != NULL) lock_enter_round(shard->locks, txn->slot, number);
+        return STATUS_OK;
+    case ENTRY_VERSION: return restore_version(shard, txn, number, in);
+    default: return STATUS_CORRUPT;
+    }
+}
+
+/* Restores one entry. Returns the transaction to which the next entry belongs, or NULL. */
+static struct shard_txn *restore_entry(struct shard *shard, struct shard_txn *txn,
+                                       struct reader *in, struct effects *out) {
+    uint8_t kind = reader_u8(in);
+    if (kind == ENTRY_TRANSACTION) return restore_transaction(shard, in);
+    if (kind == ENTRY_ENDED) {
+        const struct writer_id id = take_id(in);
+        if (!in->failed) restore_ended(shard, id);
+        return NULL;
+    }
+    if (kind == 0 || kind > ENTRY_ENDED) reader_fail(in);
+    if (restore_detail(shard, txn, kind, in) == STATUS_OK || txn == NULL) return txn;
+    participant_end(shard, txn, STATUS_ABORTED, out); /* CARRY-4 */
+    return NULL;
+}
+
+bool carried_restore(struct shard *shard, struct effects *out) {
+    struct carried *carried = shard->carried;
+    if (carried->stage != CARRIED_RESTORING) return true;
+    participant_leave(shard);
+    if (!participant_has_left(shard)) return false;
+    struct reader in = reader_of(buffer_slice(&carried->bytes));
+    if (carried->restored_bytes > 0) (void)reader_take(&in, carried->restored_bytes);
+    struct shard_txn *txn =
+        carried->current.txn_number == 0 ? NULL : participant_find(shard, carried->current);
+    if (txn != NULL && txn->machine.state != TXN_ACTIVE) txn = NULL;
+    for (uint32_t i = 0; i < shard->store->step_rows && reader_left(&in) > 0 && !in.failed; i++)
+        txn = restore_entry(shard, txn, &in, out);
+    carried->current = txn == NULL ? (struct writer_id){0} : txn->id;
+    carried->restored_bytes = carried->bytes.size - reader_left(&in);
+    if (reader_left(&in) > 0 && !in.failed) return false;
+    if (in.failed) {
+        carried_abort_all(shard, out);
+    } else {
+        carried->restored_term = shard->term;
+        carried->restored_us = MAX(shard->store->now_us, (uint64_t)1);
+    }
+    carried_forget(shard);
+    return true;
+}
+
+void carried_abort_all(struct shard *shard, struct effects *out) {
+    CHECK(shard->role.state == SHARD_RESTORING);
+    LIST_EACH(link, &shard->participants->transactions) {
+        struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        if (txn->machine.state == TXN_ACTIVE) participant_end(shard, txn, STATUS_ABORTED, out);
+    }
+}
+
+uint64_t carried_restored_us(const struct shard *shard) {
+    return shard->carried->restored_term == shard->term ? shard->carried->restored_us : 0;
+}

@@ -1,0 +1,68 @@
+/* storage/txn/carry.h: the open transactions of a shard as a byte string, which a primary logs for
+ * its successor in a planned hand-over (E2).
+ *
+ *   (CARRY-1) The string describes each active transaction as it was before its waiting request
+ *       arrived. A waiting request has written nothing (PARTICIPANT-3), so it can run again from
+ *       its start at the successor. The locks that it has already taken are carried.
+ *   (CARRY-2) The string also names the transactions that ended without a log record, so that a
+ *       repeated first request cannot start one of them again (PARTICIPANT-END-2).
+ *   (CARRY-3) Only the incarnation that the records name keeps them, and only until the next TERM
+ *       record or a voiding record. It restores the transactions if that TERM record is its own.
+ *   (CARRY-4) A transaction that cannot be restored, for lack of memory or of slots, aborts alone.
+ */
+#ifndef STORAGE_TXN_CARRY_H
+#define STORAGE_TXN_CARRY_H
+
+#include "storage/log/record.h"
+#include "storage/state/state.h"
+#include "wire/step.h"
+
+/* These limits bound the time for which a hand-over delays requests. An item is a row version, a
+ * lock or a statement. */
+#define CARRY_BYTES_MAX (8 * MIB)
+#define CARRY_ITEMS_MAX 65536
+
+struct carry_size {
+    uint64_t bytes, items;
+};
+static inline bool carry_fits(struct carry_size size) {
+    return size.bytes <= CARRY_BYTES_MAX && size.items <= CARRY_ITEMS_MAX;
+}
+
+/* ---- on the primary ---- */
+
+/* Estimates the size of the transactions that have not logged their COMMIT or PREPARE yet. */
+struct carry_size carry_measure(const struct shard *shard);
+/* Returns whether every transaction is in a state that carry_encode can describe. If no new request
+ * is admitted, the shard reaches such a state by its own work. */
+bool carry_is_settled(const struct shard *shard);
+
+struct carry_encoded {
+    struct slice bytes;
+    uint32_t carried_count;
+    uint32_t omitted_count; /* The transactions that exceed the limits, and would abort. */
+};
+/* Describes the active transactions of a settled shard, in `arena`. */
+struct carry_encoded carry_encode(const struct shard *shard, struct arena *arena);
+/* Appends the string to the log as HAND_OVER records for `successor`. Returns the last position. */
+uint64_t carry_log(struct shard *shard, const struct configuration_replica *successor,
+                   struct slice bytes, struct effects *out);
+
+/* ---- on the successor ---- */
+
+struct carried *carried_open(struct shard *shard);
+/* Discards what this replica has collected. It must be called before the shard is closed. */
+void carried_forget(struct shard *shard);
+void carried_apply_record(struct shard *shard, const struct record_hand_over *record);
+/* Applies a TERM record at this log position (CARRY-3). */
+void carried_apply_term(struct shard *shard, uint64_t position);
+/* Restores some of the carried transactions on a new primary. Returns false if it must be called
+ * again. */
+bool carried_restore(struct shard *shard, struct effects *out);
+/* Aborts all restored transactions, to make room for the prepared ones. */
+void carried_abort_all(struct shard *shard, struct effects *out);
+/* Returns when this primary restored the transactions of its predecessor, or 0 if its term did not
+ * begin with a hand-over. */
+uint64_t carried_restored_us(const struct shard *shard);
+
+#endif
