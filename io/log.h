@@ -21,6 +21,7 @@ enum exit_status {
     EXIT_UNSYNCED = 4, /* A sync has failed, so recent writes may not be on the disk. */
     EXIT_REFUSED = 7,  /* It must not run with these files, so an operator has to act first. */
     EXIT_REMOVED = 8,  /* Its host has left the cluster. */
+    EXIT_RESTART = 9,  /* A rolling restart has asked it to exit and to be started again. */
 };
 
 /* Sets the name in all further lines, which is the program's name by default. It copies the string.

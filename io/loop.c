@@ -39,7 +39,7 @@ struct loop {
     struct event *timer;
     uint64_t timer_at_us; /* UINT64_MAX if the timer is not armed. */
     struct loop_watch signals;
-    bool catches_signals, is_asked_to_stop;
+    bool catches_signals, is_asked_to_stop, is_interrupted;
     enum loop_phase phase;
     struct list warm;
     uint64_t woken_us;
@@ -310,8 +310,10 @@ static void loop_on_signal(struct loop_watch *watch, enum loop_interest what) {
     (void)what;
     struct loop *loop = CONTAINER_OF(watch, struct loop, signals);
     struct signalfd_siginfo info;
-    while (read(watch->fd, &info, sizeof info) == (ssize_t)sizeof info)
+    while (read(watch->fd, &info, sizeof info) == (ssize_t)sizeof info) {
         loop->is_asked_to_stop = true;
+        loop->is_interrupted |= info.ssi_signo == SIGINT;
+    }
 }
 
 void loop_catch_signals(struct loop *loop) {
@@ -329,3 +331,4 @@ void loop_catch_signals(struct loop *loop) {
 }
 
 bool loop_is_asked_to_stop(const struct loop *loop) { return loop->is_asked_to_stop; }
+bool loop_is_interrupted(const struct loop *loop) { return loop->is_interrupted; }

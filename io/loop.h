@@ -87,5 +87,7 @@ void loop_ring_ignore(struct loop_ring *ring);
  * SIGPIPE. Call it before any thread is started. */
 void loop_catch_signals(struct loop *loop);
 bool loop_is_asked_to_stop(const struct loop *loop);
+/* Returns whether SIGINT was among those signals. It asks for an exit without any delay. */
+bool loop_is_interrupted(const struct loop *loop);
 
 #endif

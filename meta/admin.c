@@ -64,6 +64,16 @@ static void describe_decide(struct controller *controller,
     pending_request->payload = json_build_text(&json);
 }
 
+static void restart_decide(struct controller *controller, struct pending_request *pending_request) {
+    const struct admin *request = &pending_request->message->admin;
+    const struct placement *placement = &controller->state.placement;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (slice_equal(node->name, request->name) && node->incarnation == request->number)
+            (void)controller_message(controller, MESSAGE_RESTART, node->node);
+    }
+}
+
 void admin_decide(struct controller *controller, struct decision *decision,
                   struct pending_request *pending_request) {
     pending_request->status = STATUS_OK;
@@ -71,6 +81,7 @@ void admin_decide(struct controller *controller, struct decision *decision,
     pending_request->payload = SLICE_EMPTY;
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
+    case ADMIN_RESTART: restart_decide(controller, pending_request); return;
     case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
     case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;
     case ADMIN_JOIN: hosts_decide_join(controller, decision, pending_request); return;

@@ -548,6 +548,7 @@ void controller_describe(const struct controller *controller, struct json_builde
     json_add_text(json, "role", "meta");
     json_add_text(json, "state", machine_state_name(&controller->machine));
     json_add_number(json, "revision", placement->revision);
+    json_add_number(json, "replicas", placement->replicas_wanted);
     json_add(json, "nodes", &nodes.value);
     json_add_bool(json, "config_store_is_full", controller->full_since_us != 0);
     json_add(json, "shards", &shards.value);

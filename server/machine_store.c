@@ -18,7 +18,8 @@ static void describe_store(const void *machine, struct json_builder *json) {
 }
 
 struct store *machines_open_store(struct daemon *daemon, const char *directory,
-                                  const char *node_name, uint16_t node) {
+                                  const char *node_name, uint16_t node,
+                                  struct driven **driven_out) {
     machines_make_directory(directory);
     struct driven *driven = machines_add(daemon, &(struct machine_options){
                                                      .node = node,
@@ -54,5 +55,6 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
     };
     struct store *store = store_open(&store_options, clock_monotonic_us(), driven_effects(driven));
     driven_start(driven, store);
+    *driven_out = driven;
     return store;
 }

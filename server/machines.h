@@ -21,7 +21,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
                                       const struct meta_options *options,
                                       struct driven **driven_out);
 struct store *machines_open_store(struct daemon *daemon, const char *directory,
-                                  const char *node_name, uint16_t node);
+                                  const char *node_name, uint16_t node, struct driven **driven_out);
 struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_name, uint16_t node,
                                       struct driven **driven_out);
 

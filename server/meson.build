@@ -51,6 +51,7 @@ server_sources = files(
     'tool/foreground.c',
     'tool/logs.c',
     'tool/node.c',
+    'tool/rolling.c',
     'tool/root_password.c',
     'tool/sql.c',
     'tool/plan_machine.c',

@@ -63,7 +63,8 @@ int main(int argument_count, char **arguments) {
     struct controller *controller = machines_open_meta(&daemon, options.data, &meta, &driven);
     daemon_connect_controllers(&daemon);
     int exit_status = daemon_run(&daemon, NULL, NULL);
-    if (exit_status == 0) machines_flush_meta(&daemon, controller, driven);
+    if (exit_status == 0 || exit_status == EXIT_RESTART)
+        machines_flush_meta(&daemon, controller, driven);
     setting_close(&program);
     return exit_status;
 }

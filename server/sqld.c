@@ -146,6 +146,11 @@ static void sqld_on_ready(void *context) {
 
 static bool sqld_is_ready(void *context) { return ((struct sqld *)context)->is_ready; }
 
+static bool sqld_drain(void *context, uint64_t until_us) {
+    (void)until_us;
+    return front_drain(((struct sqld *)context)->front);
+}
+
 /* Opens the Unix and TCP sockets for clients. This happens early in the start, so that clients wait
  * in the listen queue instead of being refused. */
 static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
@@ -203,7 +208,7 @@ static void sqld_open_machines(struct sqld *sqld) {
     struct driven *driven;
     machines_open_meta(&sqld->daemon, sqld->options.data, &meta, &driven);
     daemon_path(&sqld->daemon, "store", directory);
-    machines_open_store(&sqld->daemon, directory, "store1", NODE_STORAGE_FIRST);
+    machines_open_store(&sqld->daemon, directory, "store1", NODE_STORAGE_FIRST, &driven);
 }
 
 static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
@@ -291,6 +296,8 @@ static int sqld_serve(struct sqld *sqld) {
     sqld_open_machines(sqld);
     sqld_open_front(sqld, fds);
     sqld_open_http(sqld);
+    /* The clients of an embedded server have no other daemon to go to. */
+    if (!sqld->is_embedded) sqld->daemon.drain = sqld_drain;
     int exit_status = daemon_run(&sqld->daemon, sqld_is_ready, sqld);
     front_stop(sqld->front);
     return exit_status;

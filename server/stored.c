@@ -15,12 +15,21 @@ static const char usage[] =
 struct stored {
     struct daemon daemon;
     uint16_t node;
+    struct store *store;
+    struct driven *driven;
     cpu_set_t processors[16]; /* The CPU affinity from before the event loop was pinned. */
 };
 
 static bool stored_is_ready(void *context) {
     const struct stored *stored = context;
     return machines_store_serves(&stored->daemon, stored->node);
+}
+
+static bool stored_drain(void *context, uint64_t until_us) {
+    struct stored *stored = context;
+    store_drain(stored->store, clock_monotonic_us(), until_us, driven_effects(stored->driven));
+    driven_carry_out(stored->driven);
+    return store_is_drained(stored->store);
 }
 
 /* Runs this program again in the same process, so that the daemon starts without its present files
@@ -54,11 +63,14 @@ int main(int argument_count, char **arguments) {
     (void)sched_getaffinity(0, sizeof stored.processors, stored.processors);
     daemon_open(&stored.daemon, &options, ROLE_STORAGE);
     stored.node = (uint16_t)options.node;
-    machines_open_store(&stored.daemon, options.data, options.name, stored.node);
+    stored.store = machines_open_store(&stored.daemon, options.data, options.name, stored.node,
+                                       &stored.driven);
+    stored.daemon.drain = stored_drain;
     daemon_connect_controllers(&stored.daemon);
     int exit_status = daemon_run(&stored.daemon, stored_is_ready, &stored);
     enum stop_kind kind = driver_stop_kind(stored.daemon.driver);
-    if (kind == STOP_REBUILD || kind == STOP_ERASE) stored_rebuild(&stored, arguments);
+    if (exit_status != 0 && (kind == STOP_REBUILD || kind == STOP_ERASE))
+        stored_rebuild(&stored, arguments);
     setting_close(&program);
     return exit_status;
 }

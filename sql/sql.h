@@ -335,6 +335,8 @@ MUST_USE enum status session_kill(struct session *killer, uint64_t connection_id
 /* Returns whether the caller must close the client's connection. That is so after KILL CONNECTION,
  * a commit with an unknown outcome, or a fatal error. */
 bool session_must_close(const struct session *session);
+/* Returns whether the session has a transaction, table locks or named locks. */
+bool session_has_work_open(const struct session *session);
 /* Returns whether the failed statement may have committed. The caller must then close the
  * connection without sending the error, because clients take an error to mean "not committed". */
 bool session_is_in_doubt(const struct session *session);

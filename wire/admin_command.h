@@ -17,6 +17,8 @@ enum admin_command {
     /* Admits a host (wire/join.h). It is the only command that needs neither the cluster's secret
      * nor a certificate. The receiving driver sets `number` to the seconds since 1970. */
     ADMIN_JOIN = 12,
+    /* Sends RESTART to the node `name`, if its incarnation is still `number`. */
+    ADMIN_RESTART = 20,
 };
 
 #endif

@@ -23,7 +23,7 @@
  *   (DRIVER-5) Machines in one process see each other as peers that connected at the start.
  *   (DRIVER-6) The driver reads every CONFIGURATION message that passes through it, to learn the
  *       addresses of peers and the liveness pages to watch, and for status requests. CHECK_LEADER
- *       is the only other message whose contents it reads.
+ *       and RESTART are the only other messages that it reads.
  *   (DRIVER-7) If fibers run more than once in a turn, a long statement has probably yielded. The
  *       driver then sends the messages for peers at once, so that they can work in parallel.
  */
@@ -79,6 +79,7 @@ struct driver {
     uint64_t published_count;
     const char *stop_reason;
     enum stop_kind stop_kind;
+    bool is_asked_to_restart;
 };
 
 static struct driven *driver_find(struct driver *driver, uint16_t node) {
@@ -92,6 +93,13 @@ static void driver_post(struct driver *driver, const struct message *message) {
     local_message->message = message;
     *driver->local_messages_end = local_message;
     driver->local_messages_end = &local_message->next;
+}
+
+/* Returns whether the message is RESTART, which concerns the process and no state machine. */
+static bool driver_takes_restart(struct driver *driver, const struct message *message) {
+    if (message->header.kind != MESSAGE_RESTART) return false;
+    if (message->header.from_node < NODE_STORAGE_FIRST) driver->is_asked_to_restart = true;
+    return true;
 }
 
 /* Adopts a newer configuration if the message carries one (DRIVER-6). */
@@ -189,7 +197,7 @@ static void driver_deliver(void *context, const struct message *message, uint64_
     struct driven *driven = driver_find(driver, message->header.to_node);
     /* No state machine here has the receiver's node number, so drop the message. The sender has an
      * outdated configuration, and will get a newer one. */
-    if (driven == NULL) return;
+    if (driven == NULL || driver_takes_restart(driver, message)) return;
     driver->now_us = now_us;
     driver_learn(driver, message);
     struct event event = {.kind = EVENT_MESSAGE, .message = message};
@@ -343,6 +351,7 @@ static bool driver_deliver_local_messages(struct driver *driver) {
     for (; local_message != NULL; local_message = local_message->next) {
         struct driven *driven = driver_find(driver, local_message->message->header.to_node);
         struct event event = {.kind = EVENT_MESSAGE, .message = local_message->message};
+        if (driver_takes_restart(driver, local_message->message)) continue;
         driver_learn(driver, local_message->message);
         driven_step(driven, &event);
     }
@@ -440,6 +449,7 @@ void driver_turn(struct driver *driver, uint64_t until_us) {
 
 const char *driver_stop_reason(const struct driver *driver) { return driver->stop_reason; }
 enum stop_kind driver_stop_kind(const struct driver *driver) { return driver->stop_kind; }
+bool driver_is_asked_to_restart(const struct driver *driver) { return driver->is_asked_to_restart; }
 
 const struct cluster_configuration *driver_configuration(const struct driver *driver) {
     return driver->configuration;

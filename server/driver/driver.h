@@ -86,6 +86,8 @@ void driver_turn(struct driver *driver, uint64_t until_us);
 /* Returns the reason why a state machine wants the process to exit (EFFECT_STOP), or NULL. */
 const char *driver_stop_reason(const struct driver *driver);
 enum stop_kind driver_stop_kind(const struct driver *driver);
+/* Returns whether the controller has sent RESTART to this process. */
+bool driver_is_asked_to_restart(const struct driver *driver);
 /* Returns the newest cluster configuration that the driver has seen, or NULL if there is none yet.
  * It is valid until the next driver_turn. */
 const struct cluster_configuration *driver_configuration(const struct driver *driver);

@@ -253,6 +253,8 @@ static void connection_on_finished(void *argument) {
     connection_begin_idle(connection);
     if (connection->waiter.cancel == CANCEL_CONNECTION)
         connection_leave(connection, CANCEL_CONNECTION);
+    else if (connection->front->is_draining)
+        connection_end_if_unused(connection);
 }
 
 static void connection_start(struct connection *connection) {
@@ -340,6 +342,7 @@ static void connection_on_readable(struct connection *connection) {
 static void connection_on_writable(struct connection *connection) {
     if (connection->waiter.reason == WAIT_CLIENT) waiter_wake(&connection->waiter);
     connection_flush(connection);
+    if (connection->front->is_draining) connection_end_if_unused(connection);
 }
 
 static void connection_on_ready(struct loop_watch *watch, enum loop_interest what) {
@@ -369,6 +372,15 @@ void connection_on_deadline(struct connection *connection, uint64_t now_us) {
 
 void connection_displace(struct connection *connection) {
     connection->front->counters->aborted_connects++;
+    connection_leave(connection, CANCEL_CONNECTION);
+}
+
+void connection_end_if_unused(struct connection *connection) {
+    if (connection->machine.state != IDLE) return;
+    if (connection->session != NULL && session_has_work_open(connection->session)) return;
+    /* The client may still be reading a result, which would get only LINGER_US. */
+    if (connection_send(connection) == STATUS_BUSY) return;
+    protocol_end(connection->protocol, ER_SERVER_SHUTDOWN, SLICE_EMPTY);
     connection_leave(connection, CANCEL_CONNECTION);
 }
 

@@ -50,6 +50,8 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
 void connection_close(struct connection *connection);
 /* Closes a connection that has not logged in, because a newer one needs the socket. */
 void connection_displace(struct connection *connection);
+/* Closes the connection if it is between transactions, because the daemon drains (FRONT-5). */
+void connection_end_if_unused(struct connection *connection);
 /* Sends as many buffered bytes as the socket takes. Closes the connection if the client has gone.
  */
 void connection_flush(struct connection *connection);

@@ -9,6 +9,9 @@
  *       daemon. If the client is still waiting a moment later, the daemon accepts it after all.
  *   (FRONT-4) Connection ids are unique in the cluster, because their upper bits identify the
  *       daemon. When the serial number wraps around, ids that are still in use are skipped.
+ *   (FRONT-5) A daemon that drains closes a connection only while that runs no command, and has no
+ *       transaction, table lock or named lock. The client gets ER_SERVER_SHUTDOWN (1053), and can
+ *       repeat its next statement at another daemon, because this one has not run it.
  */
 #include "server/front/front.h"
 
@@ -296,7 +299,10 @@ static void front_describe(void *context, struct json_builder *json) {
     const struct front *front = context;
     json_add_bool(json, "root_is_open", front->is_ready && front_root_is_open(front));
     json_add_number(json, "clients", front->connection_count);
-    json_add_text(json, "state", front->is_ready ? "serving" : "starting");
+    json_add_text(json, "state",
+                  front->is_draining ? "stopping"
+                  : front->is_ready  ? "serving"
+                                     : "starting");
 }
 
 /* ---- opening and closing ---- */
@@ -384,6 +390,26 @@ struct front *front_open(const struct front_options *options) {
     return front;
 }
 
+static void front_close_listeners(struct front *front) {
+    for (struct list_link *link; (link = list_pop_first(&front->listeners)) != NULL;) {
+        struct listener *listener = CONTAINER_OF(link, struct listener, link);
+        loop_watch_close(&listener->watch);
+        socket_close(listener->watch.fd);
+        free(listener);
+    }
+}
+
+bool front_drain(struct front *front) {
+    if (!front->is_draining) {
+        front->is_draining = true;
+        if (front->shared_listener != NULL) shared_listener_leave(front->shared_listener);
+        front_close_listeners(front);
+        LIST_EACH(link, &front->connections)
+        connection_end_if_unused(CONTAINER_OF(link, struct connection, link));
+    }
+    return front->connection_count == 0;
+}
+
 void front_stop(struct front *front) {
     struct driver *driver = front->options.driver;
     uint64_t until_us = clock_monotonic_us() + STOP_TIMEOUT_US;
@@ -394,12 +420,7 @@ void front_stop(struct front *front) {
 
 void front_close(struct front *front) {
     driver_set_guest(front->options.driver, &(struct driver_guest){0});
-    LIST_EACH(link, &front->listeners) {
-        struct listener *listener = CONTAINER_OF(link, struct listener, link);
-        loop_watch_close(&listener->watch);
-        socket_close(listener->watch.fd);
-        free(listener);
-    }
+    front_close_listeners(front);
     LIST_EACH(link, &front->connections)
     connection_close(CONTAINER_OF(link, struct connection, link));
     task_abandon(&front->tasks, &front->starter);

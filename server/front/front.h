@@ -39,6 +39,9 @@ struct front_options {
 /* Creates the SQL server. It accepts clients as soon as the cluster is ready, and loads or
  * generates the RSA key pair in the background. */
 struct front *front_open(const struct front_options *options);
+/* Stops accepting clients, and closes each connection when it is between transactions (FRONT-5).
+ * Returns true once none is left, so call it after each event loop iteration until then. */
+bool front_drain(struct front *front);
 /* Kills the running scheduled events, and runs the driver until they have ended or a few seconds
  * have passed. Call it before the process exits. */
 void front_stop(struct front *front);

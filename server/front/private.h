@@ -45,6 +45,7 @@ struct front {
     uint32_t connection_count;
     struct admission admission;
     bool is_ready;
+    bool is_draining; /* FRONT-5 */
     uint8_t *scratch; /* A receive buffer of FRONT_SCRATCH_BYTES, shared by all connections. */
 };
 

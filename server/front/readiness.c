@@ -73,6 +73,8 @@ static void readiness_on_request(void *context, struct http_request *request, co
     struct readiness *readiness = context;
     if (strcmp(path, "/ready") != 0)
         http_reply(request, HTTP_CODE_NOT_FOUND, "not found: the only path is /ready");
+    else if (readiness->front->is_draining)
+        http_reply(request, HTTP_CODE_UNAVAILABLE, "not ready: stopping");
     else if (!readiness->front->is_ready || clock_monotonic_us() < readiness->fresh_until_us)
         http_reply(request, readiness->code, readiness->line);
     else

@@ -48,7 +48,7 @@ enum { COUNT_BITS = 20 };
 #define LOAD_MASK (((uint64_t)1 << (2 * COUNT_BITS)) - 1)
 
 struct shared_listener_page {
-    /* Each daemon's published client counts (its load word), or 0 if it has never run. */
+    /* Each daemon's published client counts (its load word), or 0 if it accepts no clients. */
     _Atomic uint64_t words[SQL_NODES_MAX];
     _Atomic uint32_t logged_in_counts[SQL_NODES_MAX];
 };
@@ -67,6 +67,7 @@ struct shared_listener {
     struct shared_listener_page *page;
     int page_fd; /* Holds the byte lock that shows that this daemon is alive (SHARED-LISTENER-2). */
     uint64_t start_stamp;
+    bool has_left;
     uint64_t second; /* The second that busy_now refers to. It is never 0. */
     /* The clients last active in this second, those last active in the previous one, and all
      * clients. */
@@ -89,6 +90,7 @@ static void shared_listener_handover_address(const struct shared_listener *share
 /* ---- this daemon's load ---- */
 
 static void shared_listener_publish_load(struct shared_listener *shared_listener) {
+    if (shared_listener->has_left) return;
     uint64_t busy = MIN(shared_listener->busy_now + shared_listener->busy_before, COUNT_MAX);
     uint64_t load = busy << COUNT_BITS | MIN(shared_listener->count, COUNT_MAX);
     atomic_store_explicit(&shared_listener->page->words[shared_listener->options.place],
@@ -285,6 +287,14 @@ struct shared_listener *shared_listener_open(const struct shared_listener_option
     shared_listener_publish_load(shared_listener);
     file_unlock(lock);
     return shared_listener;
+}
+
+void shared_listener_leave(struct shared_listener *shared_listener) {
+    int fd = shared_listener->handover.fd;
+    shared_listener->has_left = true;
+    atomic_store(&shared_listener->page->words[shared_listener->options.place], 0);
+    loop_watch_close(&shared_listener->handover);
+    socket_close(fd);
 }
 
 int shared_listener_socket(const struct shared_listener *shared_listener,

@@ -28,6 +28,10 @@ enum shared_listener_socket { SHARED_LISTENER_UNIX, SHARED_LISTENER_TCP, SHARED_
 int shared_listener_socket(const struct shared_listener *shared_listener,
                            enum shared_listener_socket which);
 
+/* Tells the other daemons that this one accepts no more clients. The caller then closes both
+ * sockets. */
+void shared_listener_leave(struct shared_listener *shared_listener);
+
 /* These update the daemon's published load when a client connects, disconnects or sends data. The
  * caller keeps the variable `second` for each client, starting at 0. It records when the client was
  * last counted as active. */

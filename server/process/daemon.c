@@ -11,6 +11,8 @@
  *   (DAEMON-3) Only the event loop's thread is pinned to processors. Threads inherit the affinity
  *       of their creator, so the loop is pinned after the other threads exist, and before it
  *       touches much memory. Only a pinned loop may spin, because it has a core to itself.
+ *   (DAEMON-4) After SIGTERM or a RESTART message, a daemon first drains, which means that it lets
+ *       others take over its work. SIGINT makes it exit at once, even while it drains.
  */
 #include "server/process/daemon.h"
 
@@ -322,17 +324,35 @@ static int daemon_stop(const struct daemon *daemon, const char *reason) {
     UNREACHABLE();
 }
 
+/* DAEMON-4 */
+static void daemon_drain(struct daemon *daemon, void *context) {
+    uint64_t until_us = clock_monotonic_us() + DAEMON_DRAIN_US;
+    if (daemon->drain == NULL) return;
+    while (!loop_is_interrupted(daemon->loop) && driver_stop_reason(daemon->driver) == NULL &&
+           !daemon->drain(context, until_us)) {
+        if (clock_monotonic_us() >= until_us) {
+            log_warning("the orderly stop has taken too long, so open transactions may abort");
+            return;
+        }
+        driver_turn(daemon->driver, until_us);
+    }
+}
+
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
     daemon_bind(daemon);
-    while (!loop_is_asked_to_stop(daemon->loop)) {
+    while (!loop_is_asked_to_stop(daemon->loop) && !driver_is_asked_to_restart(daemon->driver)) {
         driver_turn(daemon->driver, UINT64_MAX);
         daemon_note_controllers(daemon);
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason != NULL) return daemon_stop(daemon, reason);
     }
-    log_info("exiting, as requested by a signal");
+    log_info(loop_is_asked_to_stop(daemon->loop) ? "exiting, as requested by a signal"
+                                                 : "exiting for a rolling restart");
+    daemon_drain(daemon, context);
+    const char *reason = driver_stop_reason(daemon->driver);
+    if (reason != NULL && !loop_is_asked_to_stop(daemon->loop)) return daemon_stop(daemon, reason);
     /* Nothing has to be flushed, because every acknowledged commit is in the redo log (DAEMON-2).
      */
-    return 0;
+    return loop_is_asked_to_stop(daemon->loop) ? 0 : EXIT_RESTART;
 }

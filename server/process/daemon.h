@@ -25,6 +25,9 @@
  * configuration, a space, and the list of host_controllers. */
 #define CONTROLLERS_FILE "controllers"
 
+/* The longest time for an orderly stop. Docker sends SIGKILL after 10 s. */
+#define DAEMON_DRAIN_US 8000000
+
 #define DAEMON_DURABILITY_HELP                                                                     \
     "sync (default): acknowledge a commit after fdatasync on every in-sync replica. replicated: "  \
     "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \
@@ -51,6 +54,9 @@ struct daemon_options {
 
 struct daemon {
     struct daemon_options options;
+    /* If this is not NULL, an orderly stop calls it after each iteration of the event loop, until
+     * it returns true or the time `until_us` has come (DAEMON-4). */
+    bool (*drain)(void *context, uint64_t until_us);
     struct loop *loop;
     struct heap heap;
     struct driver *driver;
@@ -76,7 +82,7 @@ void daemon_connect_controllers(struct daemon *daemon);
 /* Runs the event loop until a signal or a state machine stops it. Returns the exit status, which is
  * 0 after a signal. `is_ready` is polled after each iteration of the loop until it returns true,
  * and the daemon then reports that it serves. If `is_ready` is NULL, it does so after the first
- * iteration. */
+ * iteration. `context` is also passed to daemon->drain. */
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context);
 /* Returns the address at which peers connect to this daemon. */
 struct slice daemon_address(const struct daemon *daemon);

@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "row/json/json_build.h"
 #include "server/process/suggestion.h"
 #include "server/tool/foreground.h"
+#include "server/tool/status_request.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
@@ -115,7 +117,8 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
 
 /* Stops the running nodes that have this role, the last one first. Returns whether all of them have
  * stopped. */
-static bool end_role(const struct deployment *deployment, enum node_role role) {
+static bool end_role(const struct deployment *deployment, enum node_role role,
+                     enum supervisor_end way) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     bool all_ended = true;
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
@@ -126,19 +129,46 @@ static bool end_role(const struct deployment *deployment, enum node_role role) {
         if (pid == 0 && supervisor.pid == 0) continue;
         printf("  stopping %s (pid %d)\n", nodes[i].name, pid != 0 ? pid : supervisor.pid);
         fflush(stdout);
-        all_ended &= supervisor_end(deployment, &nodes[i], SUPERVISOR_END_NODE);
+        all_ended &= supervisor_end(deployment, &nodes[i], way);
     }
     return all_ended;
+}
+
+/* Returns whether a daemon of this host knows of a live storage daemon on another host. */
+static bool has_other_hosts(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    if (deployment->host.address[0] == '\0') return false;
+    struct heap heap;
+    struct arena arena;
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    const struct json *reply = NULL;
+    uint32_t count = deployment_nodes(deployment, nodes), other_count = 0;
+    for (uint32_t i = count; i-- > 0;)
+        if (request_state(deployment, &nodes[i], &arena, &reply) == STATUS_OK) break;
+    const struct json *live = json_get(reply, "live");
+    for (uint32_t i = 0; i < json_array_length(live); i++) {
+        uint64_t node = json_as_number(&live->items[i]);
+        bool is_other = node >= NODE_STORAGE_FIRST && node < NODE_SQL_FIRST;
+        for (uint32_t k = 0; k < count; k++) is_other &= nodes[k].node != node;
+        other_count += is_other;
+    }
+    arena_close(&arena);
+    heap_close(&heap);
+    return other_count > 0;
 }
 
 /* Stops all nodes, and the controller before the storage daemons. Otherwise the controller would
  * treat each stopped daemon as failed, until only one replica of each shard was left in sync. The
  * cluster could then not restart without that replica's disk, although the others have every commit
- * (R5). */
+ * (R5). If other hosts go on serving, the daemons drain instead, which needs the controller. */
 bool tool_end_all(const struct deployment *deployment) {
-    bool all_ended = end_role(deployment, ROLE_SQL);
-    all_ended &= end_role(deployment, ROLE_META);
-    all_ended &= end_role(deployment, ROLE_STORAGE);
+    enum supervisor_end way =
+        has_other_hosts(deployment) ? SUPERVISOR_DRAIN_NODE : SUPERVISOR_END_NODE;
+    bool all_ended = end_role(deployment, ROLE_SQL, way);
+    if (way == SUPERVISOR_DRAIN_NODE) all_ended &= end_role(deployment, ROLE_STORAGE, way);
+    all_ended &= end_role(deployment, ROLE_META, way);
+    all_ended &= end_role(deployment, ROLE_STORAGE, way);
     return all_ended;
 }
 
@@ -190,7 +220,7 @@ static int node_do(const struct node_call *call, const char *command) {
         log_error("%s is not running. `tessera start` starts it.", call->node.name);
         return 1;
     }
-    if (strcmp(command, "stop") == 0) return node_end(call, pid, SUPERVISOR_END_NODE);
+    if (strcmp(command, "stop") == 0) return node_end(call, pid, SUPERVISOR_DRAIN_NODE);
     if (strcmp(command, "kill") == 0) return node_end(call, pid, SUPERVISOR_KILL_NODE);
     if (strcmp(command, "pause") == 0) return node_signal(call, pid, SIGSTOP, "paused");
     if (strcmp(command, "resume") == 0) return node_signal(call, pid, SIGCONT, "resumed");
@@ -201,15 +231,17 @@ static int node_do(const struct node_call *call, const char *command) {
 int tool_node(int argument_count, char **arguments) {
     char name[32], usage[600];
     snprintf(name, sizeof name, "tessera %s", arguments[0]);
-    snprintf(usage, sizeof usage,
-             "tessera %s NODE [--data DIR]\n\n"
-             "NODE is a name that `tessera status` shows, such as meta1, store2 or sql1.\n\n"
-             "  stop    Stop the daemon with SIGTERM. It stays down until `tessera start`.\n"
-             "  kill    Stop the daemon with SIGKILL. It stays down until `tessera start`.\n"
-             "  pause   Freeze the daemon with SIGSTOP.\n"
-             "  resume  Continue the daemon with SIGCONT.\n"
-             "  pid     Print the daemon's process id.",
-             arguments[0]);
+    snprintf(
+        usage, sizeof usage,
+        "tessera %s NODE [--data DIR]\n\n"
+        "NODE is a name that `tessera status` shows, such as meta1, store2 or sql1.\n\n"
+        "  stop    Stop the daemon with SIGTERM, which lets open transactions finish or move.\n"
+        "          It stays down until `tessera start`.\n"
+        "  kill    Stop the daemon with SIGKILL. It stays down until `tessera start`.\n"
+        "  pause   Freeze the daemon with SIGSTOP.\n"
+        "  resume  Continue the daemon with SIGCONT.\n"
+        "  pid     Print the daemon's process id.",
+        arguments[0]);
     struct node_call call = {.name = name, .usage = usage, .takes = CALL_WITH_NODE};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     return node_do(&call, arguments[0]);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/process/secret.h"
+#include "server/tool/rolling.h"
 #include "server/tool/root_password.h"
 #include "server/tool/start.h"
 #include "server/tool/supervisor.h"
@@ -117,12 +118,18 @@ int tool_start(int argument_count, char **arguments) {
 
 int tool_restart(int argument_count, char **arguments) {
     char secret_path[DEPLOYMENT_PATH_BYTES_MAX];
+    bool is_rolling = false;
     struct node_call call = {
         .name = "tessera restart",
+        .own[2] = {.name = "rolling",
+                   .kind = SETTING_FLAG,
+                   .value = &is_rolling,
+                   .help = "Restart the daemons of all hosts one at a time, while the cluster "
+                           "serves. --timeout is then the wait for each daemon. Default: 600."},
         .usage =
-            "tessera restart [NODE] [--data DIR]\n\n"
+            "tessera restart [NODE | --rolling] [--data DIR]\n\n"
             "Stops one daemon, or all of them, starts them again, and waits until they serve.\n"
-            "Without NODE, all clients lose their connections until the rows are recovered."};
+            "Without NODE or --rolling, the cluster is down until the rows are recovered."};
     if (!start_read_call(&call, argument_count, arguments)) return call.exit_status;
     deployment_path(&call.deployment, NULL, "secret", secret_path);
     if (!file_exists(secret_path)) {
@@ -131,8 +138,13 @@ int tool_restart(int argument_count, char **arguments) {
                   secret_path);
         return 1;
     }
+    if (is_rolling && (call.has_node || call.deployment.is_safe_mode)) {
+        log_error("--rolling takes neither a node nor --safe-mode. See `tessera restart --help`.");
+        return 1;
+    }
+    if (is_rolling) return rolling_restart(&call.deployment);
     if (call.has_node) printf("  stopping %s\n", call.node.name);
-    if (call.has_node ? !supervisor_end(&call.deployment, &call.node, SUPERVISOR_END_NODE)
+    if (call.has_node ? !supervisor_end(&call.deployment, &call.node, SUPERVISOR_DRAIN_NODE)
                       : !tool_end_all(&call.deployment)) {
         log_error("a daemon did not stop, so nothing was started. `tessera status` shows which.");
         return 1;

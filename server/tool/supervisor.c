@@ -1,7 +1,7 @@
 /* supervisor.c: `tessera supervise`, the process that restarts a daemon whenever it exits.
  *
- * Each node has its own supervisor. On SIGTERM or SIGINT, it stops the daemon and exits. SIGQUIT
- * makes it use SIGKILL for that.
+ * Each node has its own supervisor. It passes SIGTERM or SIGINT on to the daemon, and exits after
+ * the daemon. SIGQUIT makes it send SIGKILL.
  *
  *   (SUPERVISOR-1) A supervisor locks the file NODE/supervisor while it runs, so a node has only
  *       one. The file describes the daemon's last exit, if there was one.
@@ -39,7 +39,7 @@
 #define PAUSE_MS_MAX 30000
 #define SOON_US      60000000 /* A daemon that has run this long resets the backoff. */
 
-enum { END_TIMEOUT_MS = 10000, SUPERVISOR_TIMEOUT_MS = 3 * END_TIMEOUT_MS, HOW_BYTES_MAX = 80 };
+enum { END_TIMEOUT_MS = 12000, SUPERVISOR_TIMEOUT_MS = 3 * END_TIMEOUT_MS, HOW_BYTES_MAX = 80 };
 
 /* ---- the supervisor process ---- */
 
@@ -105,6 +105,7 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
                                               uint64_t began_us) {
     char how[HOW_BYTES_MAX], count[40] = "", text[FILE_STATUS_BYTES_MAX];
     int exit_status = supervisor_learn_end(pid, how);
+    if (exit_status == EXIT_RESTART) return SUPERVISOR_GOES_ON;
     if (exit_status == EXIT_REFUSED) {
         supervisor_tell(supervisor, LOG_LEVEL_FATAL,
                         "cannot run with its directory and is not restarted. Its log says why, and "
@@ -147,7 +148,7 @@ static enum supervisor_next supervisor_run_once(struct supervisor *supervisor,
     if (pid_fd >= 0) close(pid_fd);
     if (signal_number == 0) return supervisor_on_end(supervisor, pid, began_us);
     /* Stop the daemon before exiting (SUPERVISOR-2). */
-    if (signal_number == SIGQUIT || !process_end(pid, SIGTERM, END_TIMEOUT_MS))
+    if (signal_number == SIGQUIT || !process_end(pid, signal_number, END_TIMEOUT_MS))
         process_end(pid, SIGKILL, END_TIMEOUT_MS);
     return SUPERVISOR_IS_TOLD_TO_END;
 }
@@ -256,10 +257,11 @@ bool supervisor_end(const struct deployment *deployment, const struct deployment
     struct supervisor_view view;
     supervisor_inspect(deployment, node, &view);
     bool is_kill = way == SUPERVISOR_KILL_NODE;
-    if (view.pid != 0 && !process_end(view.pid, is_kill ? SIGQUIT : SIGTERM, SUPERVISOR_TIMEOUT_MS))
+    int number = way == SUPERVISOR_DRAIN_NODE ? SIGTERM : SIGINT;
+    if (view.pid != 0 && !process_end(view.pid, is_kill ? SIGQUIT : number, SUPERVISOR_TIMEOUT_MS))
         process_end(view.pid, SIGKILL, END_TIMEOUT_MS);
     int pid = deployment_node_pid(deployment, node); /* The daemon may have had no supervisor. */
     if (pid == 0) return true;
-    return (!is_kill && process_end(pid, SIGTERM, END_TIMEOUT_MS)) ||
+    return (!is_kill && process_end(pid, number, END_TIMEOUT_MS)) ||
            process_end(pid, SIGKILL, END_TIMEOUT_MS);
 }

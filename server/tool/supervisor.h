@@ -13,8 +13,11 @@ struct supervisor_view {
 void supervisor_inspect(const struct deployment *deployment, const struct deployment_node *node,
                         struct supervisor_view *view_out);
 
-/* Whether a daemon is stopped with SIGTERM or with SIGKILL. */
-enum supervisor_end { SUPERVISOR_END_NODE, SUPERVISOR_KILL_NODE };
+enum supervisor_end {
+    SUPERVISOR_DRAIN_NODE, /* SIGTERM, after which the daemon first passes its work on. */
+    SUPERVISOR_END_NODE,   /* SIGINT, after which it exits at once. */
+    SUPERVISOR_KILL_NODE,  /* SIGKILL. */
+};
 /* Stops a node's daemon and its supervisor, so that the node stays down. Returns false if the
  * daemon does not exit. */
 bool supervisor_end(const struct deployment *deployment, const struct deployment_node *node,

@@ -307,6 +307,11 @@ bool session_must_close(const struct session *session) {
     return session->must_close != 0 || session->lock_owner.has_lost || session->memory.must_close;
 }
 
+bool session_has_work_open(const struct session *session) {
+    return (transaction_flags(session) & RESULT_IN_TRANSACTION) != 0 ||
+           table_lock_is_held(session) || !list_is_empty(&session->lock_owner.requests);
+}
+
 bool session_is_in_doubt(const struct session *session) { return session->is_in_doubt != 0; }
 
 void session_set_multi_statements(struct session *session, uint32_t is_on) {

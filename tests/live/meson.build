@@ -15,6 +15,7 @@ live_tests = {
     'cluster/idle_cost': ['extended', 'alone'],
     'cluster/load_balancer': ['extended'],
     'cluster/logs': [],
+    'cluster/orderly_restart': [],
     'cluster/programs': [],
     'cluster/ready': [],
     'cluster/recovery_progress': ['extended'],

@@ -1,0 +1,188 @@
+/* rolling.c: restarts the daemons one at a time, host by host.
+ *
+ * The command stops and starts a daemon of its own host itself, which also renews the supervisor.
+ * A daemon of another host gets a RESTART message from the controller, and its supervisor starts it
+ * again.
+ *
+ *   (ROLLING-1) A daemon is stopped only while all other daemons are live and all replicas are in
+ *       sync. If that state does not return, the command fails and stops nothing more.
+ *   (ROLLING-2) The command keeps no state in the cluster, so it may be interrupted at any time.
+ */
+#include "server/tool/rolling.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "row/json/json_build.h"
+#include "server/tool/admin_request.h"
+#include "server/tool/start.h"
+#include "server/tool/supervisor.h"
+#include "server/tool/tool.h"
+
+#define LOOK_US 50000
+/* The controller knows when a SQL daemon has registered, but not when it accepts clients. */
+#define SQL_READY_US 1000000
+
+enum { WAIT_S_DEFAULT = 600 };
+
+struct rolling {
+    const struct deployment *deployment;
+    struct arena arena, look_arena;
+    const struct json *nodes;  /* The cluster's nodes at the start of the command. */
+    const struct json *leader; /* The leading controller's last status, in look_arena. */
+};
+
+static uint64_t number_of(const struct json *object, const char *key) {
+    return json_as_number(json_get(object, key));
+}
+
+static bool flag_of(const struct json *object, const char *key) {
+    const struct json *value = json_get(object, key);
+    return value != NULL && value->kind == JSON_TRUE;
+}
+
+static const char *text_of(struct arena *arena, const struct json *object, const char *key) {
+    const struct json *value = json_get(object, key);
+    return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "";
+}
+
+static const struct json *node_now(const struct rolling *rolling, const struct json *node) {
+    const struct json *nodes = json_get(rolling->leader, "nodes");
+    for (uint32_t i = 0; i < json_array_length(nodes); i++)
+        if (number_of(&nodes->items[i], "node") == number_of(node, "node")) return &nodes->items[i];
+    return NULL;
+}
+
+/* Returns whether the node belongs to the cluster, as opposed to having left it. */
+static bool is_member(const struct json *node) { return node != NULL && !flag_of(node, "removed"); }
+
+/* Fetches the leader's status. Returns why no daemon may be stopped now, or NULL (ROLLING-1). */
+static const char *rolling_obstacle(struct rolling *rolling) {
+    struct arena *arena = &rolling->look_arena;
+    arena_reset(arena);
+    rolling->leader = admin_describe(rolling->deployment, arena);
+    if (rolling->leader == NULL) return "no leading controller answers";
+    const struct json *nodes = json_get(rolling->leader, "nodes");
+    for (uint32_t i = 0; i < json_array_length(nodes); i++)
+        if (is_member(&nodes->items[i]) && !flag_of(&nodes->items[i], "live"))
+            return arena_printf(arena, "%s is down", text_of(arena, &nodes->items[i], "name"));
+    const struct json *shards = json_get(rolling->leader, "shards");
+    for (uint32_t i = 0; i < json_array_length(shards); i++) {
+        const struct json *shard = &shards->items[i];
+        uint64_t wanted = MAX(number_of(rolling->leader, "replicas"), (uint64_t)2);
+        if (number_of(shard, "primary") == 0 ||
+            json_array_length(json_get(shard, "in_sync")) < wanted)
+            return arena_printf(arena, "a replica of shard %lu is not in sync",
+                                (unsigned long)number_of(shard, "shard"));
+    }
+    return NULL;
+}
+
+/* Waits until `node` has an incarnation above `incarnation`, and nothing else is amiss. */
+static bool rolling_await(struct rolling *rolling, const struct json *node, uint64_t incarnation) {
+    uint64_t wait_s = rolling->deployment->start_timeout_s;
+    uint64_t until_us = clock_monotonic_us() + (wait_s != 0 ? wait_s : WAIT_S_DEFAULT) * 1000000;
+    for (;; usleep(LOOK_US)) {
+        const char *obstacle = rolling_obstacle(rolling);
+        if (obstacle == NULL && number_of(node_now(rolling, node), "incarnation") <= incarnation)
+            obstacle = "the daemon has not restarted";
+        if (obstacle == NULL) return true;
+        if (clock_monotonic_us() < until_us) continue;
+        log_error("the rolling restart ends early, because %s. See `tessera status`.", obstacle);
+        return false;
+    }
+}
+
+static bool rolling_restart_local(const struct rolling *rolling,
+                                  const struct deployment_node *node) {
+    sigset_t before;
+    (void)sigprocmask(SIG_SETMASK, NULL, &before);
+    starts_hold_signals(); /* An interrupt must not leave the node without a supervisor. */
+    bool is_stopped = supervisor_end(rolling->deployment, node, SUPERVISOR_DRAIN_NODE);
+    if (!is_stopped) log_error("%s did not stop. See `tessera status`.", node->name);
+    const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
+    struct start start = {.node = *node};
+    bool is_started =
+        is_stopped && start_begin(rolling->deployment, &start, START_NODE, &inherited);
+    const struct start *failed = NULL;
+    bool serves =
+        is_started && starts_await(rolling->deployment, &start, 1, &failed) == START_SERVES;
+    if (is_started && !serves)
+        log_error("the rolling restart ends early, because %s is not ready. See `tessera status`.",
+                  node->name);
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return serves;
+}
+
+static bool rolling_restart_node(struct rolling *rolling, const struct json *node) {
+    const char *name = text_of(&rolling->arena, node, "name");
+    const char *host = text_of(&rolling->arena, node, "host");
+    uint64_t incarnation = number_of(node_now(rolling, node), "incarnation");
+    struct deployment_node local;
+    printf("  restarting %s%s%s\n", name, host[0] == '\0' ? "" : " on ", host);
+    fflush(stdout);
+    if (deployment_find(rolling->deployment, name, &local))
+        return rolling_restart_local(rolling, &local) && rolling_await(rolling, node, incarnation);
+    const struct admin request = {
+        .command = ADMIN_RESTART, .number = incarnation, .name = slice_of_text(name)};
+    const struct admin_result result =
+        admin_request(rolling->deployment, &request, &rolling->arena);
+    if (result.status != STATUS_OK) {
+        log_error("%s", result.reason);
+        return false;
+    }
+    if (!rolling_await(rolling, node, incarnation)) return false;
+    if (number_of(node, "role") == ROLE_SQL) usleep(SQL_READY_US);
+    return true;
+}
+
+static bool have_one_host(struct rolling *rolling, uint32_t a, uint32_t b) {
+    return strcmp(text_of(&rolling->arena, &rolling->nodes->items[a], "host"),
+                  text_of(&rolling->arena, &rolling->nodes->items[b], "host")) == 0;
+}
+
+/* Restarts the nodes on the host of the node at index `first`, unless an earlier node has it. */
+static bool rolling_restart_host(struct rolling *rolling, uint32_t first) {
+    for (uint32_t i = 0; i < first; i++)
+        if (have_one_host(rolling, i, first)) return true;
+    for (uint32_t i = first; i < json_array_length(rolling->nodes); i++) {
+        const struct json *node = &rolling->nodes->items[i];
+        if (!have_one_host(rolling, i, first) || !is_member(node_now(rolling, node))) continue;
+        if (!rolling_restart_node(rolling, node)) return false;
+    }
+    return true;
+}
+
+static bool rolling_run(struct rolling *rolling) {
+    const struct json *leader = admin_describe(rolling->deployment, &rolling->arena);
+    if (leader != NULL && number_of(leader, "replicas") < 2) {
+        log_error("this cluster keeps only one copy of each row, so it cannot serve during a "
+                  "restart. Run `tessera restart` without --rolling.");
+        return false;
+    }
+    const char *obstacle =
+        leader == NULL ? "no leading controller answers" : rolling_obstacle(rolling);
+    if (obstacle != NULL) {
+        log_error("nothing was restarted, because %s. See `tessera status`.", obstacle);
+        return false;
+    }
+    rolling->nodes = json_get(leader, "nodes");
+    for (uint32_t i = 0; i < json_array_length(rolling->nodes); i++)
+        if (!rolling_restart_host(rolling, i)) return false;
+    printf("all daemons have restarted, and all replicas are in sync\n");
+    return true;
+}
+
+int rolling_restart(const struct deployment *deployment) {
+    struct heap heap;
+    struct rolling rolling = {.deployment = deployment};
+    heap_open(&heap);
+    arena_open(&rolling.arena, &heap.source, 0);
+    arena_open(&rolling.look_arena, &heap.source, 0);
+    bool is_done = rolling_run(&rolling);
+    arena_close(&rolling.look_arena);
+    arena_close(&rolling.arena);
+    heap_close(&heap);
+    return is_done ? 0 : 1;
+}

@@ -1,0 +1,199 @@
+"""Tests that SIGTERM and `tessera restart --rolling` abort no transaction (E2)."""
+import concurrent.futures
+import contextlib
+import os
+import random
+import signal
+import threading
+import urllib.error
+import urllib.request
+
+import pymysql
+import pytest
+
+from live import Cluster, free_port, wait_until
+from queries import error_of, run
+
+ROWS = 64
+# The errors of a connection that its SQL daemon has closed.
+CLOSED = (1053, 2003, 2006, 2013)
+
+
+def connect(port):
+    return pymysql.connect(host="127.0.0.1", port=port, user="root", database="d", autocommit=True)
+
+
+def are_in_sync(cluster):
+    return "healthy" in cluster.tool("status").splitlines()[0]
+
+
+def terminate_and_await(cluster, name):
+    """Sends SIGTERM to the daemon, and waits until its supervisor has brought it back."""
+    pid = cluster.pid(name)
+    os.kill(pid, signal.SIGTERM)
+    assert wait_until(lambda: cluster.tool("pid", name, check=False).strip() != str(pid), 60)
+    assert wait_until(lambda: are_in_sync(cluster), 60), cluster.tool("status")
+
+
+class Mover(threading.Thread):
+    """Moves money between two rows. Only the BEGIN of a transaction may find the connection closed."""
+
+    def __init__(self, port):
+        super().__init__(daemon=True)
+        self.port, self.commit_count, self.error, self.is_over = port, 0, None, False
+
+    def begin(self, connection):
+        while True:
+            try:
+                connection = connection or connect(self.port)
+                run(connection, "BEGIN")
+                return connection
+            except pymysql.err.OperationalError as error:
+                if error.args[0] not in CLOSED:
+                    raise
+                connection = None
+
+    def run(self):
+        connection = None
+        try:
+            while not self.is_over:
+                low, high = sorted(random.sample(range(ROWS), 2))
+                connection = self.begin(connection)
+                run(connection, f"UPDATE account SET n = n - 1, moves = moves + 1 WHERE id = {low}")
+                run(connection, f"UPDATE account SET n = n + 1 WHERE id = {high}")
+                run(connection, "COMMIT")
+                self.commit_count += 1
+        except pymysql.err.Error as error:
+            self.error = error
+
+
+def await_commits(movers):
+    before = [mover.commit_count for mover in movers]
+    assert wait_until(lambda: all(m.error or m.commit_count > count + 10 for m, count in zip(movers, before)), 60)
+    assert not [mover.error for mover in movers if mover.error]
+
+
+@contextlib.contextmanager
+def load(cluster):
+    movers = [Mover(cluster.port) for _ in range(6)]
+    for mover in movers:
+        mover.start()
+    try:
+        await_commits(movers)
+        yield movers
+        await_commits(movers)
+    finally:
+        for mover in movers:
+            mover.is_over = True
+    for mover in movers:
+        mover.join(60)
+    assert not [mover.error for mover in movers if mover.error]
+    total = sum(mover.commit_count for mover in movers)
+    assert run(connect(cluster.port), "SELECT SUM(n), SUM(moves) FROM account") == ((0, total),)
+
+
+@pytest.fixture
+def cluster():
+    port = free_port()
+    with Cluster("--sql", "2", "--shards", "4", "--memory", "512M", "--http-port", str(port)) as running:
+        running.http = port
+        rows = ", ".join(f"({i}, 0, 0)" for i in range(ROWS))
+        running.mysql("CREATE DATABASE d; USE d; CREATE TABLE account (id INT PRIMARY KEY, n INT, moves INT);"
+                      f"INSERT INTO account VALUES {rows}; CREATE TABLE t (id INT PRIMARY KEY, n INT, KEY (n));"
+                      "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3), (100, 100), (200, 200)")
+        yield running
+
+
+def test_sigterm_of_each_daemon_aborts_nothing(cluster):
+    with load(cluster) as movers:
+        for name in ("store1", "store2", "sql1", "sql2", "meta1", "store1"):
+            terminate_and_await(cluster, name)
+            await_commits(movers)
+    assert "was handed over" in cluster.tool("logs", "store2", "--lines", "1000")
+
+
+def test_rolling_restart_aborts_nothing(cluster):
+    before = {name: cluster.pid(name) for name in cluster.nodes()}
+    with load(cluster):
+        assert "all daemons have restarted" in cluster.tool("restart", "--rolling", timeout=300)
+    assert all(cluster.pid(name) != pid for name, pid in before.items())
+
+
+def test_rolling_restart_needs_all_daemons(cluster):
+    cluster.tool("stop", "store2")
+    pid = cluster.pid("store1")
+    assert "nothing was restarted" in cluster.tool("restart", "--rolling", check=False)
+    assert cluster.pid("store1") == pid
+
+
+def test_an_idle_transaction_keeps_its_writes_savepoints_and_locks(cluster):
+    first, second = cluster.sql_ports()
+    owner, other, waiter = connect(first), connect(second), connect(second)
+    for sql in ("DO GET_LOCK('name', 0)", "BEGIN", "SELECT * FROM t WHERE id BETWEEN 100 AND 200 FOR UPDATE",
+                "UPDATE t SET n = 10 WHERE id = 1", "DELETE FROM t WHERE id = 2", "SAVEPOINT s",
+                "UPDATE t SET n = 11 WHERE id = 1", "INSERT INTO t VALUES (2, 22), (4, 4)"):
+        run(owner, sql)
+    run(other, "SET innodb_lock_wait_timeout = 1")
+    run(waiter, "SET innodb_lock_wait_timeout = 600")
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.closing(owner):
+        waiting = pool.submit(run, waiter, "UPDATE t SET n = n + 5 WHERE id = 1")
+        for name in ("store1", "store2"):
+            terminate_and_await(cluster, name)
+        assert not waiting.done()
+        assert error_of(other, "INSERT INTO t VALUES (150, 150)") == 1205
+        assert error_of(other, "SELECT * FROM t WHERE id = 200 FOR SHARE NOWAIT") == 3572
+        assert run(other, "SELECT GET_LOCK('name', 0)") == ((0,),)
+        assert run(owner, "SELECT n FROM t WHERE id IN (1, 2, 4) ORDER BY id FOR UPDATE") == ((11,), (22,), (4,))
+        run(owner, "ROLLBACK TO SAVEPOINT s")
+        run(owner, "COMMIT")
+        waiting.result(60)
+    assert run(other, "SELECT id, n FROM t FORCE INDEX (n) WHERE n < 100 ORDER BY n") == ((3, 3), (1, 15))
+
+
+def test_a_snapshot_survives_the_restart_of_one_replica(cluster):
+    reader, writer = connect(cluster.port), connect(cluster.port)
+    run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    run(writer, "UPDATE account SET n = 1")
+    terminate_and_await(cluster, "store1")
+    assert run(reader, "SELECT SUM(n) FROM account") == ((0,),)
+
+
+def ready_code(port):
+    try:
+        return urllib.request.urlopen(f"http://127.0.0.1:{port}/ready", timeout=60).status
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def test_a_sql_daemon_waits_for_open_transactions(cluster):
+    port = cluster.sql_ports()[0]
+    busy, idle = connect(port), connect(port)
+    run(busy, "BEGIN")
+    run(busy, "UPDATE t SET n = 7 WHERE id = 1")
+    os.kill(cluster.pid("sql1"), signal.SIGTERM)
+    assert wait_until(lambda: ready_code(cluster.http) == 503)
+    assert error_of(idle, "SELECT 1") in CLOSED
+    with pytest.raises(pymysql.err.OperationalError):
+        connect(port)
+    run(busy, "COMMIT")
+    assert error_of(busy, "SELECT 1") in CLOSED
+    assert run(connect(cluster.port), "SELECT n FROM t WHERE id = 1") == ((7,),)
+
+
+def test_a_sql_daemon_does_not_wait_for_ever(cluster):
+    busy = connect(cluster.sql_ports()[0])
+    run(busy, "BEGIN")
+    cluster.tool("stop", "sql1")
+    assert "the orderly stop has taken too long" in cluster.tool("logs", "sql1")
+
+
+@pytest.mark.parametrize("commands", [[("down",)], [("stop", "store1"), ("stop", "store2")]])
+def test_nothing_waits_without_a_successor(cluster, commands):
+    busy = connect(cluster.port)
+    run(busy, "BEGIN")
+    run(busy, "UPDATE account SET n = 1")
+    for command in commands:
+        cluster.tool(*command)
+    logs = cluster.tool("logs", "--lines", "1000")
+    assert "taken too long" not in logs
+    assert ("was handed over" in logs) == (commands != [("down",)])
