@@ -1,7 +1,7 @@
-/* io/certificate.h: the cluster's certificate authority (CA), and the key and certificate of a host.
+/* io/certificate.h: the cluster's certificate authority (CA), and a host's key and certificate.
  *
- * A host keeps these PEM files in the folder CERTIFICATE_FOLDER of its data directory. The parameter
- * `directory` is always the path of that folder.
+ * A host keeps these PEM files in the folder CERTIFICATE_FOLDER of its data directory. The
+ * parameter `directory` is always the path of that folder.
  *
  *     ca.pem, ca-key.pem   the CA, which is the same on all hosts
  *     host-key.pem         the host's P-256 key, which never changes and never leaves the host

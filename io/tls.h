@@ -24,9 +24,9 @@ void tls_begin(void);
 MUST_USE enum status tls_context_open(const char *directory, const char *host_directory,
                                       struct tls_context **context_out);
 /* Opens a context for both ends of TLS 1.3 links, with the host's certificate from `directory`
- * (io/certificate.h). If that is NULL, it generates a self-signed certificate. The handshake accepts
- * any peer, so the caller must authenticate it with tls_peer_of or tls_binding. Returns the statuses
- * of io/certificate.h. */
+ * (io/certificate.h). If that is NULL, it generates a self-signed certificate. The handshake
+ * accepts any peer, so the caller must authenticate it with tls_peer_of or tls_binding. Returns the
+ * statuses of io/certificate.h. */
 MUST_USE enum status tls_context_open_for_links(const char *directory,
                                                 struct tls_context **context_out);
 /* Works like tls_context_open_for_links, for a client that shows no certificate. */

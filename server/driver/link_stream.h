@@ -3,8 +3,8 @@
  *
  *   (LINK-STREAM-1) Messages are buffered in clear, and encrypted when they are sent. So all
  *       messages of a turn share one TLS record and one system call.
- *   (LINK-STREAM-2) A handshake is sent in small packets. A path that drops large packets then fails
- *       in the probe that follows (PEERS-9), which tells the operator the true cause.
+ *   (LINK-STREAM-2) A handshake is sent in small packets. A path that drops large packets then
+ *       fails in the probe that follows (PEERS-9), which tells the operator the true cause.
  *   (LINK-STREAM-3) The sender changes its key after 2^22 records, well within the limit of AES-GCM
  *       (RFC 8446, 5.5).
  */

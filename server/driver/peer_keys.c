@@ -181,7 +181,8 @@ static enum status peer_keys_load(struct peer_keys *keys, struct loop *loop) {
     enum status status = admitted_read(keys->directory, &keys->admitted);
     if (status != STATUS_OK) return status;
     if (loop == NULL) return tls_context_open_for_links(keys->directory, &keys->context);
-    /* The first job runs at once, because the certificate may have expired while the host was off. */
+    /* The first job runs at once, because the certificate may have expired while the host was
+     * off. */
     keys_job_prepare(keys);
     keys_job_run(&keys->job.job);
     keys_job_done(&keys->job.job);

@@ -8,7 +8,8 @@
  *       host record which is not removed, and the record must have the node number that it claims.
  *       So the secret, the CA's key and an old certificate are of no use to a removed host.
  *   (PEER-KEYS-2) The daemons save the records in the file PEER_KEYS_FILE beside the certificates.
- *       A restarted daemon and the tool thus refuse a removed host before they have a configuration.
+ *       A restarted daemon and the tool thus refuse a removed host before they have a
+ *       configuration.
  *   (PEER-KEYS-3) A host that has never seen a record admits any certificate from the CA. It would
  *       otherwise be unable to reach the controller that sends it the first records.
  *   (PEER-KEYS-4) A daemon renews the certificates when they are due, and reloads them every hour.
@@ -28,8 +29,8 @@
 struct peer_keys;
 
 /* Reads the folder `directory`, which is NULL for a process without certificates. A daemon passes
- * its event loop. The tool passes NULL, and then never writes to the folder. Returns the statuses of
- * io/certificate.h. */
+ * its event loop. The tool passes NULL, and then never writes to the folder. Returns the statuses
+ * of io/certificate.h. */
 MUST_USE enum status peer_keys_open(const char *directory, struct loop *loop,
                                     struct peer_keys **keys_out);
 void peer_keys_close(struct peer_keys *keys);
@@ -44,8 +45,8 @@ enum link_failure peer_keys_judge(const struct peer_keys *keys, const struct tls
  * Returns true if they have changed, and the open links have to be judged again. */
 bool peer_keys_learn(struct peer_keys *keys, const struct cluster_configuration *configuration);
 
-/* Starts the work on files that is due. Returns when to call it again, or UINT64_MAX for never. Call
- * it also after peer_keys_learn has returned true. */
+/* Starts the work on files that is due. Returns when to call it again, or UINT64_MAX for never.
+ * Call it also after peer_keys_learn has returned true. */
 uint64_t peer_keys_maintain(struct peer_keys *keys, uint64_t now_us);
 
 #endif

@@ -34,12 +34,12 @@
  *       sends a large KEEPALIVE, and confirms the other's with a small one. A path that drops large
  *       packets thus stays closed, instead of opening and failing again every second.
  *   (PEERS-10) All tools claim the same node number. A tool's link gets a number of its own with
- *       its first ADMIN message, so that the controller's reply finds it. The numbers repeat, so the
- *       reply must also have the request's nonce.
+ *       its first ADMIN message, so that the controller's reply finds it. The numbers repeat, so
+ *       the reply must also have the request's nonce.
  *   (PEERS-11) A TCP link is closed if its certificate is not admitted, also when a later
  *       configuration removes its host (peer_keys.h), and if a message names another sender.
- *   (PEERS-12) A controller with certificates accepts guests, which show no certificate. A guest may
- *       send one ADMIN_JOIN and read the reply. It stays a stranger and never becomes OPEN. */
+ *   (PEERS-12) A controller with certificates accepts guests, which show no certificate. A guest
+ *       may send one ADMIN_JOIN and read the reply. It stays a stranger and never becomes OPEN. */
 #include "server/driver/peers.h"
 
 #include <stdio.h>

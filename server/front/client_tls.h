@@ -1,9 +1,9 @@
 /* server/front/client_tls.h: the certificate that a SQL daemon shows to clients, and its reloading.
  *
- * The SQL daemons of a host share one port and one folder of certificates, so a client cannot choose
- * which of them runs ALTER INSTANCE RELOAD TLS. That daemon therefore writes a random number to the
- * file `reloaded` in the folder. Each daemon reads the file before a handshake, and reloads too if
- * the number has changed.
+ * The SQL daemons of a host share one port and one folder of certificates, so a client cannot
+ * choose which of them runs ALTER INSTANCE RELOAD TLS. That daemon therefore writes a random number
+ * to the file `reloaded` in the folder. Each daemon reads the file before a handshake, and reloads
+ * too if the number has changed.
  */
 #ifndef SERVER_FRONT_CLIENT_TLS_H
 #define SERVER_FRONT_CLIENT_TLS_H
@@ -24,7 +24,8 @@ bool client_tls_is_enabled(struct client_tls *tls);
 /* Starts a session with the current certificate. TLS must be enabled. */
 struct tls *client_tls_accept(struct client_tls *tls);
 /* Loads the files again, and makes the other daemons of this host do so. Open sessions continue.
- * Returns NULL, or the cause of a failure. If the files cannot be used, the old certificate stays. */
+ * Returns NULL, or the cause of a failure. If the files cannot be used, the old certificate
+ * stays. */
 const char *client_tls_reload(struct client_tls *tls);
 
 #endif

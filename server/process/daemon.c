@@ -27,10 +27,26 @@
 #include "row/json/json_build.h"
 #include "server/process/secret.h"
 
-enum { SPARE_DESCRIPTORS = 1024 };
+enum { SPARE_DESCRIPTORS = 1024, KEY_SETTING_COUNT = 2 };
+
+static void daemon_key_settings(struct daemon_options *options, struct setting *rows_out) {
+    const struct setting rows[KEY_SETTING_COUNT] = {
+        {.name = "secret-file",
+         .kind = SETTING_TEXT,
+         .value = &options->secret_file,
+         .what = "FILE",
+         .help = "The secret with which daemons authenticate each other. Default: DIR/secret."},
+        {.name = "certificates",
+         .kind = SETTING_TEXT,
+         .value = &options->certificates,
+         .what = "DIR",
+         .help = "This host's certificates. Daemons on other hosts then need one too."},
+    };
+    memcpy(rows_out, rows, sizeof rows);
+}
 
 void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
-    const struct setting rows[DAEMON_SETTING_COUNT] = {
+    const struct setting rows[DAEMON_SETTING_COUNT - KEY_SETTING_COUNT] = {
         {.name = "data",
          .kind = SETTING_TEXT,
          .value = &options->data,
@@ -71,16 +87,6 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .what = "ADDRESS",
          .help = "The --listen address of the controller, tessera-metad. Separate those of the "
                  "controllers 1, 2 and 3 with commas."},
-        {.name = "secret-file",
-         .kind = SETTING_TEXT,
-         .value = &options->secret_file,
-         .what = "FILE",
-         .help = "The secret with which daemons authenticate each other. Default: DIR/secret."},
-        {.name = "certificates",
-         .kind = SETTING_TEXT,
-         .value = &options->certificates,
-         .what = "DIR",
-         .help = "This host's certificates. Daemons on other hosts then need one too."},
         {.name = "memory",
          .kind = SETTING_SIZE,
          .value = &options->memory_bytes,
@@ -101,6 +107,7 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .help = "For tests. Process at most this many rows at a time."},
     };
     memcpy(rows_out, rows, sizeof rows);
+    daemon_key_settings(options, rows_out + ARRAY_COUNT(rows));
 }
 
 void daemon_path(const struct daemon *daemon, const char *name, char path_out[4096]) {

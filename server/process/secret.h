@@ -15,8 +15,8 @@ MUST_USE enum status secret_make(const char *path);
 /* Returns the secret without trailing newlines. The caller passes it to secret_free. Ends the
  * process with a message if the file is missing, empty, or readable by other users. */
 struct slice secret_read(const char *path);
-/* Returns the folder of certificates that lies beside the secret's file, in `path_out`. Returns NULL
- * if this host has no certificate there. */
+/* Returns the folder of certificates that lies beside the secret's file, in `path_out`. Returns
+ * NULL if this host has no certificate there. */
 const char *secret_certificates(const char *secret_path, char path_out[PATH_MAX]);
 /* Wipes and frees the bytes. */
 void secret_free(struct slice secret);

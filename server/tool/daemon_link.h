@@ -26,8 +26,8 @@ struct daemon_link;
 MUST_USE enum status daemon_link_open(const struct status_target *target, uint64_t timeout_us,
                                       struct daemon_link **link_out);
 /* Connects to a controller without a secret or a certificate. The link may then send one ADMIN_JOIN
- * command. Returns DENIED unless the CA with the fingerprint `authority` has signed the controller's
- * certificate. */
+ * command. Returns DENIED unless the CA with the fingerprint `authority` has signed the
+ * controller's certificate. */
 MUST_USE enum status daemon_link_open_as_guest(const char *address,
                                                const struct fingerprint *authority,
                                                uint64_t timeout_us, struct daemon_link **link_out);
