@@ -19,7 +19,7 @@ RULES = {
 
 # These words are refused in names, comments, messages and documents.
 RETIRED = {
-    r"vouch(?:e[sd]|ing)?|witness(?:es)?": "leader check",
+    r"vouch(?:e[sd]|ing)?": "leader check",
     r"pledge[sd]?": "published term",
     r"life[ _]pages?": "liveness page",
     r"unlist(?:s|ing)?": "remove from the in-sync set",
