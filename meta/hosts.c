@@ -223,8 +223,7 @@ static void join_grant(const struct controller *controller, const struct placeme
         .durability = placement->durability,
         .replicas = placement->replicas_wanted,
         .controllers = host_controllers(placement->hosts, placement->host_count, controllers),
-        .secret = controller->options.cluster_secret,
-        .authority = controller->options.certificate_authority,
+        .access = controller->options.join_access,
     };
     pending_request->payload = join_grant_encode(&grant, &pending_request->pending_request_arena);
 }

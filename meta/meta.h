@@ -9,6 +9,7 @@
 #define META_META_H
 
 #include "wire/configuration.h"
+#include "wire/join.h"
 #include "wire/step.h"
 
 struct json_builder;
@@ -31,9 +32,9 @@ enum controller_fault {
 struct controller_options {
     uint16_t node; /* The controller's own node number. */
     struct slice node_name, node_address, node_host;
-    /* The controller passes these on to each host that it admits (wire/join.h). They are not
-     * copied, so the caller keeps the bytes alive. */
-    struct slice cluster_secret, certificate_authority;
+    /* The controller passes this on to each host that it admits. The bytes are not copied, so the
+     * caller keeps them alive. */
+    struct join_access join_access;
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;

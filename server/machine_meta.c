@@ -33,6 +33,20 @@ static void recover_request_take(const char *directory, struct controller_option
     log_warning("starting a recovery, in which no daemon serves until a plan is confirmed");
 }
 
+/* Reads what a joining host needs. The daemon holds the bytes until it exits. */
+static struct join_access join_access_read(struct daemon *daemon, const struct etcd_options *etcd) {
+    const char *certificates = daemon->options.certificates;
+    struct join_access *access = &daemon->join_access;
+    if (certificates == NULL) return *access;
+    enum status status = certificate_authority_export(certificates, &access->authority);
+    if (status != STATUS_OK)
+        die("cannot read the CA in %s: %s", certificates, certificate_status_text(status));
+    access->secret = daemon_secret(daemon);
+    access->etcd_urls = slice_of_text(etcd->urls);
+    access->etcd_prefix = slice_of_text(etcd->prefix);
+    return *access;
+}
+
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
                                       const struct meta_options *options,
                                       struct driven **driven_out) {
@@ -58,6 +72,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .node_name = slice_of_text(options->node_name),
         .node_address = daemon_address(daemon),
         .node_host = daemon_host(daemon),
+        .join_access = join_access_read(daemon, &options->etcd),
         .registration_nonce = entropy_u64(),
         .source = &daemon->heap.source,
         .seed = entropy_u64(),

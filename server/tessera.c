@@ -8,10 +8,12 @@
 static const char usage[] =
     "Usage: tessera COMMAND [options]\n"
     "\n"
-    "Creates and manages a Tessera cluster on this machine.\n"
+    "Creates and manages a Tessera cluster, or this machine's part of one.\n"
     "\n"
     "  up          Create a cluster, or restart one from its data directory.\n"
     "  plan        Show which daemons `up` would start, and why.\n"
+    "  invite      Print the command with which another machine joins this cluster.\n"
+    "  join        Add this machine to a cluster, and start its daemons.\n"
     "  down        Stop all daemons.\n"
     "  status      Say whether the cluster is healthy, and show the state of each daemon.\n"
     "  sql         Run the MySQL command-line client on the cluster.\n"
@@ -35,6 +37,7 @@ static const struct {
     const char *name;
     int (*run)(int argument_count, char **arguments);
 } commands[] = {
+    {"invite", tool_invite},   {"join", tool_join},
     {"up", tool_up},           {"plan", tool_plan},
     {"down", tool_down},       {"status", tool_status},
     {"sql", tool_sql},         {"logs", tool_logs},

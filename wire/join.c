@@ -2,6 +2,7 @@
  *
  *   request: | token | host record |
  *   grant:   | host record | durability u8 | replicas u8 | controllers | secret | authority |
+ *            | etcd URLs | etcd prefix |
  */
 #include "wire/join.h"
 
@@ -27,15 +28,19 @@ enum status join_request_decode(struct slice bytes, struct join_request *request
 }
 
 struct slice join_grant_encode(const struct join_grant *grant, struct arena *arena) {
-    size_t size = host_encoded_size(&grant->host) + grant->controllers.size + grant->secret.size +
-                  grant->authority.size + OVERHEAD_BYTES_MAX;
+    const struct join_access *access = &grant->access;
+    size_t size = host_encoded_size(&grant->host) + grant->controllers.size + access->secret.size +
+                  access->authority.size + access->etcd_urls.size + access->etcd_prefix.size +
+                  OVERHEAD_BYTES_MAX;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     host_write(&writer, &grant->host);
     writer_u8(&writer, grant->durability);
     writer_u8(&writer, grant->replicas);
     writer_slice(&writer, grant->controllers);
-    writer_slice(&writer, grant->secret);
-    writer_slice(&writer, grant->authority);
+    writer_slice(&writer, access->secret);
+    writer_slice(&writer, access->authority);
+    writer_slice(&writer, access->etcd_urls);
+    writer_slice(&writer, access->etcd_prefix);
     CHECK(!writer.failed);
     return writer_written(&writer);
 }
@@ -46,8 +51,10 @@ enum status join_grant_decode(struct slice bytes, struct join_grant *grant_out) 
     grant_out->durability = reader_u8(&reader);
     grant_out->replicas = reader_u8(&reader);
     grant_out->controllers = reader_slice(&reader);
-    grant_out->secret = reader_slice(&reader);
-    grant_out->authority = reader_slice(&reader);
+    grant_out->access.secret = reader_slice(&reader);
+    grant_out->access.authority = reader_slice(&reader);
+    grant_out->access.etcd_urls = reader_slice(&reader);
+    grant_out->access.etcd_prefix = reader_slice(&reader);
     bool is_valid = grant_out->durability <= DURABILITY_REPLICATED && grant_out->replicas >= 1 &&
                     grant_out->replicas <= REPLICAS_MAX &&
                     grant_out->controllers.size < HOST_CONTROLLERS_BYTES;

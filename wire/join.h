@@ -15,12 +15,19 @@ struct join_request {
     struct host_record host;
 };
 
+/* The part of a grant that the controller only passes on from its driver. */
+struct join_access {
+    struct slice secret;    /* The cluster's secret (server/driver/peer_auth.h). */
+    struct slice authority; /* The CA's certificate and key (io/certificate.h). */
+    /* The options --etcd and --etcd-prefix, which are empty unless the operator runs the etcd. */
+    struct slice etcd_urls, etcd_prefix;
+};
+
 struct join_grant {
     struct host_record host;
     uint8_t durability, replicas;
     struct slice controllers; /* The list of host_controllers. */
-    struct slice secret;      /* The cluster's secret (server/driver/peer_auth.h). */
-    struct slice authority;   /* The CA's certificate and key (io/certificate.h). */
+    struct join_access access;
 };
 
 struct slice join_request_encode(const struct join_request *request, struct arena *arena);

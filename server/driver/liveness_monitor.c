@@ -1,9 +1,10 @@
 /* liveness_monitor.c: finds and maps the liveness pages (io/liveness.h) of local storage daemons.
  *
  * A storage daemon that listens on a Unix socket is on this host, unless a host record says
- * otherwise. Its page is next to that socket. The monitor opens the page once for each incarnation in a configuration. By then the page
- * may belong to a later incarnation. That is harmless, because the later one's death implies the
- * earlier one's, and its published terms carry a different incarnation number.
+ * otherwise. Its page is next to that socket. The monitor opens the page once for each incarnation
+ * in a configuration. By then the page may belong to a later incarnation. That is harmless, because
+ * the later one's death implies the earlier one's, and its published terms carry a different
+ * incarnation number.
  *
  * The published term of a shard is the word of the page whose index is the shard's number.
  */

@@ -115,8 +115,7 @@ void daemon_path(const struct daemon *daemon, const char *name, char path_out[40
         die("the path %s is too long. Choose a shorter --data.", daemon->options.data);
 }
 
-/* Reads the cluster's secret, and first creates its file if that is missing. */
-static struct slice daemon_secret(const struct daemon *daemon) {
+struct slice daemon_secret(const struct daemon *daemon) {
     char path[4096];
     if (daemon->options.secret_file != NULL)
         snprintf(path, sizeof path, "%s", daemon->options.secret_file);

@@ -6,6 +6,7 @@
 #include "server/driver/liveness_monitor.h"
 #include "server/driver/peers.h"
 #include "server/process/setting.h"
+#include "wire/join.h"
 
 /* The text that a daemon writes to its pid file once it is ready to serve. */
 #define DAEMON_SERVES "serves"
@@ -66,6 +67,7 @@ struct daemon {
     /* The last configuration that was compared with CONTROLLERS_FILE, and its controllers. */
     uint64_t controllers_revision;
     char controllers[HOST_CONTROLLERS_BYTES];
+    struct join_access join_access; /* Empty unless the daemon is a controller with a CA. */
     int lock_fd;
     bool is_ready;
 };
@@ -84,6 +86,8 @@ void daemon_connect_controllers(struct daemon *daemon);
  * and the daemon then reports that it serves. If `is_ready` is NULL, it does so after the first
  * iteration. `context` is also passed to daemon->drain. */
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context);
+/* Reads the cluster's secret like secret_read, and first creates its file if that is missing. */
+struct slice daemon_secret(const struct daemon *daemon);
 /* Returns the address at which peers connect to this daemon. */
 struct slice daemon_address(const struct daemon *daemon);
 /* Returns the name of the daemon's host, which may be empty. */

@@ -43,13 +43,20 @@ static uint16_t first_or_lowest(uint64_t first, uint8_t role) {
     return first != 0 ? (uint16_t)first : role_first(role);
 }
 
+void deployment_name_node(struct deployment_node *node) {
+    const char *kind = node->role == ROLE_META      ? "meta"
+                       : node->role == ROLE_STORAGE ? "store"
+                                                    : "sql";
+    snprintf(node->name, sizeof node->name, "%s%u", kind,
+             (unsigned)(uint16_t)(node->node - role_first(node->role) + 1));
+}
+
 static void node_add(struct node_list *list, const struct deployment_node *base, uint64_t index) {
     struct deployment_node *node = &list->nodes[list->count++];
     *node = *base;
     node->node = (uint16_t)(base->node + index);
     node->index = (uint32_t)index;
-    snprintf(node->name, sizeof node->name, "%.8s%u", base->name,
-             (unsigned)(uint16_t)(node->node - role_first(node->role) + 1));
+    deployment_name_node(node);
     snprintf(node->host, sizeof node->host, "%s", list->host);
     if (list->hosts > 1)
         snprintf(node->host, sizeof node->host, "host%u", (unsigned)(index % list->hosts + 1));
@@ -60,10 +67,9 @@ uint32_t deployment_nodes(const struct deployment *deployment,
     const struct host_nodes numbers = deployment_host_record(deployment).nodes;
     struct node_list list = {
         .nodes = nodes_out, .hosts = (uint32_t)deployment->hosts, .host = deployment->host.name};
-    struct deployment_node meta = {.name = "meta", .node = numbers.controller, .role = ROLE_META};
-    struct deployment_node store = {
-        .name = "store", .node = numbers.storage_first, .role = ROLE_STORAGE};
-    struct deployment_node sql = {.name = "sql", .node = numbers.sql_first, .role = ROLE_SQL};
+    struct deployment_node meta = {.node = numbers.controller, .role = ROLE_META};
+    struct deployment_node store = {.node = numbers.storage_first, .role = ROLE_STORAGE};
+    struct deployment_node sql = {.node = numbers.sql_first, .role = ROLE_SQL};
     for (uint64_t i = 0; i < deployment->meta && !deployment->is_embedded; i++)
         node_add(&list, &meta, i);
     for (uint64_t i = 0; i < deployment->storage && !deployment->is_embedded; i++)

@@ -74,7 +74,9 @@ struct deployment_node {
     uint64_t port;  /* A SQL daemon's own port. */
 };
 
-/* Lists all nodes in the order in which they start, and returns their number. */
+/* Derives the name from the role and the number. Node 13, for example, is store3. */
+void deployment_name_node(struct deployment_node *node);
+/* Lists all nodes of this host in the order in which they start, and returns their number. */
 uint32_t deployment_nodes(const struct deployment *deployment,
                           struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]);
 /* Looks up a node by name. Returns false if there is none. */

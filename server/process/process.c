@@ -187,7 +187,9 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     if (node->role == ROLE_SQL) arguments_of_sql(deployment, node, arguments);
     if (node->role != ROLE_META) arguments_of_layout(deployment, node, arguments);
     arguments_of_network(deployment, node, arguments);
-    arguments_of_controllers(deployment, arguments);
+    /* A controller with --meta never forms a cluster. */
+    if (node->role != ROLE_META || deployment->host.is_joined)
+        arguments_of_controllers(deployment, arguments);
 }
 
 /* Runs in the forked child. It redirects the output, keeps only the inherited sockets open, and

@@ -183,7 +183,12 @@ int tool_down(int argument_count, char **arguments) {
         return 1;
     }
     foreground_end(&call.deployment);
-    printf("the cluster in %s is down\n", call.deployment.directory);
+    char controllers[HOST_CONTROLLERS_BYTES];
+    if (deployment_controllers(&call.deployment, controllers))
+        printf("the host %s is down. The cluster's other hosts were not stopped.\n",
+               call.deployment.host.name);
+    else
+        printf("the cluster in %s is down\n", call.deployment.directory);
     return 0;
 }
 

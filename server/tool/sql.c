@@ -70,7 +70,10 @@ static bool sql_find_socket(const struct deployment *deployment,
         /* Another user's socket must not get root's password. */
         return ownership_check_entry(path);
     }
-    log_error("no SQL daemon serves in %s. `tessera status` shows why.", deployment->directory);
+    if (deployment->sql == 0)
+        log_error("a witness runs no SQL daemon. Run this command on another host.");
+    else
+        log_error("no SQL daemon serves in %s. `tessera status` shows why.", deployment->directory);
     return false;
 }
 

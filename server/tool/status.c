@@ -57,7 +57,7 @@ static void PRINTF_LIKE(2, 3) node_note(struct node_state *node, const char *for
 /* The reasons why a storage node does not serve yet. */
 struct storage_wait {
     /* The nodes that are down and are in-sync replicas of a shard without a running primary. */
-    bool is_awaited[DEPLOYMENT_NODES_MAX];
+    bool is_awaited[REPORT_NODES_MAX];
     const struct node_state *leader; /* The serving primary of one of the node's shards, or NULL. */
 };
 
@@ -114,13 +114,16 @@ static void note_of_recovery(struct status_report *report, struct node_state *no
 
 /* Sets the note that explains why a running daemon does not serve yet. */
 static void note_of_waiting(struct status_report *report, struct node_state *node) {
-    const struct node_state *meta = &report->nodes[0];
+    const struct node_state *meta = report_controller(report);
     if (is_recovering(node))
         note_of_recovery(report, node);
-    else if (meta->node.role == ROLE_META && meta != node && !meta->is_running)
-        node_note(node, "is waiting for meta1, which is down. Run `tessera start`.");
-    else if (meta->node.role == ROLE_META && meta->mismatch != NULL)
-        node_note(node, "cannot join meta1");
+    else if (meta != NULL && meta != node && !meta->is_running && !meta->is_remote)
+        node_note(node, "is waiting for %s, which is down. Run `tessera start`.", meta->name);
+    else if (meta != NULL && meta->mismatch != NULL)
+        node_note(node, "cannot join %s", meta->name);
+    else if (report->newest == NULL && report->deployment.host.is_joined)
+        node_note(node, "cannot reach the cluster. Start its other hosts, and check that they can "
+                        "connect to each other's ports.");
     else if (node->node.role == ROLE_STORAGE)
         note_of_storage(report, node);
     else if (node->node.role == ROLE_SQL && !report->deployment.is_embedded)
@@ -142,7 +145,7 @@ static void report_note(struct status_report *report, struct node_state *node) {
         node_note(node, "%s", node->supervisor.last_exit);
     else if (node->mismatch != NULL)
         node_note(node, "%s.%s", node->mismatch,
-                  report->is_remote ? "" : " Run `tessera down`, then `tessera up`.");
+                  node->is_remote ? "" : " Run `tessera down`, then `tessera up`.");
     else if (is_up && !node->is_paused && !node->serves)
         note_of_waiting(report, node);
     else if (is_cut_off(node))
@@ -152,7 +155,7 @@ static void report_note(struct status_report *report, struct node_state *node) {
                         "space on that disk.");
     else if (is_up && (disk_note != NULL || etcd_note != NULL))
         node_note(node, "%s", disk_note != NULL ? disk_note : etcd_note);
-    else if (is_up && !report->is_remote && node->supervisor.pid == 0)
+    else if (is_up && !node->is_remote && node->supervisor.pid == 0)
         node_note(
             node,
             "has no supervisor, so it will not be restarted if it exits. Run `tessera start`.");
@@ -179,7 +182,7 @@ void tool_print_reasons(const struct deployment *deployment, struct tool_progres
         const struct node_state *node = &report->nodes[i];
         uint64_t read_bytes = node_store_number(node, "recovery_read_bytes");
         uint64_t row_count = node_row_count(node);
-        if (node->serves) continue;
+        if (node->serves || node->is_remote) continue;
         progress->advance_count +=
             read_bytes > progress->read_bytes_max[i] || row_count > progress->row_count_max[i];
         progress->read_bytes_max[i] = MAX(progress->read_bytes_max[i], read_bytes);

@@ -116,6 +116,24 @@ static const char *address_text(struct arena *arena, const struct node_state *no
     return node->host[0] == '\0' ? address : arena_printf(arena, "%s on %s", address, node->host);
 }
 
+static void hosts_print(struct status_report *report) {
+    const struct json *hosts = json_get(report->newest, "hosts");
+    struct text_table *table = arena_new(&report->arena, struct text_table);
+    table_add(table, (const char *[CELLS_MAX]){"HOST", "ADDRESS", "PORTS", "STATE", "DAEMONS"});
+    for (uint32_t i = 0; i < json_array_length(hosts) && i < HOSTS_MAX; i++) {
+        const struct host_record host = report_host(report, &hosts->items[i]);
+        const char *name = (const char *)host.name.data;
+        const char *ports = arena_printf(&report->arena, "%u-%u", host.port,
+                                         host.port + host_port_count(&host.nodes) - 1);
+        const char *daemons =
+            arena_printf(&report->arena, "%s%s", report_host_daemons(report, name),
+                         host.is_witness ? " (witness)" : "");
+        table_add(table, (const char *[CELLS_MAX]){name, (const char *)host.address.data, ports,
+                                                   report_host_state(report, name), daemons});
+    }
+    if (table->row_count > 1) table_print(table);
+}
+
 static void states_print(struct status_report *report) {
     struct arena *arena = &report->arena;
     struct text_table *table = arena_new(arena, struct text_table);
@@ -207,6 +225,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *notes = report_notes_text(report);
     printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
            verdict->next);
+    hosts_print(report);
     states_print(report);
     usage_print(report);
     etcd_print(report);
@@ -219,7 +238,8 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
         const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
         for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);
     }
-    if (!report->deployment.is_embedded) printf("\n" TOOL_CONTROLLER_NOTE);
+    const char *warning = report_hosts_warning(report);
+    if (warning[0] != '\0') printf("\n%s", warning);
     if (!report->is_remote) tool_print_safe_mode(&report->deployment);
 }
 
@@ -259,6 +279,22 @@ static void node_describe(const struct status_report *report, const struct node_
     json_add(nodes, NULL, &json.value);
 }
 
+static void hosts_describe(struct status_report *report, struct json_builder *document) {
+    const struct json *hosts = json_get(report->newest, "hosts");
+    struct json_builder list = json_build_array(&report->arena);
+    for (uint32_t i = 0; i < json_array_length(hosts); i++) {
+        const struct host_record host = report_host(report, &hosts->items[i]);
+        struct json_builder json = json_build_object(&report->arena);
+        json_add_slice(&json, "name", host.name);
+        json_add_slice(&json, "address", host.address);
+        json_add_number(&json, "port", host.port);
+        json_add_bool(&json, "witness", host.is_witness);
+        json_add_text(&json, "state", report_host_state(report, (const char *)host.name.data));
+        json_add(&list, NULL, &json.value);
+    }
+    json_add(document, "hosts", &list.value);
+}
+
 void report_print_json(struct status_report *report, const struct verdict *verdict) {
     char host[SOCKET_HOST_BYTES_MAX];
     const struct deployment *deployment = &report->deployment;
@@ -272,9 +308,11 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     if (!report->is_remote) {
         deployment_client_host(deployment, host);
         json_add_text(&json, "data", deployment->directory);
-        json_add_text(&json, "clients",
-                      arena_printf(&report->arena, "%s:%lu", host, (unsigned long)port));
+        if (deployment->sql > 0)
+            json_add_text(&json, "clients",
+                          arena_printf(&report->arena, "%s:%lu", host, (unsigned long)port));
     }
+    hosts_describe(report, &json);
     json_add(&json, "nodes", &nodes.value);
     struct slice text = json_build_text(&json);
     printf("%.*s\n", (int)text.size, (const char *)text.data);

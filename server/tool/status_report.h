@@ -12,7 +12,8 @@ struct node_state {
     const char *name, *host; /* The host is empty if it is unknown. */
     /* The address for clients of a SQL daemon, and the one for peers of any other daemon. */
     const char *address;
-    int pid; /* 0 if it is unknown. */
+    int pid;        /* 0 if it is unknown. */
+    bool is_remote; /* The daemon does not belong to the data directory of this command. */
     bool is_running, is_paused;
     bool serves; /* The daemon has reported that it is ready (DAEMON-1). */
     /* The daemon listens on a Unix socket of another host, so only the controller knows of it. */
@@ -32,7 +33,7 @@ struct status_report {
     const char *certificates; /* The folder with this host's certificates, or NULL. */
     bool is_remote;           /* The controller has named the nodes, and `deployment` is zeroed. */
     struct deployment deployment;
-    struct node_state nodes[REPORT_NODES_MAX]; /* The controller comes first, if there is one. */
+    struct node_state nodes[REPORT_NODES_MAX]; /* The nodes of this host come first. */
     uint32_t count;
     /* The reply with the newest configuration, and its shards. Both may be NULL. */
     const struct json *newest, *shards;
@@ -42,7 +43,7 @@ struct status_report {
 
 /* ---- status_survey.c ---- */
 
-/* Collects the facts about a cluster on this machine. */
+/* Collects the facts about the daemons of a directory, and about those of the other hosts. */
 struct status_report *report_survey_directory(const struct deployment *deployment);
 /* Collects the facts about the cluster whose controller listens at `address`. Returns NULL after
  * printing a message if the controller does not answer. */
@@ -57,6 +58,9 @@ const char *report_text(struct status_report *report, const struct json *value);
 uint16_t storing_node(const struct status_report *report, const struct deployment_node *node);
 /* Returns the daemon whose storing_node is `number`, or NULL. */
 const struct node_state *report_find(const struct status_report *report, uint64_t number);
+/* Returns the leading controller. If none answers as such, it returns one that is running, or else
+ * any. Returns NULL if the report has no controller. */
+const struct node_state *report_controller(const struct status_report *report);
 /* These return a number in the node's reply or in its member "store", or 0. */
 uint64_t node_number(const struct node_state *node, const char *key);
 uint64_t node_store_number(const struct node_state *node, const char *key);
@@ -64,6 +68,17 @@ uint64_t node_row_count(const struct node_state *node);
 /* Returns the node's own description of its replica of a configured shard. The node may be NULL,
  * and so may the result. */
 const struct json *node_replica(const struct node_state *node, const struct json *shard);
+
+/* ---- status_hosts.c ---- */
+
+/* Reads an element of "hosts" in a daemon's reply. Its texts end with a NUL. */
+struct host_record report_host(struct status_report *report, const struct json *host);
+/* Returns "up", "partly up", "down" or "unreachable". */
+const char *report_host_state(const struct status_report *report, const char *name);
+/* Returns the names of the host's daemons, such as "meta2 store3 sql2". */
+const char *report_host_daemons(struct status_report *report, const char *name);
+/* Returns whole lines about a controller or host whose loss would stop the cluster, or "". */
+const char *report_hosts_warning(struct status_report *report);
 
 /* ---- status_verdict.c ---- */
 

@@ -1,9 +1,9 @@
 /* tool/status_survey.c: collects the facts for `tessera status`.
  *
- * For a cluster on this machine, cluster.conf names the daemons, the lock on a pid file shows
- * whether one is running, and /proc shows whether it is paused. For any other cluster, the
- * controller names the daemons and tells which are alive. Everything else comes from the daemons'
- * status replies. The shards and their in-sync replicas are taken from the newest configuration in
+ * For this host, cluster.conf names the daemons, the lock on a pid file shows whether one is
+ * running, and /proc shows whether it is paused. The configuration names the daemons of all other
+ * hosts, and tells which are alive. Everything else comes from the daemons' status replies.
+ * The shards and their in-sync replicas are taken from the newest configuration in
  * any reply.
  *
  * All daemons are asked at once, each by its own thread. So silent daemons cost one timeout
@@ -39,6 +39,22 @@ const struct node_state *report_find(const struct status_report *report, uint64_
     for (uint32_t i = 0; i < report->count; i++)
         if (storing_node(report, &report->nodes[i].node) == number) return &report->nodes[i];
     return NULL;
+}
+
+static uint32_t controller_rank(const struct node_state *node) {
+    const struct json *meta = json_get(node->reply, "meta");
+    if (meta == NULL) return node->is_running ? 1 : 0;
+    return json_is_text(json_get(meta, "state"), "standby") ? 2 : 3;
+}
+
+const struct node_state *report_controller(const struct status_report *report) {
+    const struct node_state *best = NULL;
+    for (const struct node_state *node = report->nodes; node < report->nodes + report->count;
+         node++)
+        if (node->node.role == ROLE_META &&
+            (best == NULL || controller_rank(node) > controller_rank(best)))
+            best = node;
+    return best;
 }
 
 uint64_t node_number(const struct node_state *node, const char *key) {
@@ -100,12 +116,13 @@ static void report_adopt_configuration(struct status_report *report, const struc
     report->shards = json_get(reply, "shards");
 }
 
-/* Asks each daemon that may be running, at the address for peers that node->address holds now. */
-static void report_ask_all(struct status_report *report, struct slice secret) {
+/* Asks each daemon from index `first` on that may be running, at the address for peers that
+ * node->address holds now. */
+static void report_ask_all(struct status_report *report, uint32_t first, struct slice secret) {
     struct inquiry *inquiries = arena_array(&report->arena, struct inquiry, report->count);
-    for (uint32_t i = 0; i < report->count; i++) {
+    for (uint32_t i = first; i < report->count; i++) {
         struct node_state *node = &report->nodes[i];
-        if ((!report->is_remote && !node->is_running) || node->is_paused) continue;
+        if ((!node->is_remote && !node->is_running) || node->is_paused) continue;
         inquiries[i] = (struct inquiry){
             node, {node->address, node->node.node, secret, report->certificates}, 0, 0};
         if (pthread_create(&inquiries[i].thread, NULL, inquiry_run, &inquiries[i]) != 0)
@@ -144,7 +161,7 @@ void report_free(struct status_report *report) {
     free(report);
 }
 
-/* ---- a cluster on this machine ---- */
+/* ---- the daemons of a directory ---- */
 
 static void local_node_add(struct status_report *report, const struct deployment_node *listed) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
@@ -169,25 +186,6 @@ static void local_node_finish(struct status_report *report, struct node_state *n
     node->address = arena_text(&report->arena, slice_of_text(address));
 }
 
-struct status_report *report_survey_directory(const struct deployment *deployment) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
-    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
-    struct status_report *report = report_open();
-    bool is_any_running = false;
-    report->deployment = *deployment;
-    for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
-        local_node_add(report, &nodes[i]);
-        is_any_running |= report->nodes[i].is_running;
-    }
-    deployment_path(deployment, NULL, "secret", path);
-    struct slice secret = is_any_running && file_exists(path) ? secret_read(path) : SLICE_EMPTY;
-    report->certificates = secret_certificates(path, arena_alloc(&report->arena, PATH_MAX));
-    report_ask_all(report, secret);
-    if (secret.size > 0) secret_free(secret);
-    for (uint32_t i = 0; i < report->count; i++) local_node_finish(report, &report->nodes[i]);
-    return report;
-}
-
 /* ---- a cluster that the controller describes ---- */
 
 static void remote_node_add(struct status_report *report, const struct json *listed,
@@ -196,6 +194,7 @@ static void remote_node_add(struct status_report *report, const struct json *lis
     const struct json *members = json_get(json_get(report->newest, "meta"), "nodes");
     uint64_t number = json_as_number(json_get(listed, "node"));
     const struct json *member = list_find(members, "node", number);
+    node->is_remote = true;
     node->node.node = (uint16_t)number;
     node->node.role = (uint8_t)json_as_number(json_get(listed, "role"));
     node->name = report_text(report, json_get(listed, "name"));
@@ -257,8 +256,79 @@ struct status_report *report_survey_remote(const char *address, const char *secr
     const struct json *nodes = json_get(report->newest, "nodes");
     for (uint32_t i = 0; i < json_array_length(nodes) && i < REPORT_NODES_MAX; i++)
         remote_node_add(report, &nodes->items[i], address);
-    report_ask_all(report, secret);
+    report_ask_all(report, 0, secret);
     secret_free(secret);
     for (uint32_t i = 0; i < report->count; i++) remote_node_finish(report, &report->nodes[i]);
+    return report;
+}
+
+/* ---- the other hosts of a directory's cluster ---- */
+
+static void host_node_add(struct status_report *report, const struct host_record *host,
+                          uint8_t role, uint16_t number) {
+    if (report->count == REPORT_NODES_MAX) return;
+    char *endpoint = arena_alloc(&report->arena, HOST_ENDPOINT_BYTES);
+    struct node_state *node = report_add(report);
+    host_node_endpoint(host, number, endpoint);
+    node->node = (struct deployment_node){.node = number, .role = role};
+    deployment_name_node(&node->node);
+    node->name = node->node.name;
+    node->host = (const char *)host->name.data;
+    node->address = endpoint;
+    node->is_remote = true;
+}
+
+/* The host records also name the daemons that have never registered. */
+static void other_hosts_add(struct status_report *report) {
+    const struct json *hosts = json_get(report->newest, "hosts");
+    for (uint32_t i = 0; i < json_array_length(hosts) && json_array_length(hosts) > 1; i++) {
+        const struct host_record host = report_host(report, &hosts->items[i]);
+        if (slice_equal(host.name, slice_of_text(report->deployment.host.name))) continue;
+        if (host.nodes.controller != 0)
+            host_node_add(report, &host, ROLE_META, host.nodes.controller);
+        for (uint16_t k = 0; k < host.nodes.storage_count; k++)
+            host_node_add(report, &host, ROLE_STORAGE, host.nodes.storage_first + k);
+        for (uint16_t k = 0; k < host.nodes.sql_count; k++)
+            host_node_add(report, &host, ROLE_SQL, host.nodes.sql_first + k);
+    }
+}
+
+/* Gets a configuration from a controller of another host, if no daemon of this one has any. */
+static void other_controllers_ask(struct status_report *report, const char *list,
+                                  struct slice secret) {
+    uint16_t own = deployment_host_record(&report->deployment).nodes.controller;
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++) {
+        struct slice address = host_controllers_entry(slice_of_text(list), node);
+        if (report->newest != NULL || address.size == 0 || node == own) continue;
+        const struct status_target target = {arena_text(&report->arena, address), node, secret,
+                                             report->certificates};
+        const struct json *reply = NULL;
+        if (request_status(&target, &report->arena, &reply) == STATUS_OK)
+            report_adopt_configuration(report, reply);
+    }
+}
+
+struct status_report *report_survey_directory(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], controllers[HOST_CONTROLLERS_BYTES];
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    struct status_report *report = report_open();
+    uint32_t local_count = deployment_nodes(deployment, nodes);
+    bool needs_secret = deployment_controllers(deployment, controllers);
+    report->deployment = *deployment;
+    for (uint32_t i = 0; i < local_count; i++) {
+        local_node_add(report, &nodes[i]);
+        needs_secret |= report->nodes[i].is_running;
+    }
+    deployment_path(deployment, NULL, "secret", path);
+    struct slice secret = needs_secret && file_exists(path) ? secret_read(path) : SLICE_EMPTY;
+    report->certificates = secret_certificates(path, arena_alloc(&report->arena, PATH_MAX));
+    report_ask_all(report, 0, secret);
+    other_controllers_ask(report, controllers, secret);
+    other_hosts_add(report);
+    report_ask_all(report, local_count, secret);
+    if (secret.size > 0) secret_free(secret);
+    for (uint32_t i = 0; i < local_count; i++) local_node_finish(report, &report->nodes[i]);
+    for (uint32_t i = local_count; i < report->count; i++)
+        remote_node_finish(report, &report->nodes[i]);
     return report;
 }

@@ -71,7 +71,7 @@ static bool node_is_serving(const struct node_state *node) {
 static bool node_has_full_disk(const struct status_report *report, const struct node_state *node) {
     const struct json *free_bytes = json_get(node->reply, "disk_free_bytes");
     if (free_bytes != NULL) return json_as_number(free_bytes) < DISK_FREE_BYTES_MIN;
-    return !report->is_remote && file_disk_is_full(report->deployment.directory);
+    return !node->is_remote && file_disk_is_full(report->deployment.directory);
 }
 
 static enum problem problem_of(const struct status_report *report, const struct node_state *node) {
@@ -89,7 +89,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (node_store_number(node, "memory_used") >
         node_store_number(node, "memory_bytes") / 100 * MEMORY_FULL_PERCENT)
         return PROBLEM_MEMORY_FULL;
-    if (!report->is_remote && node->supervisor.pid == 0) return PROBLEM_UNSUPERVISED;
+    if (!node->is_remote && node->supervisor.pid == 0) return PROBLEM_UNSUPERVISED;
     return node->note[0] != '\0' ? PROBLEM_NOTED : PROBLEM_NONE;
 }
 
@@ -131,6 +131,9 @@ static const char *next_of(struct status_report *report, const struct cause *cau
         return arena_printf(arena, "%s %s", problems[cause->problem].instruction,
                             cause_names(arena, cause));
     bool is_for_all = cause->count > 1 && cause->problem != PROBLEM_PAUSED;
+    if (cause->nodes[0]->is_remote)
+        return arena_printf(arena, "on the host %s, run tessera %s", cause->nodes[0]->host,
+                            cause->problem == PROBLEM_DOWN ? "up --background" : "status");
     return arena_printf(arena, "tessera %s%s%s%s", command, is_for_all ? "" : " ",
                         is_for_all ? "" : cause->nodes[0]->name, data_option);
 }
@@ -144,7 +147,10 @@ static bool replica_is(const struct node_state *node, const struct json *shard, 
 }
 
 static bool report_has_controller(const struct status_report *report) {
-    return report->deployment.is_embedded || node_is_serving(&report->nodes[0]);
+    const struct node_state *controller = report_controller(report);
+    if (controller == NULL) return report->deployment.is_embedded;
+    return node_is_serving(controller) &&
+           !json_is_text(json_get(json_get(controller->reply, "meta"), "state"), "standby");
 }
 
 /* Returns the number of working in-sync replicas, or 0 if the shard is unavailable

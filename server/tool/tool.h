@@ -8,6 +8,8 @@
 #include "server/process/setting.h"
 
 int tool_up(int argument_count, char **arguments);
+int tool_invite(int argument_count, char **arguments);
+int tool_join(int argument_count, char **arguments);
 int tool_plan(int argument_count, char **arguments);
 int tool_down(int argument_count, char **arguments);
 int tool_status(int argument_count, char **arguments);

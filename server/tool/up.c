@@ -11,9 +11,13 @@
  *       Conflicting options are refused.
  *   (TOOL-UP-4) The command holds DIR/up.lock until the nodes serve, so only one `up` runs at a
  *       time.
+ *   (TOOL-UP-5) A host's address, name and ports change only while its daemons are down, and only
+ *       until a second host has joined, because the other hosts connect to them.
  *
  * Without --background, the command continues in foreground.c once the cluster serves.
  */
+#include "server/tool/up.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,10 +27,10 @@
 #include "server/process/daemon.h"
 #include "server/process/secret.h"
 #include "server/tool/foreground.h"
+#include "server/tool/host.h"
 #include "server/tool/root_password.h"
 #include "server/tool/start.h"
 #include "server/tool/tool.h"
-#include "server/tool/up_clients.h"
 
 static const char usage[] =
     "tessera up [options]\n"
@@ -34,15 +38,13 @@ static const char usage[] =
     "Creates a cluster on this machine, or restarts the one that DIR holds. By default it has one\n"
     "controller, two storage daemons and one SQL daemon. A larger machine gets more daemons, as\n"
     "`tessera plan` shows. A daemon that exits is restarted. Without --background, Ctrl-C stops\n"
-    "the cluster.";
-
-#define UP_LOCK "up.lock"
+    "the cluster. With --address, other machines can join it (`tessera invite`). In a cluster of\n"
+    "several hosts, the command starts only the daemons of this one.";
 
 enum { OWN_SETTING_COUNT = 6, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
-enum { PORT_DEFAULT = 3306 };
 enum {
     UP_SETTING_COUNT = OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT +
-                       DEPLOYMENT_SETTING_COUNT + ETCD_SETTING_COUNT
+                       DEPLOYMENT_SETTING_COUNT + HOST_OPTION_COUNT + ETCD_SETTING_COUNT
 };
 
 struct up {
@@ -52,6 +54,8 @@ struct up {
     uint64_t port;
     struct up_clients clients;
     struct client_options clients_before; /* Those of an existing cluster, before this command. */
+    /* The host's options as they were given, and as an existing cluster had them. */
+    struct deployment_host given_host, host_before;
     bool is_in_background, is_new, is_directory_new, generates_root_password;
     bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
         gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
@@ -63,18 +67,23 @@ struct up {
     int lock_fd;
 };
 
+struct setting up_port_setting(uint64_t *value, bool *was_given) {
+    return (struct setting){
+        .name = "port",
+        .kind = SETTING_NUMBER,
+        .value = value,
+        .greatest = 65535,
+        .what = "N",
+        .help = "The TCP port for clients. Several SQL daemons share it, and each also gets one "
+                "of the following ports. 0 picks free ports. Default: 3306.",
+        .was_given = was_given,
+        .daemon_group = "sqld"};
+}
+
 static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_COUNT]) {
     const struct setting rows[OWN_SETTING_COUNT] = {
         tool_data_setting(&up->given_directory),
-        {.name = "port",
-         .kind = SETTING_NUMBER,
-         .value = &up->port,
-         .greatest = 65535,
-         .what = "N",
-         .help = "The TCP port for clients. Several SQL daemons share it, and each also gets one "
-                 "of the following ports. 0 picks free ports. Default: 3306.",
-         .was_given = &up->gave_port,
-         .daemon_group = "sqld"},
+        up_port_setting(&up->port, &up->gave_port),
         {.name = "background",
          .kind = SETTING_FLAG,
          .value = &up->is_in_background,
@@ -127,7 +136,7 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .least = 1,
          .greatest = META_NODES_MAX,
          .what = "N",
-         .help = "The number of controllers. Only 1 is supported."},
+         .help = "The number of controllers on this host. Only 1 is supported."},
         {.name = "sql",
          .kind = SETTING_NUMBER,
          .value = &deployment->sql,
@@ -208,17 +217,20 @@ static bool up_choose_layout(struct up *up) {
     struct deployment *deployment = &up->deployment;
     struct topology topology;
     struct layout layout;
-    const struct layout_options options = {deployment->storage, deployment->replicas,
+    /* The other replicas of a joined host's rows are on other hosts. */
+    uint64_t replicas = deployment->host.is_joined ? 1 : deployment->replicas;
+    const struct layout_options options = {deployment->storage, replicas,
                                            deployment->sql,     deployment->memory_bytes,
                                            up_binding(up),      deployment->shards};
     topology_read(&topology);
     if (!tool_make_layout(&topology, &options, &layout)) return false;
+    deployment->is_bound = layout.placement == LAYOUT_BOUND;
+    if (deployment->host.is_joined) return true;
     deployment->storage = layout.storage;
     deployment->replicas = layout.replicas;
     deployment->shards = layout.shards;
     deployment->sql = layout.sql;
     deployment->memory_bytes = layout.memory_bytes;
-    deployment->is_bound = layout.placement == LAYOUT_BOUND;
     return true;
 }
 
@@ -229,7 +241,9 @@ static const char embedded_conflict[] =
 static int up_check(struct up *up) {
     struct deployment *deployment = &up->deployment;
     if (deployment->meta > 1)
-        return refuse("--meta must be 1, because a replicated controller is not supported yet");
+        return refuse(
+            "--meta must be 1, because each host runs at most one controller. `tessera invite` "
+            "adds hosts.");
     if (deployment->is_embedded && (up->gave_storage || up->gave_replicas || up->gave_shards ||
                                     up->gave_sql || up->gave_hosts || up->gave_bind))
         return refuse(embedded_conflict);
@@ -276,6 +290,54 @@ static int up_compare(const struct up *up, const struct deployment *kept) {
         return 1;
     }
     return 0;
+}
+
+/* ---- the host's address ---- */
+
+static bool up_has_running_daemon(const struct up *up) {
+    for (uint32_t i = 0; i < up->node_count && !up->is_new; i++)
+        if (deployment_node_pid(&up->deployment, &up->nodes[i]) != 0) return true;
+    return false;
+}
+
+/* Applies --address, --name and --cluster-port. Returns 1 after printing a message if they cannot
+ * be applied (TOOL-UP-5), and otherwise 0. */
+static int up_choose_host(struct up *up) {
+    char controllers[HOST_CONTROLLERS_BYTES];
+    struct deployment *deployment = &up->deployment;
+    const struct deployment_host host = host_options_apply(&up->given_host, &deployment->host);
+    bool is_first_address = deployment->host.address[0] == '\0';
+    up->host_before = deployment->host;
+    if (up->clients.is_complete ||
+        (is_first_address && deployment->clients.bind_address[0] == '\0'))
+        (void)host_open_to_clients(&host, &up->clients);
+    if (!host_options_differ(&host, &deployment->host)) return 0;
+    if (host.address[0] == '\0') return refuse("--name and --cluster-port need --address");
+    if (deployment->is_embedded || deployment->hosts > 1)
+        return refuse("a cluster with --embedded or --hosts cannot have further hosts. Omit "
+                      "--address, or load a dump into a cluster without that option.");
+    if (!up->is_new && deployment_controllers(deployment, controllers))
+        return refuse("--address, --name and --cluster-port cannot change, because other hosts "
+                      "depend on them. Omit these options. To move this host, remove it with "
+                      "`tessera leave`, and join again with an empty data directory.");
+    if (up_has_running_daemon(up))
+        return refuse("the cluster is running, and its address can change only while it is down. "
+                      "Run `tessera down`, and then this command again. The data is kept.");
+    const struct host_nodes nodes = deployment_host_record(deployment).nodes;
+    deployment->host = host;
+    return host_check_ports(&host, host_port_count(&nodes)) ? 0 : 1;
+}
+
+/* Creates the certificates of a host with a new address, or with none left. */
+static bool up_provide_certificates(const struct up *up) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], controllers[HOST_CONTROLLERS_BYTES];
+    const struct deployment *deployment = &up->deployment;
+    if (deployment->host.address[0] == '\0') return true;
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER "/" CERTIFICATE_HOST_FILE, path);
+    if (file_exists(path) && !host_options_differ(&deployment->host, &up->host_before)) return true;
+    /* The other hosts would refuse a new CA or key. */
+    return deployment_controllers(deployment, controllers) ? host_sign(deployment)
+                                                           : host_found(deployment);
 }
 
 /* ---- ports (TOOL-UP-1) ---- */
@@ -348,8 +410,8 @@ static void up_release_ports(struct up *up) {
 
 /* ---- files in the directory ---- */
 
-static const char *const up_files[] = {"cluster.conf", "secret", "tls", ROOT_PASSWORD_FILE,
-                                       UP_LOCK};
+static const char *const up_files[] = {"cluster.conf",     "secret",           "tls",
+                                       CERTIFICATE_FOLDER, ROOT_PASSWORD_FILE, UP_LOCK};
 
 /* Builds the path of the i-th entry that a first `up` creates. The entries are up_files, followed
  * by the nodes' directories. */
@@ -374,18 +436,28 @@ static bool up_finds_nothing(const struct up *up) {
     return true;
 }
 
-/* Takes the lock that excludes a second `tessera up` (TOOL-UP-4). */
-static bool up_lock(struct up *up) {
+bool up_lock_directory(const struct deployment *deployment, int *fd_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     int pid = 0;
-    deployment_path(&up->deployment, NULL, UP_LOCK, path);
-    enum status status = file_lock(path, &up->lock_fd, &pid);
+    deployment_path(deployment, NULL, UP_LOCK, path);
+    enum status status = file_lock(path, fd_out, &pid);
     if (status == STATUS_BUSY)
         log_error("another `tessera up` (pid %d) is running in %s. Wait until it has finished.",
-                  pid, up->deployment.directory);
+                  pid, deployment->directory);
     else if (status != STATUS_OK)
-        log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));
+        log_error("cannot write to %s: %s", deployment->directory, file_status_text(status));
     return status == STATUS_OK;
+}
+
+static bool up_lock(struct up *up) { return up_lock_directory(&up->deployment, &up->lock_fd); }
+
+void up_remove_tree(const char *path) {
+    pid_t pid = fork();
+    if (pid == 0) {
+        execlp("rm", "rm", "-rf", path, (char *)NULL);
+        _exit(127);
+    }
+    waitpid(pid, NULL, 0);
 }
 
 /* ---- starting ---- */
@@ -422,18 +494,14 @@ static void up_undo(struct up *up) {
     if (!up->is_new) {
         /* A new socket or HTTP port may be the cause, and must not fail the next start too. */
         up->deployment.clients = up->clients_before;
+        up->deployment.host = up->host_before;
         (void)!deployment_write(&up->deployment);
         return;
     }
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
         char path[DEPLOYMENT_PATH_BYTES_MAX];
         up_path(up, i, path);
-        pid_t pid = fork();
-        if (pid == 0) {
-            execlp("rm", "rm", "-rf", path, (char *)NULL);
-            _exit(127);
-        }
-        waitpid(pid, NULL, 0);
+        up_remove_tree(path);
     }
     if (up->is_directory_new) (void)rmdir(up->deployment.directory);
 }
@@ -477,11 +545,13 @@ static int up_run(struct up *up) {
         log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));
         return up_fail(up, "nothing was started");
     }
-    if (!up_start_all(up)) return up_fail(up, "nothing was started");
+    if (!up_provide_certificates(up) || !up_start_all(up))
+        return up_fail(up, "nothing was started");
     switch (starts_await(&up->deployment, up->starts, up->node_count, &failed)) {
     case START_SERVES:
         if (!up->is_in_background && !foreground_claim(&up->deployment))
             return up_fail(up, "the start was undone");
+        (void)host_announce(&up->deployment); /* `tessera invite` tries again. */
         up_clients_print(&up->deployment, up->given_directory);
         file_unlock(up->lock_fd);
         return up->is_in_background ? 0 : foreground_run(&up->deployment);
@@ -504,9 +574,13 @@ static bool up_all_run(struct up *up) {
 /* Returns false if the secret's file is missing while a daemon still runs. With a new secret, the
  * restarted daemons could not join the running ones. */
 static bool up_check_secret(const struct up *up) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], controllers[HOST_CONTROLLERS_BYTES];
     deployment_path(&up->deployment, NULL, "secret", path);
     if (file_exists(path)) return true;
+    if (deployment_controllers(&up->deployment, controllers)) {
+        log_error("%s is missing. Copy it from another host of the cluster.", path);
+        return false;
+    }
     for (uint32_t i = 0; i < up->node_count; i++) {
         if (deployment_node_pid(&up->deployment, &up->nodes[i]) == 0) continue;
         log_error("%s is missing, and %s still runs with that secret. Restore the file, or "
@@ -532,7 +606,7 @@ static int up_again(struct up *up, struct deployment *kept) {
     up->node_count = deployment_nodes(&up->deployment, up->nodes);
     if (up_check_memory(up) != 0 || !deployment_check_for_start(&up->deployment) || !up_lock(up))
         return 1;
-    if (!up_check_secret(up)) return 1;
+    if (!up_check_secret(up) || up_choose_host(up) != 0) return 1;
     bool all_run = up_all_run(up);
     up->clients_before = up->deployment.clients;
     if (!up_clients_apply(&up->clients, &up->deployment)) return 1;
@@ -543,6 +617,8 @@ static int up_again(struct up *up, struct deployment *kept) {
         if (up->gave_port && up->port != 0 && up->port != kept->port && up->port != kept->ports[0])
             printf("note: --port is ignored. To change the port, run `tessera down` first.\n");
         up->is_in_background = true;
+    } else if (kept->host.is_joined) {
+        printf("starting the host %s in %s\n", kept->host.name, kept->directory);
     } else {
         printf("restarting the cluster in %s\n", kept->directory);
     }
@@ -559,6 +635,7 @@ static int up_first(struct up *up) {
     if (outcome == 0) outcome = up_check_memory(up);
     if (outcome != 0) return outcome;
     up->is_new = true;
+    if (up_choose_host(up) != 0) return 1;
     up->deployment.clients = up->clients.options;
     up->node_count = deployment_nodes(&up->deployment, up->nodes);
     for (uint32_t i = 0; i < up->node_count; i++) up->needs[i] = START_NODE;
@@ -592,14 +669,32 @@ static int up_in_directory(struct up *up) {
         "the directory's cluster.conf is damaged. Correct it, or restore it from a backup.");
 }
 
+int up_existing(const struct up_call *call) {
+    struct up *up = calloc(1, sizeof *up);
+    if (up == NULL) die_no_memory("the command");
+    up->given_directory = call->given_directory;
+    up->directory = tool_data_directory(call->given_directory);
+    up->port = call->port;
+    up->gave_port = call->gave_port;
+    up->clients = call->clients;
+    up->deployment.etcd = call->etcd;
+    up->deployment.start_timeout_s = call->timeout_s;
+    up->is_in_background = true;
+    int result = up_in_directory(up);
+    free(up);
+    return result;
+}
+
 int tool_up(int argument_count, char **arguments) {
     struct setting settings[UP_SETTING_COUNT];
     struct up *up = calloc(1, sizeof *up);
     if (up == NULL) die_no_memory("the command");
     up->deployment = (struct deployment){.meta = 1, .hosts = 1};
-    up->port = PORT_DEFAULT;
+    up->port = UP_PORT_DEFAULT;
     up_own_settings(up, settings);
     struct setting *next = settings + OWN_SETTING_COUNT;
+    host_options(&up->given_host, next);
+    next += HOST_OPTION_COUNT;
     up_clients_settings(&up->clients, next);
     up_count_settings(up, next + CLIENT_SETTING_COUNT);
     up_deployment_settings(up, next + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT);
@@ -613,7 +708,8 @@ int tool_up(int argument_count, char **arguments) {
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     int result = outcome == SETTING_SHOWN ? 0 : 1;
     up->clients.is_complete = program.file_text != NULL;
-    if (outcome == SETTING_RUN && up_clients_check(&up->clients)) {
+    if (outcome == SETTING_RUN && up_clients_check(&up->clients) &&
+        host_options_check(&up->given_host)) {
         up->directory = tool_data_directory(up->given_directory);
         result = up_in_directory(up);
     }

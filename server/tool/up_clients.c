@@ -91,12 +91,28 @@ static void listeners_print(const struct deployment *deployment) {
     }
 }
 
+static void host_print(const struct deployment *deployment, const char *data_option) {
+    const struct host_record host = deployment_host_record(deployment);
+    if (host.address.size == 0) return;
+    printf("other hosts reach this one at %s, on the TCP ports %u to %u\n",
+           deployment->host.address, host.port, host.port + host_port_count(&host.nodes) - 1);
+    if (deployment->host.is_joined)
+        printf("see all hosts with: tessera status%s\n", data_option);
+    else
+        printf("add a host with: tessera invite%s\n", data_option);
+    fflush(stdout);
+}
+
 void up_clients_print(const struct deployment *deployment, const char *given_directory) {
     char data_option[TOOL_DATA_OPTION_BYTES_MAX], path[DEPLOYMENT_PATH_BYTES_MAX];
     char host[SOCKET_HOST_BYTES_MAX];
+    tool_data_option(given_directory, data_option);
+    host_print(deployment, data_option);
+    if (deployment->sql == 0) return;
     bool is_open = root_is_open(deployment);
     listeners_print(deployment);
-    if (!deployment->is_embedded) printf(TOOL_CONTROLLER_NOTE);
+    if (!deployment->is_embedded && deployment->host.address[0] == '\0')
+        printf(TOOL_CONTROLLER_NOTE);
     tool_print_safe_mode(deployment);
     deployment_path(deployment, NULL, ROOT_PASSWORD_FILE, path);
     if (is_open)
@@ -104,7 +120,6 @@ void up_clients_print(const struct deployment *deployment, const char *given_dir
                "      Set one with: ALTER USER root@localhost IDENTIFIED BY '...'\n");
     else if (file_exists(path))
         printf("note: root's generated password is in %s\n", path);
-    tool_data_option(given_directory, data_option);
     deployment_client_host(deployment, host);
     printf("connect with: tessera sql%s%s\n", data_option,
            is_open || file_exists(path) ? "" : " --password");

@@ -1,0 +1,48 @@
+/* server/tool/host.h: what `tessera up --address`, `invite` and `join` share. */
+#ifndef SERVER_TOOL_HOST_H
+#define SERVER_TOOL_HOST_H
+
+#include "server/tool/up_clients.h"
+#include "wire/join.h"
+
+/* ---- the options --address, --name and --cluster-port ---- */
+
+enum { HOST_OPTION_COUNT = 3 };
+/* Writes the definitions of the options. `given` must be zeroed, and keeps 0 for an absent one. */
+void host_options(struct deployment_host *given, struct setting rows_out[HOST_OPTION_COUNT]);
+/* Checks the options. Returns false after printing a message. */
+bool host_options_check(const struct deployment_host *given);
+/* Returns `kept` with the given options, and with the defaults of those that neither has. */
+struct deployment_host host_options_apply(const struct deployment_host *given,
+                                          const struct deployment_host *kept);
+bool host_options_differ(const struct deployment_host *a, const struct deployment_host *b);
+/* Makes the SQL daemons of a host with a network address accept clients on all interfaces, unless
+ * --bind-address was given. Returns whether it has done so. */
+bool host_open_to_clients(const struct deployment_host *host, struct up_clients *clients);
+/* Returns whether this machine can listen on `count` ports from the host's first one, and prints a
+ * message if it cannot. */
+bool host_check_ports(const struct deployment_host *host, uint32_t count);
+
+/* ---- the host's identity. The functions return false after printing a message. ---- */
+
+/* Creates the host's key unless it has one. */
+bool host_make_key(const struct deployment *deployment, struct fingerprint *key_out);
+/* Signs a certificate for the host's key, name and address. */
+bool host_sign(const struct deployment *deployment);
+/* Gives the first host of a cluster a CA, a key and a certificate. */
+bool host_found(const struct deployment *deployment);
+/* Records the first host in the placement, unless other hosts have joined it already. */
+bool host_announce(const struct deployment *deployment);
+
+/* ---- tokens ---- */
+
+/* A token is written as the hexadecimal digits of both fields. */
+struct token {
+    uint8_t random[JOIN_TOKEN_BYTES]; /* It proves to the cluster that the host was invited. */
+    struct fingerprint authority;     /* It proves to the host that it talks to that cluster. */
+};
+enum { TOKEN_TEXT_BYTES = 2 * sizeof(struct token) + 1 };
+void token_format(const struct token *token, char text_out[TOKEN_TEXT_BYTES]);
+bool token_parse(const char *text, struct token *token_out);
+
+#endif

@@ -1,0 +1,306 @@
+/* tool/join.c: `tessera join`, which adds this machine to a cluster as a new host.
+ *
+ *     host key -> the controller admits it -> CA, certificate, secret -> cluster.conf -> `up`
+ *
+ *   (TOOL-JOIN-1) The key is stored before the request is sent, and cluster.conf is written last.
+ *       An interrupted command therefore continues as the same host when it is run again (HOSTS-1).
+ *   (TOOL-JOIN-2) The command never overwrites the files of another cluster.
+ *   (TOOL-JOIN-3) If the cluster refuses a key that this command has created, the command removes
+ *       its files again.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "server/tool/join_client.h"
+#include "server/tool/tool.h"
+#include "server/tool/up.h"
+
+static const char usage[] =
+    "tessera join HOST[:PORT] --token TOKEN --address HOST [options]\n"
+    "\n"
+    "Adds this machine to the cluster that the first HOST belongs to. `tessera invite` prints the\n"
+    "command with a token. It starts this host's daemons, and returns when they serve. Afterwards\n"
+    "`tessera up` and `tessera down` start and stop them. If the command is interrupted, run it\n"
+    "again.";
+
+enum { OWN_SETTING_COUNT = 8 };
+enum {
+    JOIN_SETTING_COUNT =
+        OWN_SETTING_COUNT + HOST_OPTION_COUNT + CLIENT_SETTING_COUNT + ETCD_SETTING_COUNT
+};
+
+struct join {
+    struct up_call up;
+    struct deployment deployment;
+    struct deployment_host given;
+    const char *contact; /* The argument HOST[:PORT]. */
+    char *token_text;
+    struct token token;
+    uint64_t storage, sql, memory_bytes;
+    bool is_witness;
+    struct heap heap;
+    struct arena arena;
+};
+
+static void join_settings(struct join *join, struct setting rows_out[JOIN_SETTING_COUNT]) {
+    const struct setting rows[OWN_SETTING_COUNT] = {
+        tool_data_setting(&join->up.given_directory),
+        {.name = "token",
+         .kind = SETTING_TEXT,
+         .value = &join->token_text,
+         .what = "TOKEN",
+         .help = "The token that `tessera invite` has printed. Required."},
+        {.name = "witness",
+         .kind = SETTING_FLAG,
+         .value = &join->is_witness,
+         .help = "Run only a controller, which votes but stores no rows and serves no clients."},
+        {.name = "storage",
+         .kind = SETTING_NUMBER,
+         .value = &join->storage,
+         .least = 1,
+         .greatest = NODES_MAX,
+         .what = "N",
+         .help = "The number of storage daemons. Default: one for each node group of the cluster."},
+        {.name = "sql",
+         .kind = SETTING_NUMBER,
+         .value = &join->sql,
+         .least = 1,
+         .greatest = DEPLOYMENT_SQL_MAX,
+         .what = "N",
+         .help = "The number of SQL daemons. Default: see `tessera plan`."},
+        {.name = "memory",
+         .kind = SETTING_SIZE,
+         .value = &join->memory_bytes,
+         .least = 128 * MIB,
+         .greatest = UINT64_MAX,
+         .what = "SIZE",
+         .help = "The memory of this host's daemons. Default: 3/4 of the machine's memory."},
+        up_port_setting(&join->up.port, &join->up.gave_port),
+        tool_timeout_setting(&join->up.timeout_s),
+    };
+    memcpy(rows_out, rows, sizeof rows);
+    host_options(&join->given, rows_out + OWN_SETTING_COUNT);
+    up_clients_settings(&join->up.clients, rows_out + OWN_SETTING_COUNT + HOST_OPTION_COUNT);
+    etcd_options_settings(&join->up.etcd, rows_out + JOIN_SETTING_COUNT - ETCD_SETTING_COUNT);
+}
+
+static bool join_check(struct join *join) {
+    if (join->contact == NULL || join->token_text == NULL || join->given.address[0] == '\0')
+        log_error(
+            "give a host of the cluster, --token and --address. `tessera invite` on a host of "
+            "the cluster prints the command.");
+    else if (!token_parse(join->token_text, &join->token))
+        log_error("the token must have %d hexadecimal digits. Copy it again from the output of "
+                  "`tessera invite`.",
+                  TOKEN_TEXT_BYTES - 1);
+    else if (join->is_witness && (join->storage != 0 || join->sql != 0))
+        log_error("a witness runs only a controller, so --storage and --sql do not apply");
+    else if (join->memory_bytes > topology_memory_bytes())
+        log_error("--memory exceeds the memory of this machine. Choose a smaller value.");
+    else
+        return host_options_check(&join->given) && up_clients_check(&join->up.clients);
+    return false;
+}
+
+/* Adds the default port to the argument HOST[:PORT], unless it has one. */
+static const char *join_endpoint(struct join *join) {
+    const char *contact = join->contact, *colon = strchr(contact, ':');
+    bool is_bracketed = contact[0] == '[';
+    bool has_port = is_bracketed ? strstr(contact, "]:") != NULL
+                                 : colon != NULL && colon == strrchr(contact, ':');
+    if (has_port) return contact;
+    return arena_printf(&join->arena, colon != NULL && !is_bracketed ? "[%s]:%d" : "%s:%d", contact,
+                        HOST_PORT_DEFAULT);
+}
+
+/* Returns false after printing a message if the directory has files of another cluster than the
+ * token's (TOOL-JOIN-2). An interrupted join leaves the secret only together with the CA. */
+static bool join_check_directory(const struct join *join) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct certificate_facts authority;
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
+    bool has_authority =
+        certificate_inspect(path, CERTIFICATE_AUTHORITY_FILE, &authority) == STATUS_OK;
+    deployment_path(&join->deployment, NULL, "secret", path);
+    if (has_authority ? memcmp(&authority.key, &join->token.authority, sizeof authority.key) == 0
+                      : !file_exists(path))
+        return true;
+    log_error(
+        "%s holds another cluster, whose data cannot be merged into this one. Choose an empty "
+        "directory with --data.",
+        join->deployment.directory);
+    return false;
+}
+
+/* Sizes the host for this machine. The controller chooses the number of storage daemons. */
+static void join_choose_layout(struct join *join) {
+    struct deployment *deployment = &join->deployment;
+    struct topology topology;
+    struct layout layout;
+    const struct layout_options options = {
+        .storage = join->storage, .sql = join->sql, .memory_bytes = join->memory_bytes};
+    topology_read(&topology);
+    layout_make(&topology, &options, &layout);
+    deployment->storage = join->storage;
+    deployment->sql = join->is_witness ? 0 : layout.sql;
+    deployment->memory_bytes = layout.memory_bytes;
+    deployment->is_bound = layout.placement == LAYOUT_BOUND && !join->is_witness;
+}
+
+static void join_adopt_grant(struct join *join, const struct join_grant *grant) {
+    struct deployment *deployment = &join->deployment;
+    struct deployment_host *host = &deployment->host;
+    const struct host_nodes *nodes = &grant->host.nodes;
+    uint64_t port = join->up.port != 0 ? join->up.port : UP_PORT_DEFAULT;
+    host->is_joined = true;
+    host->first_meta = nodes->controller;
+    host->first_storage = nodes->storage_first;
+    host->first_sql = nodes->sql_first;
+    snprintf(host->controllers, sizeof host->controllers, "%s",
+             arena_text(&join->arena, grant->controllers));
+    deployment->meta = nodes->controller != 0;
+    deployment->storage = nodes->storage_count;
+    deployment->sql = MIN(nodes->sql_count, DEPLOYMENT_SQL_MAX);
+    deployment->replicas = deployment->shards = grant->replicas;
+    deployment->durability = grant->durability;
+    deployment->clients = join->up.clients.options;
+    /* cluster.conf must name ports. With --port 0, the start replaces them by free ones. */
+    deployment->port = deployment->sql > 1 ? port : 0;
+    for (uint64_t i = 0; i < deployment->sql; i++)
+        deployment->ports[i] = MIN(port + (deployment->sql > 1) + i, (uint64_t)UINT16_MAX);
+    join->up.gave_port = true;
+}
+
+/* Takes the location of the operator's etcd from the cluster, and the files from the options. */
+static bool join_adopt_etcd(struct join *join, const struct join_access *access) {
+    struct etcd_options *etcd = &join->deployment.etcd;
+    snprintf(etcd->urls, sizeof etcd->urls, "%s", arena_text(&join->arena, access->etcd_urls));
+    snprintf(etcd->prefix, sizeof etcd->prefix, "%s",
+             arena_text(&join->arena, access->etcd_prefix));
+    return etcd_options_update(etcd, join->up.etcd);
+}
+
+static bool join_store(const struct join *join, const struct join_grant *grant) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
+    enum status status = certificate_authority_import(path, grant->access.authority);
+    if (status != STATUS_OK) {
+        log_error("cannot store the cluster's CA in %s: %s", path, certificate_status_text(status));
+        return false;
+    }
+    if (!host_sign(&join->deployment)) return false;
+    deployment_path(&join->deployment, NULL, "secret", path);
+    status = file_write(path, grant->access.secret);
+    if (status == STATUS_OK) status = deployment_write(&join->deployment); /* TOOL-JOIN-1 */
+    if (status != STATUS_OK)
+        log_error("cannot write to %s: %s", join->deployment.directory, file_status_text(status));
+    return status == STATUS_OK;
+}
+
+/* Gets this host admitted, and writes its files. The caller holds the directory's lock. */
+static bool join_enter(struct join *join) {
+    char folder[DEPLOYMENT_PATH_BYTES_MAX];
+    struct fingerprint key;
+    struct join_grant grant;
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, folder);
+    bool is_key_new = !file_exists(folder);
+    if (!join_check_directory(join) || !host_make_key(&join->deployment, &key)) return false;
+    struct host_record host = deployment_host_record(&join->deployment);
+    host.is_witness = join->is_witness;
+    memcpy(host.key_fingerprint, key.bytes, sizeof host.key_fingerprint);
+    enum join_outcome outcome =
+        join_client_ask(join_endpoint(join), &join->token, &host, &join->arena, &grant);
+    if (outcome == JOIN_REFUSED && is_key_new) up_remove_tree(folder); /* TOOL-JOIN-3 */
+    if (outcome != JOIN_ADMITTED) return false;
+    join_adopt_grant(join, &grant);
+    if (!join_adopt_etcd(join, &grant.access) || !join_store(join, &grant)) {
+        log_error("the cluster has admitted this host. Run this command again to finish.");
+        return false;
+    }
+    printf("the cluster has admitted this machine as the %s %s\n",
+           grant.host.is_witness ? "witness" : "host", join->deployment.host.name);
+    return true;
+}
+
+static int join_first(struct join *join, const char *directory) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment *deployment = &join->deployment;
+    int lock_fd = -1;
+    *deployment = (struct deployment){.hosts = 1};
+    deployment->host = host_options_apply(&join->given, &(struct deployment_host){0});
+    join_choose_layout(join);
+    (void)host_open_to_clients(&deployment->host, &join->up.clients);
+    uint64_t node_count = join->is_witness ? 0 : MAX(join->storage, 1) + deployment->sql;
+    if (!host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count))) return 1;
+    bool is_directory_new = !file_exists(directory);
+    enum status status = directory_make(directory);
+    if (status == STATUS_OK) status = deployment_set_directory(deployment, directory);
+    if (status != STATUS_OK) {
+        log_error("cannot create the directory %s: %s", directory, file_status_text(status));
+        return 1;
+    }
+    if (!ownership_check_entries(deployment->directory) || !up_lock_directory(deployment, &lock_fd))
+        return 1;
+    bool has_entered = join_enter(join);
+    deployment_path(deployment, NULL, UP_LOCK, path);
+    if (!has_entered && is_directory_new) (void)unlink(path);
+    if (!has_entered && is_directory_new) (void)rmdir(deployment->directory);
+    file_unlock(lock_fd);
+    return has_entered ? up_existing(&join->up) : 1;
+}
+
+/* Continues in a directory that has a cluster.conf. */
+static int join_again(struct join *join) {
+    const struct deployment *kept = &join->deployment;
+    const struct deployment_host wanted = host_options_apply(&join->given, &kept->host);
+    if (!join_check_directory(join)) return 1;
+    if (host_options_differ(&wanted, &kept->host) || join->is_witness != (kept->storage == 0) ||
+        (join->storage != 0 && join->storage != kept->storage) ||
+        (join->sql != 0 && join->sql != kept->sql) ||
+        (join->memory_bytes != 0 && join->memory_bytes != kept->memory_bytes)) {
+        log_error("%s is already the host %s of this cluster, with other options, which its "
+                  "cluster.conf lists. Start it with `tessera up`, or choose another --data.",
+                  kept->directory, kept->host.name);
+        return 1;
+    }
+    printf("this machine is already the host %s of the cluster\n", kept->host.name);
+    return up_existing(&join->up);
+}
+
+static int join_run(struct join *join) {
+    const char *directory = tool_data_directory(join->up.given_directory);
+    if (!ownership_adopt(directory)) return 1;
+    switch ((int)deployment_read(directory, &join->deployment)) {
+    case STATUS_OK: return join_again(join);
+    case STATUS_NOT_FOUND: return join_first(join, directory);
+    case STATUS_DENIED: return 1;
+    }
+    log_error("the directory has a damaged cluster.conf. Correct it, or choose another --data.");
+    return 1;
+}
+
+int tool_join(int argument_count, char **arguments) {
+    struct setting settings[JOIN_SETTING_COUNT];
+    struct join *join = calloc(1, sizeof *join);
+    if (join == NULL) die_no_memory("the command");
+    join->up.port = UP_PORT_DEFAULT;
+    heap_open(&join->heap);
+    arena_open(&join->arena, &join->heap.source, 0);
+    join_settings(join, settings);
+    struct program_options program = {.name = "tessera join",
+                                      .group = "join",
+                                      .usage = usage,
+                                      .settings = settings,
+                                      .setting_count = JOIN_SETTING_COUNT,
+                                      .words = &join->contact,
+                                      .word_count_max = 1};
+    enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
+    int result = outcome == SETTING_SHOWN ? 0 : 1;
+    if (outcome == SETTING_RUN && join_check(join)) result = join_run(join);
+    setting_close(&program);
+    arena_close(&join->arena);
+    heap_close(&join->heap);
+    free(join);
+    return result;
+}

@@ -1,0 +1,20 @@
+/* server/tool/join_client.h: asks a cluster to admit this host. */
+#ifndef SERVER_TOOL_JOIN_CLIENT_H
+#define SERVER_TOOL_JOIN_CLIENT_H
+
+#include "server/tool/host.h"
+
+enum join_outcome {
+    JOIN_ADMITTED,
+    JOIN_REFUSED, /* This request has certainly added no host. */
+    JOIN_UNKNOWN, /* The request was sent, but no leader has answered it. */
+};
+
+/* Sends the request to the controller at `endpoint`, or to the leader that it names. The token goes
+ * only to a server whose CA the token names. Any other outcome than JOIN_ADMITTED is explained by a
+ * message. The grant is allocated in `arena`. */
+enum join_outcome join_client_ask(const char *endpoint, const struct token *token,
+                                  const struct host_record *host, struct arena *arena,
+                                  struct join_grant *grant_out);
+
+#endif

@@ -1,0 +1,58 @@
+/* tool/status_hosts.c: what `tessera status` says about the hosts of a cluster. */
+#include "server/tool/status_report.h"
+#include "server/tool/tool.h"
+
+struct host_record report_host(struct status_report *report, const struct json *host) {
+    const struct json *is_witness = json_get(host, "witness");
+    return (struct host_record){
+        .name = slice_of_text(report_text(report, json_get(host, "name"))),
+        .address = slice_of_text(report_text(report, json_get(host, "address"))),
+        .port = (uint16_t)json_as_number(json_get(host, "port")),
+        .nodes = {.controller = (uint16_t)json_as_number(json_get(host, "controller")),
+                  .storage_first = (uint16_t)json_as_number(json_get(host, "first_storage")),
+                  .storage_count = (uint16_t)json_as_number(json_get(host, "storage")),
+                  .sql_first = (uint16_t)json_as_number(json_get(host, "first_sql")),
+                  .sql_count = (uint16_t)json_as_number(json_get(host, "sql"))},
+        .is_witness = is_witness != NULL && is_witness->kind == JSON_TRUE};
+}
+
+const char *report_host_state(const struct status_report *report, const char *name) {
+    uint32_t count = 0, answer_count = 0;
+    bool is_remote = false;
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct node_state *node = &report->nodes[i];
+        if (strcmp(node->host, name) != 0) continue;
+        count++;
+        answer_count += node->reply != NULL;
+        is_remote |= node->is_remote;
+    }
+    if (answer_count == 0) return is_remote ? "unreachable" : "down";
+    return answer_count == count ? "up" : "partly up";
+}
+
+const char *report_host_daemons(struct status_report *report, const char *name) {
+    struct buffer text = buffer_of(&report->arena);
+    for (uint32_t i = 0; i < report->count; i++)
+        if (strcmp(report->nodes[i].host, name) == 0)
+            buffer_printf(&text, "%s%s", text.size == 0 ? "" : " ", report->nodes[i].name);
+    return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
+}
+
+const char *report_hosts_warning(struct status_report *report) {
+    const struct json *hosts = json_get(report->newest, "hosts");
+    const char *first_voter = NULL;
+    uint32_t voter_count = 0;
+    if (report->deployment.is_embedded) return "";
+    if (json_array_length(hosts) < 2) return TOOL_CONTROLLER_NOTE;
+    for (uint32_t i = 0; i < json_array_length(hosts); i++) {
+        if (json_as_number(json_get(&hosts->items[i], "controller")) == 0) continue;
+        if (voter_count++ == 0)
+            first_voter = report_text(report, json_get(&hosts->items[i], "name"));
+    }
+    if (voter_count >= HOST_CONTROLLERS_MAX || first_voter == NULL) return "";
+    return arena_printf(
+        &report->arena,
+        "warning: the host %s is indispensable, because failover needs three hosts that vote.\n"
+        "         Add another with `tessera invite`. A small one can join with --witness.\n",
+        first_voter);
+}

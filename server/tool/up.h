@@ -1,0 +1,30 @@
+/* server/tool/up.h: the parts of `tessera up` that `tessera join` uses too. */
+#ifndef SERVER_TOOL_UP_H
+#define SERVER_TOOL_UP_H
+
+#include "server/tool/up_clients.h"
+
+#define UP_LOCK "up.lock"
+
+enum { UP_PORT_DEFAULT = 3306 };
+
+/* Returns the definition of the option --port. */
+struct setting up_port_setting(uint64_t *value, bool *was_given);
+/* Takes the lock that excludes a second `tessera up` or `join` (TOOL-UP-4). Returns false after
+ * printing a message. */
+bool up_lock_directory(const struct deployment *deployment, int *fd_out);
+/* Removes a file, or a directory with its contents. */
+void up_remove_tree(const char *path);
+
+/* The values of some options of `tessera up`. */
+struct up_call {
+    char *given_directory;
+    uint64_t port, timeout_s;
+    bool gave_port;
+    struct up_clients clients;
+    struct etcd_options etcd;
+};
+/* Does what `tessera up --background` does in a directory that has a cluster.conf. */
+int up_existing(const struct up_call *call);
+
+#endif
