@@ -15,6 +15,7 @@ network and not the disk.
 import contextlib
 import ctypes
 import glob
+import json
 import os
 import re
 import shutil
@@ -28,7 +29,7 @@ import pymysql
 import pytest
 
 import ledger
-from live import BUILD, Cluster, Stopwatch, output_of, wait_until
+from live import BUILD, TOOL, Cluster, Stopwatch, output_of, wait_until
 
 SQL_PORT = 3306
 DISK = "/srv"  # Each host sees its own directory at this path.
@@ -106,6 +107,33 @@ class Host:
     def run(self, *command):
         """Runs a program on the host, and returns its output."""
         return output_of(self.namespaces.command(*command))
+
+    # ---- a host that `tessera` manages ----
+
+    def tool(self, *arguments, check=True):
+        """Runs a `tessera` command on the host's data directory, and returns its output."""
+        run = subprocess.run(self.namespaces.command(TOOL, *arguments, "--data", f"{DISK}/data"), stdin=subprocess.DEVNULL,
+                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
+        assert run.returncode == 0 or not check, f"tessera {arguments[0]} on {self.name}:\n{run.stdout}"
+        return run.stdout
+
+    def found(self, *options):
+        """Creates a cluster with two storage daemons and one SQL daemon, which other hosts can join."""
+        return self.tool("up", "--background", "--address", self.address, "--storage", "2", "--sql", "1", "--memory", "384M",
+                         *options)
+
+    def invite(self, *options):
+        """Returns the arguments HOST --token TOKEN of the command that `tessera invite` prints."""
+        return self.tool("invite", *options).split()[2:5]
+
+    def join(self, invitation, *options, check=True):
+        size = () if "--witness" in options else ("--sql", "1", "--memory", "192M")
+        return self.tool("join", *invitation, "--address", self.address, *size, *options, check=check)
+
+    def status(self):
+        return json.loads(self.tool("status", "--json", check=False))
+
+    # ---- daemons that the test starts by hand ----
 
     def add(self, name, *options, open_files=None):
         """Starts a daemon such as "store2", now and at each power_on. `options` override the defaults."""
@@ -224,14 +252,25 @@ class Hosts:
         for index, number in enumerate(sql):
             assert wait_until(lambda: "ready to serve" in self[number].log(f"sql{index + 1}"), 60), self.log_tails()
 
+    def settle(self, number=1):
+        """Waits until a cluster that `tessera` manages is healthy, with the replicas of each shard on different hosts.
+        Returns whether that happened."""
+        def is_settled():
+            status = self[number].status()
+            replicas = [(shard, node["host"]) for node in status["nodes"] for shard in node["shards"]]
+            return status["health"] == "healthy" and len(set(replicas)) == len(replicas)
+
+        return wait_until(is_settled, 120)
+
     def shards(self):
         """Returns {shard: (term, primary, in-sync replicas)} according to the controller's log."""
         found = re.findall(r"shard (\d+), term (\d+): the primary is (\w+), in sync: (.*)", self[1].log("meta1"))
         return {int(shard): (int(term), primary, sorted(in_sync.split())) for shard, term, primary, in_sync in found}
 
     def log_tails(self, lines=25):
-        return "".join(f"{host.name}: {line}" for host in self for name in host.daemons
-                       for line in host.log(name).splitlines(True)[-lines:])
+        return "".join(f"{host.name}: {line}" for host in self
+                       for path in sorted(glob.glob("**/tessera.log", root_dir=host.directory, recursive=True))
+                       for line in host.log(os.path.dirname(path)).splitlines(True)[-lines:])
 
     # ---- network faults, which last until heal() ----
 

@@ -1,0 +1,121 @@
+"""Tests `tessera up --address`, `invite` and `join` with several hosts on the loopback interface."""
+import json
+import os
+import time
+
+import pytest
+
+from live import Cluster, free_port, wait_until
+
+
+class Machine(Cluster):
+    """A data directory for `tessera join`. It is stopped and removed at the end."""
+
+    def __init__(self, name):
+        super().__init__()
+        self.cluster_port = free_port()
+        self.host = ("--address", "127.0.0.1", "--cluster-port", str(self.cluster_port), "--name", name)
+
+    def __enter__(self):
+        Cluster.running.append(self)
+        return self
+
+    def join(self, invitation, *options, check=True):
+        output = self.tool("join", *invitation, *self.host, "--port", str(self.port), "--memory", "256M", *options, check=False)
+        assert not check or "see all hosts with" in output, output
+        return output
+
+    def found(self):
+        self.tool("up", "--background", "--port", str(self.port), "--memory", "256M", *self.options, *self.host)
+        return self
+
+    def invite(self, *options):
+        """Returns the arguments HOST:PORT --token TOKEN of the printed command."""
+        return self.tool("invite", *options).split()[2:5]
+
+    def report(self):
+        return json.loads(self.tool("status", "--json"))
+
+
+@pytest.fixture(scope="module")
+def first():
+    with Machine("first") as machine:
+        yield machine.found()
+
+
+def test_a_cluster_gets_its_address_while_it_is_down():
+    with Machine("laptop") as machine:
+        machine.up()
+        machine.mysql("CREATE DATABASE d; CREATE TABLE d.t (a INT); INSERT INTO d.t VALUES (7)")
+        assert "tessera down" in machine.tool("invite", check=False)
+        assert "Run `tessera down`" in machine.tool("up", "--background", *machine.host, check=False)
+        machine.tool("down")
+        assert "one of this machine's own" in machine.tool("up", "--background", "--address", "192.0.2.1", check=False)
+        assert "tessera invite" in machine.tool("up", "--background", *machine.host)
+        assert machine.mysql("SELECT a FROM d.t", "-N") == "7\n"
+        assert [(host["name"], host["state"]) for host in machine.report()["hosts"]] == [("laptop", "up")]
+        assert machine.invite()[0] == f"127.0.0.1:{machine.cluster_port}"
+
+
+def test_a_refused_host_is_told_why_and_leaves_no_files(first):
+    contact, _, token = first.invite()
+    expired = first.invite("--lifetime", "1")
+    time.sleep(1)
+    flip = {"0": "1"}.get
+    with Machine("stranger") as machine:
+        for invitation, reason in [
+                (expired, "the token has expired"),
+                ((contact, "--token", flip(token[0], "0") + token[1:]), "does not know this token"),
+                ((contact, "--token", token[:-1] + flip(token[-1], "0")), "the token was not sent"),
+                ((contact, "--token", token[:-1]), "hexadecimal digits"),
+                ((f"127.0.0.1:{free_port()}", "--token", token), "no controller answers")]:
+            assert reason in machine.join(invitation, check=False)
+            assert not os.path.exists(machine.data)
+        assert "already has this name" in machine.join((contact, "--token", token), "--name", "first", check=False)
+        first.tool("invite", "--revoke")
+        assert "revoked" in machine.join((contact, "--token", token), check=False)
+    assert len(first.report()["hosts"]) == 1
+
+
+def test_a_directory_with_another_cluster_cannot_join(first):
+    with Machine("other") as machine:
+        machine.tool("up", "--background", "--embedded", "--port", "0")
+        assert "holds another cluster" in machine.join(first.invite(), check=False)
+        machine.tool("down")
+        assert "--embedded" in machine.tool("up", "--background", *machine.host, check=False)
+
+
+def test_a_joined_host_is_managed_like_the_first():
+    with Machine("first") as first, Machine("second") as second:
+        invitation = first.found().invite()
+        first.mysql("CREATE DATABASE d; CREATE TABLE d.t (a INT); INSERT INTO d.t VALUES (7)")
+        assert "admitted this machine as the host second" in second.join(invitation, "--sql", "1")
+        assert second.tool("sql", "-Ne", "SELECT a FROM d.t") == "7\n"
+        assert "store3" in second.tool("logs")
+        for machine in (first, second):
+            assert "the host first is indispensable" in machine.tool("status")
+            assert wait_until(lambda: machine.report()["health"] == "healthy", 60), machine.tool("status")
+            nodes = {node["name"]: node for node in machine.report()["nodes"]}
+            assert (nodes["store1"]["host"], nodes["store3"]["host"]) == ("first", "second")
+            assert nodes["sql2"]["detail"]["shared_memory_peers"] == 1  # Only store3 is on its host.
+
+        assert "other hosts were not stopped" in second.tool("down")
+        assert [host["state"] for host in second.report()["hosts"]] == ["up", "down"]
+        assert wait_until(lambda: "on the host second" in first.report()["next"]), first.tool("status")
+        assert "cannot change" in second.tool("up", "--background", "--name", "new", check=False)
+        second.tool("up", "--background")
+        second.tool("stop", "sql2")
+        second.tool("start")
+        assert "already the host second" in second.join(invitation)
+        assert second.mysql("SELECT a FROM d.t", "-N") == "7\n"
+
+
+def test_an_interrupted_join_continues_as_the_same_host():
+    with Machine("first") as first, Machine("second") as second:
+        invitation = first.found().invite()
+        # The client port is taken, so the cluster admits the host but no daemon starts.
+        assert "it is in use" in second.join(invitation, "--port", str(first.port), check=False)
+        os.remove(f"{second.data}/cluster.conf")
+        second.join(invitation)
+        assert [host["name"] for host in first.report()["hosts"]] == ["first", "second"]
+        assert "store3" in second.nodes()

@@ -1,0 +1,38 @@
+"""Grows a cluster from one host to three with `tessera up`, `invite` and `join`, under load."""
+from hosts import HostLoad, Hosts, needs_hosts
+
+pytestmark = needs_hosts
+
+
+def hosts_with_rows(host):
+    return {node["host"] for node in host.status()["nodes"] if node["shards"]}
+
+
+def test_three_commands_make_a_cluster_that_survives_the_loss_of_its_first_host(check):
+    with Hosts(4) as hosts:
+        hosts[1].found("--shards", "2")
+        invitation, expired = hosts[1].invite(), hosts[1].invite("--lifetime", "1")
+        assert invitation[:2] == [hosts[1].address, "--token"]
+        with HostLoad(hosts, [1], check) as load:
+            hosts[2].join(invitation)
+            assert "indispensable" in hosts[2].tool("status", check=False)
+            hosts[3].join(invitation)
+            assert hosts.settle(), hosts[1].tool("status", check=False)
+            check("every client commits after the joins", load.have_all_committed())
+        check("no transaction is aborted", not load.clients[0].refused, len(load.clients[0].refused))
+        assert len(hosts_with_rows(hosts[3])) == 2
+        assert "indispensable" not in hosts[3].tool("status")
+
+        assert "the token has expired" in hosts[4].join(expired, check=False)
+        stranger = [*invitation[:2], "0" * 32 + invitation[2][32:]]
+        assert "does not know this token" in hosts[4].join(stranger, check=False)
+        assert len(hosts[1].status()["hosts"]) == 3
+
+        [(count,)] = hosts[1].query("SELECT COUNT(*) FROM ledger.pair")
+        hosts[1].power_off()
+        hosts[3].query("CREATE DATABASE after_the_loss")
+        assert hosts[2].query("SELECT COUNT(*) FROM ledger.pair") == ((count,),)
+        assert [host["state"] for host in hosts[2].status()["hosts"]] == ["unreachable", "up", "up"]
+        hosts[1].power_on()
+        hosts[1].tool("up", "--background")
+        assert hosts.settle(), hosts[1].tool("status", check=False)
