@@ -1,4 +1,4 @@
-/* hosts.c: records the first host of a cluster, issues tokens, and admits further hosts (N4c).
+/* hosts.c: records the first host of a cluster, issues tokens, and admits further hosts (N4d).
  *
  *   (HOSTS-1) A host is identified by its key. A repeated request to join gets the record that the
  *       first one has created, so `tessera join` can be interrupted and run again.

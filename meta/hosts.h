@@ -1,4 +1,4 @@
-/* meta/hosts.h: the hosts of a cluster, and the tokens with which further hosts join it (N4c).
+/* meta/hosts.h: the hosts of a cluster, and the tokens with which further hosts join it (N4d).
  *
  * wire/admin_command.h describes the requests and their replies.
  */
