@@ -41,6 +41,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->nonce = options->registration_nonce;
     cluster->retry_at_us = UINT64_MAX;
     random_open(&cluster->random, options->seed);
+    leader_open(&cluster->leader);
     route_open(&cluster->route, options->source);
     reach_open(&cluster->reach, options->node);
     rpc_table_open(&cluster->rpcs, options->source);
@@ -135,13 +136,12 @@ void cluster_retry_by(struct cluster *cluster, uint64_t at_us) {
 }
 
 bool cluster_has_controller(const struct cluster *cluster) {
-    return route_is_open(&cluster->route, cluster->options.meta_node) &&
+    return route_is_open(&cluster->route, cluster->leader.node) && !cluster->leader.has_resigned &&
            !reach_is_controller_mute(&cluster->reach);
 }
 
 static void cluster_register(struct cluster *cluster) {
-    struct message *message =
-        cluster_message(cluster, MESSAGE_REGISTER, cluster->options.meta_node);
+    struct message *message = cluster_message(cluster, MESSAGE_REGISTER, cluster->leader.node);
     const struct cluster_configuration *configuration = cluster->route.configuration;
     message->register_node = (struct register_node){
         .node = cluster->options.node,
@@ -160,7 +160,7 @@ void cluster_report_schema(struct cluster *cluster) {
     uint32_t version = schemas->newest == NULL ? 0 : schemas->newest->version;
     if (version == schemas->reported_version) return;
     if (cluster->incarnation == 0 || !cluster_has_controller(cluster)) return;
-    struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
+    struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->leader.node);
     message->learned = (struct learned){cluster->options.node, version,
                                         schemas_list_outdated(schemas, cluster->out->arena)};
     schemas->reported_version = version;
@@ -240,7 +240,7 @@ static void on_answer(struct cluster *cluster, const struct message *message) {
 
 static void on_peer(struct cluster *cluster, const struct peer *peer) {
     enum peer_state state = (enum peer_state)peer->peer_state;
-    bool is_meta = peer->node == cluster->options.meta_node;
+    bool is_meta = peer->node == cluster->leader.node;
     route_on_peer(&cluster->route, peer->node, state);
     reach_on_peer(cluster, peer);
     if (state == PEER_OPEN) {
@@ -266,7 +266,7 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
 static void cluster_request_dictionary(struct cluster *cluster) {
     cluster->needs_dictionary = cluster->incarnation == 0 || !cluster_has_controller(cluster);
     if (cluster->needs_dictionary) return;
-    struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
+    struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->leader.node);
     message->learned = (struct learned){.node = cluster->options.node};
 }
 
@@ -350,7 +350,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
 
 static void cluster_request_part(struct cluster *cluster) {
     struct message *message =
-        cluster_message(cluster, MESSAGE_DICTIONARY_NEXT, cluster->options.meta_node);
+        cluster_message(cluster, MESSAGE_DICTIONARY_NEXT, cluster->leader.node);
     message->header.request_id = cluster->schemas.transfer_id;
     message->dictionary_next.part = cluster->schemas.partial_next;
 }
@@ -371,7 +371,7 @@ static void on_dictionary(struct cluster *cluster, const struct message *message
 }
 
 static void on_beat(struct cluster *cluster, const struct message *message) {
-    if (message->header.from_node == cluster->options.meta_node) reach_on_controller_beat(cluster);
+    if (message->header.from_node == cluster->leader.node) reach_on_controller_beat(cluster);
     if (message->beat.answer) return;
     struct message *beat = cluster_message(cluster, MESSAGE_BEAT, message->header.from_node);
     beat->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
@@ -393,7 +393,26 @@ static void on_disk_full(struct cluster *cluster, const struct disk_full *disk_f
 
 const char *cluster_full_disk(const struct cluster *cluster) { return cluster->full_disk; }
 
+/* Treats a change of the leading controller like a new connection to it. Returns false if the
+ * message must be dropped (N3). */
+static bool cluster_follow_leader(struct cluster *cluster, const struct message *message) {
+    uint16_t old_node = cluster->leader.node;
+    enum leader_news news =
+        leader_on_message(&cluster->leader, message, cluster->now_us, cluster->out);
+    if (news == LEADER_DELIVER || news == LEADER_DROP) return news == LEADER_DELIVER;
+    uint32_t cursor = 0;
+    for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, old_node, &cursor)) != NULL;)
+        cluster_on_rpc_done(cluster, rpc);
+    reach_on_leader(cluster);
+    cluster_changed(cluster);
+    if (news == LEADER_RESIGNED) return false;
+    cluster->schemas.reported_version = 0;
+    cluster_register(cluster);
+    return true;
+}
+
 static void on_message(struct cluster *cluster, const struct message *message) {
+    if (leader_is_concerned(message) && !cluster_follow_leader(cluster, message)) return;
     switch (message->header.kind) {
     case MESSAGE_PEER: on_peer(cluster, &message->peer); return;
     case MESSAGE_REGISTERED: on_registered(cluster, &message->registered); return;

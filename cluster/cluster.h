@@ -41,7 +41,7 @@ struct cluster;
 /* ---- the handle ---- */
 
 struct cluster_options {
-    uint16_t node, meta_node;
+    uint16_t node;
     struct slice node_name, node_address, node_host;
     uint64_t registration_nonce;
     struct chunk_source *source;

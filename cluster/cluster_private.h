@@ -15,6 +15,7 @@
 #include "cluster/txn/named_lock.h"
 #include "cluster/txn/sequence.h"
 #include "cluster/txn/snapshot.h"
+#include "wire/leader.h"
 
 /* A request that finds no primary for this long fails with UNAVAILABLE. */
 #define REQUEST_TIMEOUT_US 10000000
@@ -39,6 +40,7 @@ struct cluster {
      * receiving shard learns of it too (T4). */
     uint64_t timestamp_seen;
     char full_disk[DISK_DESCRIPTION_BYTES_MAX + 1]; /* See cluster_full_disk. */
+    struct leader leader;                           /* The controller to which requests go. */
     struct route route;
     struct reach reach;
     struct rpc_table rpcs;

@@ -6,6 +6,8 @@
  *
  *     loading -> leading <-> deciding         a lost or refused write: back to loading
  *
+ * A standby stays in the state `loading`, and only election.c handles its events.
+ *
  *   - At most one write to the store is in flight. Requests that arrive meanwhile wait in lists,
  *     and are decided on the state that results from that write.
  *   (CONTROLLER-1) A pending request leaves its list only when the store has committed its
@@ -25,11 +27,39 @@
 enum controller_state { LOADING, LEADING, DECIDING };
 static const struct machine_state states[] = {
     [LOADING] = {"loading", TO(LEADING)},
-    [LEADING] = {"leading", TO(DECIDING)},
+    [LEADING] = {"leading", TO(DECIDING) | TO(LOADING)},
     [DECIDING] = {"deciding", TO(LEADING) | TO(LOADING)},
 };
 
-static void controller_read(struct controller *controller);
+/* Opens the state that a controller drops when it becomes a standby. */
+static void controller_begin(struct controller *controller) {
+    struct chunk_source *source = controller->options.source;
+    arena_open(&controller->controller_arena, source, 0);
+    controller->members =
+        arena_array(&controller->controller_arena, struct member, META_NODES_STORED_MAX);
+    controller->expected_us = controller->now_us;
+    controller->retry_at_us = controller->beat_at_us = UINT64_MAX;
+    arena_open(&controller->load_arena, source, 0);
+    state_open(&controller->state, source);
+    list_open(&controller->inbox);
+    list_open(&controller->free_pending_requests);
+    dictionary_open(controller);
+    dictionary_store_open(controller);
+    recover_open(controller);
+    machine_open(&controller->machine, states, LOADING);
+}
+
+static void controller_end(struct controller *controller) {
+    list_append(&controller->free_pending_requests, &controller->inbox);
+    dictionary_close(controller);
+    dictionary_store_close(controller);
+    recover_close(controller);
+    LIST_EACH(link, &controller->free_pending_requests)
+    arena_close(&CONTAINER_OF(link, struct pending_request, link)->pending_request_arena);
+    state_close(&controller->state);
+    arena_close(&controller->load_arena);
+    arena_close(&controller->controller_arena);
+}
 
 struct controller *controller_open(const struct controller_options *options, uint64_t now_us,
                                    struct effects *out) {
@@ -40,36 +70,40 @@ struct controller *controller_open(const struct controller_options *options, uin
     controller->options.node_name = arena_copy(&arena, options->node_name);
     controller->options.node_address = arena_copy(&arena, options->node_address);
     controller->options.node_host = arena_copy(&arena, options->node_host);
-    controller->members = arena_array(&arena, struct member, META_NODES_STORED_MAX);
-    controller->controller_arena = arena;
+    controller->process_arena = arena;
     controller->out = out;
-    controller->now_us = controller->expected_us = now_us;
+    controller->now_us = now_us;
     controller->failure_us =
         1000 * (uint64_t)(options->failure_ms != 0 ? options->failure_ms : FAILURE_MS_DEFAULT);
-    controller->retry_at_us = controller->beat_at_us = UINT64_MAX;
-    arena_open(&controller->load_arena, options->source, 0);
-    state_open(&controller->state, options->source);
-    list_open(&controller->inbox);
-    list_open(&controller->free_pending_requests);
-    dictionary_open(controller);
-    dictionary_store_open(controller);
-    recover_open(controller);
-    machine_open(&controller->machine, states, LOADING);
-    controller_read(controller);
+    controller_begin(controller);
+    placement_store_open(controller);
+    election_open(controller);
     return controller;
 }
 
 void controller_close(struct controller *controller) {
-    list_append(&controller->free_pending_requests, &controller->inbox);
-    dictionary_close(controller);
-    dictionary_store_close(controller);
-    recover_close(controller);
-    LIST_EACH(link, &controller->free_pending_requests)
-    arena_close(&CONTAINER_OF(link, struct pending_request, link)->pending_request_arena);
-    state_close(&controller->state);
-    arena_close(&controller->load_arena);
-    struct arena arena = controller->controller_arena;
+    controller_end(controller);
+    election_close(controller);
+    placement_store_close(controller);
+    struct arena arena = controller->process_arena;
     arena_close(&arena);
+}
+
+void controller_start_over(struct controller *controller) {
+    LIST_EACH(link, &controller->inbox) {
+        const struct message *request = CONTAINER_OF(link, struct pending_request, link)->message;
+        if (request->header.kind == MESSAGE_ADMIN)
+            admin_reply_now(controller, request, STATUS_WRONG_PRIMARY, NULL);
+    }
+    uint32_t member_count = controller->member_count;
+    struct member *members = arena_array(controller->out->arena, struct member, member_count + 1);
+    memcpy(members, controller->members, member_count * sizeof *members);
+    controller_end(controller);
+    size_t kept_bytes = offsetof(struct controller, controller_arena);
+    memset((uint8_t *)controller + kept_bytes, 0, sizeof *controller - kept_bytes);
+    controller->options.is_recovering = false;
+    controller_begin(controller);
+    for (uint32_t i = 0; i < member_count; i++) member_keep_connection(controller, &members[i]);
 }
 
 /* ---- sending ---- */
@@ -78,7 +112,9 @@ struct message *controller_message(struct controller *controller, enum message_k
                                    uint16_t to_node) {
     struct message *message = effects_message(controller->out, kind);
     message->header.from_node = controller->options.node;
+    message->header.from_incarnation = controller->election.incarnation;
     message->header.to_node = to_node;
+    message->header.controller_epoch = controller->election.epoch;
     return message;
 }
 
@@ -107,17 +143,6 @@ static void controller_push_all(struct controller *controller) {
 
 /* ---- the configuration store ---- */
 
-static void controller_store(struct controller *controller, struct config_store_op *op) {
-    op->tag = ++controller->tag_last;
-    effects_store(controller->out, op);
-    controller->operation_tag = op->tag;
-}
-
-static void controller_read(struct controller *controller) {
-    struct config_store_op op = {.kind = STORE_READ};
-    controller_store(controller, &op);
-}
-
 static void controller_load_again(struct controller *controller) {
     LIST_EACH(link, &controller->inbox)
     CONTAINER_OF(link, struct pending_request, link)->is_decided = false;
@@ -127,17 +152,30 @@ static void controller_load_again(struct controller *controller) {
     controller->retry_at_us = controller->now_us;
 }
 
-static void on_loaded(struct controller *controller, const struct config_store_done *done) {
-    if (done->status != STATUS_OK) {
-        controller->retry_at_us = controller->now_us + RETRY_US;
-        return;
-    }
+/* Replaces the placement in memory by the one that a read has returned. */
+static enum status placement_load(struct controller *controller,
+                                  const struct config_store_done *done) {
+    struct config_store_done loaded;
+    enum status status = placement_store_on_read(controller, done, &loaded);
+    if (status != STATUS_OK) return status;
     dictionary_store_keep_old(controller, done);
     state_clear_placement(&controller->state);
-    enum status status = log_floors_on_load(controller, done);
-    for (uint32_t i = 0; i < done->pair_count && status == STATUS_OK; i++)
-        if (state_key_is_placement(done->pairs[i].key))
-            status = state_apply(&controller->state, &done->pairs[i]);
+    status = log_floors_on_load(controller, &loaded);
+    for (uint32_t i = 0; i < loaded.pair_count && status == STATUS_OK; i++)
+        if (state_key_is_placement(loaded.pairs[i].key))
+            status = state_apply(&controller->state, &loaded.pairs[i]);
+    return status;
+}
+
+static void on_loaded(struct controller *controller, const struct config_store_done *done) {
+    enum status status = placement_load(controller, done);
+    if (status == STATUS_BUSY) return;
+    if (status == STATUS_UNAVAILABLE) {
+        if (!election_is_standby(controller))
+            controller->retry_at_us = controller->now_us + RETRY_US;
+        election_on_read_failed(controller);
+        return;
+    }
     if (status != STATUS_OK) {
         effects_stop_as(controller->out, STOP_REFUSED,
                         "the configuration store meta.sqlite is damaged, or a newer release wrote "
@@ -145,10 +183,16 @@ static void on_loaded(struct controller *controller, const struct config_store_d
                         "run `tessera recover`.");
         return;
     }
+    if (placement_store_follow_mark(controller)) {
+        election_on_mark(controller);
+        placement_store_read(controller);
+        return;
+    }
+    recover_on_load(controller);
+    if (!controller->recover.is_active && !election_on_loaded(controller)) return;
     machine_move(&controller->machine, LEADING);
     controller->is_decision_wanted = true;
     controller->placement_changed_us = controller->now_us;
-    recover_on_load(controller);
     if (controller->recover.is_active) return;
     controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
     members_on_load(controller);
@@ -309,6 +353,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
+    placement_store_decide(controller, decision);
 }
 
 static void controller_decide(struct controller *controller) {
@@ -331,10 +376,8 @@ static void controller_decide(struct controller *controller) {
         inbox_answer(controller);
         return;
     }
-    struct config_store_op op = {
-        .kind = STORE_CHANGE, .pairs = decision->pairs, .pair_count = decision->pair_count};
     machine_move(&controller->machine, DECIDING);
-    controller_store(controller, &op);
+    placement_store_write(controller, decision);
 }
 
 /* Logs when the disk of the configuration store becomes full, and when it is writable again.
@@ -352,23 +395,25 @@ static void log_store_full(struct controller *controller, enum status status) {
 static void on_changed(struct controller *controller, const struct config_store_done *done) {
     struct decision *decision = &controller->decision;
     log_store_full(controller, done->status);
+    placement_store_on_written(controller, done);
     if (done->status != STATUS_OK || controller->recover.is_active) {
         /* The write may or may not have committed, or another controller has changed the store.
          * Reload it to find out (CONTROLLER-1). A rebuilt placement is always loaded afresh. */
         controller_load_again(controller);
-        if (done->status == STATUS_UNAVAILABLE || done->status == STATUS_FULL)
+        if (done->status != STATUS_OK && done->status != STATUS_INVALID &&
+            done->status != STATUS_UNKNOWN_OUTCOME)
             controller->retry_at_us = controller->now_us + RETRY_US;
         return;
     }
     decision_log(controller, decision);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
-        struct config_store_pair pair = decision->pairs[i];
-        if (!state_key_is_placement(pair.key)) continue; /* An old dictionary pair is deleted. */
-        pair.revision = done->revision;
-        enum status status = state_apply(&controller->state, &pair);
+        const struct config_store_pair *pair = &decision->pairs[i];
+        if (!state_key_is_placement(pair->key)) continue; /* An old dictionary pair is deleted. */
+        enum status status = state_apply(&controller->state, pair);
         CHECK(status == STATUS_OK); /* The controller encoded this pair itself. */
     }
     machine_move(&controller->machine, LEADING);
+    election_on_committed(controller);
     controller->is_decision_wanted = true;
     if (decision->is_placement_changed) { /* It is not if only log floors were written. */
         controller->placement_changed_us = controller->now_us;
@@ -377,18 +422,23 @@ static void on_changed(struct controller *controller, const struct config_store_
     }
     if (decision->has_ended_daemon) dictionary_on_daemon_ended(controller);
     inbox_answer(controller);
+    if (placement_store_follow_mark(controller)) controller_load_again(controller);
 }
 
 /* ---- events ---- */
 
 static void on_config_store_done(struct controller *controller,
                                  const struct config_store_done *done) {
+    if (done->tag == controller->placement_store.probe_tag)
+        placement_store_on_probed(controller, done);
     if (done->tag != controller->operation_tag) return;
     controller->operation_tag = 0;
-    if (done->kind == STORE_READ && controller->machine.state == LOADING)
-        on_loaded(controller, done);
-    if (done->kind == STORE_CHANGE && controller->machine.state == DECIDING)
+    if (controller->machine.state == DECIDING)
         on_changed(controller, done);
+    else if (done->kind == STORE_CHANGE && done->status == STATUS_OK)
+        placement_store_read(controller); /* The placement was copied to the shared store. */
+    else
+        on_loaded(controller, done);
 }
 
 static void on_learned(struct controller *controller, const struct message *message) {
@@ -466,7 +516,7 @@ static void on_deadline(struct controller *controller) {
     if (controller->retry_at_us <= controller->now_us) {
         controller->retry_at_us = UINT64_MAX;
         if (controller->machine.state == LOADING && controller->operation_tag == 0)
-            controller_read(controller);
+            placement_store_read(controller);
     }
     members_on_deadline(controller);
     if (placement_deadline(controller) <= controller->now_us) controller->is_decision_wanted = true;
@@ -477,6 +527,7 @@ static void controller_set_deadline(struct controller *controller) {
     uint64_t at_us = MIN(controller->retry_at_us, members_deadline(controller));
     controller_take_decision_wish(controller);
     at_us = MIN(at_us, dictionary_store_deadline(controller));
+    at_us = MIN(at_us, election_deadline(controller));
     /* While the controller loads the configuration store or writes to it, it cannot decide the
      * placement, so these deadlines apply only in the state LEADING. */
     if (controller->machine.state == LEADING) {
@@ -484,6 +535,7 @@ static void controller_set_deadline(struct controller *controller) {
         at_us = MIN(at_us, log_floors_deadline(controller));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
+    if (election_is_standby(controller)) at_us = election_deadline(controller);
     at_us = MAX(at_us, controller->now_us);
     controller->expected_us = at_us;
     effects_deadline(controller->out, at_us);
@@ -495,19 +547,27 @@ void controller_step(struct controller *controller, const struct event *event,
     controller->now_us = event->now_us;
     bool is_late =
         controller->expected_us != UINT64_MAX && event->now_us > controller->expected_us + STALL_US;
-    if (is_late) members_restart_timers(controller);
-    if (is_late) controller->resumed_us = event->now_us;
+    if (is_late) {
+        members_restart_timers(controller);
+        election_on_stall(controller);
+        controller->resumed_us = event->now_us;
+    }
     switch (event->kind) {
     case EVENT_DEADLINE: break;
-    case EVENT_MESSAGE: on_message(controller, event->message); break;
+    case EVENT_MESSAGE:
+        if (election_on_message(controller, event->message)) on_message(controller, event->message);
+        break;
     case EVENT_CONFIG_STORE_DONE:
         on_config_store_done(controller, &event->config_store_done);
         break;
     case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
-    on_deadline(controller);
-    dictionary_store_work(controller);
-    controller_decide(controller);
+    election_work(controller);
+    if (!election_is_standby(controller)) {
+        on_deadline(controller);
+        dictionary_store_work(controller);
+        controller_decide(controller);
+    }
     controller_set_deadline(controller);
 }
 
@@ -546,7 +606,10 @@ void controller_describe(const struct controller *controller, struct json_builde
     for (uint32_t i = 0; i < placement->shard_count; i++)
         describe_shard(&placement->shards[i], &shards);
     json_add_text(json, "role", "meta");
-    json_add_text(json, "state", machine_state_name(&controller->machine));
+    json_add_text(json, "state",
+                  election_is_standby(controller) ? "standby"
+                                                  : machine_state_name(&controller->machine));
+    election_describe(controller, json);
     json_add_number(json, "revision", placement->revision);
     json_add_number(json, "replicas", placement->replicas_wanted);
     json_add(json, "nodes", &nodes.value);

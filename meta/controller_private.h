@@ -11,6 +11,8 @@
 #include "base/machine.h"
 #include "meta/admin.h"
 #include "meta/dictionary_store.h"
+#include "meta/election.h"
+#include "meta/placement_store.h"
 #include "meta/reachability.h"
 #include "meta/recover.h"
 #include "meta/registration.h"
@@ -58,6 +60,7 @@ struct member {
     struct member_directory directory; /* Only for a storage node. */
     struct transfer transfer;
     struct member_reach reach;
+    struct member_vote vote;
 };
 
 /* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
@@ -69,6 +72,13 @@ void members_on_suspect(struct controller *controller, const struct suspect *sus
 /* Called after the configuration store was loaded. Gives the nodes that it records as live a grace
  * period in which to reconnect. */
 void members_on_load(struct controller *controller);
+/* A standby that claims the placement calls one of these two before members_on_load. The first
+ * counts the time for which each node has not answered its polls, and the second does not
+ * (ELECTION-5). */
+void members_on_claim(struct controller *controller);
+void members_forget_failures(struct controller *controller);
+/* Takes over what an earlier role of this process knew about a node's connection (ELECTION-4). */
+void member_keep_connection(struct controller *controller, const struct member *old);
 /* Restarts the failure timers after the controller itself has stalled, so that no node is declared
  * dead because of that pause. */
 void members_restart_timers(struct controller *controller);
@@ -296,12 +306,17 @@ uint64_t run_deadline(const struct schema_run *run);
 
 struct controller {
     struct controller_options options;
-    struct arena controller_arena;
-    struct machine machine;
-    struct meta_state state;
+    struct arena process_arena;
     struct effects *out;
     uint64_t now_us;
     uint64_t failure_us;
+    uint64_t tag_last;
+    struct election election;
+    struct placement_store placement_store;
+    /* controller_start_over clears all fields from here on. */
+    struct arena controller_arena;
+    struct machine machine;
+    struct meta_state state;
     /* When to read the configuration store again, and when the next call of controller_step is
      * expected. A much later call shows that the controller has stalled. */
     uint64_t retry_at_us, expected_us;
@@ -309,9 +324,8 @@ struct controller {
     const char *stop_reason; /* Why the placement must not be used, or NULL. */
     struct log_floors log_floors;
     struct recover recover;
-    uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
-    uint64_t operation_tag; /* The tag of the store operation in flight, or 0. */
-    uint64_t tag_last;
+    uint64_t full_since_us;  /* When the store's disk became full, or 0 if it has space. */
+    uint64_t operation_tag;  /* The tag of the store operation in flight, or 0. */
     struct arena load_arena; /* The memory of the current placement decision. */
     struct decision decision;
     /* Something has happened that may need a decision of either kind. The wish is moved to
@@ -332,6 +346,8 @@ struct controller {
     struct changes changes;
 };
 
+/* Drops all requests and all state, as a restart would (ELECTION-4). */
+void controller_start_over(struct controller *controller);
 struct message *controller_message(struct controller *controller, enum message_kind kind,
                                    uint16_t to_node);
 struct message *controller_message_to_shard(struct controller *controller, enum message_kind kind,

@@ -65,15 +65,13 @@ void proposed_add_shard(struct decision *decision, const struct configuration_sh
 
 /* Adds or replaces the pair for a key. The pairs are in a hash map because dropping a database with
  * many partitions writes thousands of them. */
-static struct config_store_pair *decision_put(struct decision *decision, struct slice key,
-                                              struct slice value) {
+static void decision_put(struct decision *decision, struct slice key, struct slice value) {
     struct config_store_pair *pair = slice_map_find(&decision->by_key, key);
     if (pair == NULL) {
         pair = arena_new(decision->arena, struct config_store_pair);
         (void)slice_map_put(&decision->by_key, key, pair);
     }
     *pair = (struct config_store_pair){key, value, UINT64_MAX};
-    return pair;
 }
 
 static struct slice key_numbered(struct decision *decision, const char *format, uint64_t number) {
@@ -178,6 +176,14 @@ void decision_put_tokens(struct decision *decision) {
     }
     decision_put(decision, SLICE_LITERAL("tokens"), buffer_slice(&value));
     decision->is_placement_changed = true;
+}
+
+void decision_put_leader(struct decision *decision) {
+    struct buffer value = buffer_of(decision->arena);
+    pack_u16(&value, decision->proposed.leader);
+    pack_u32(&value, decision->proposed.epoch);
+    put_u8(&value, decision->proposed.is_shared);
+    decision_put(decision, SLICE_LITERAL("leader"), buffer_slice(&value));
 }
 
 void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors) {
@@ -401,8 +407,7 @@ static void put_cluster(struct decision *decision) {
     put_u8(&value, proposed->has_dictionary);
     pack_u64(&value, proposed->timestamp_floor);
     pack_u32(&value, proposed->table_id_floor);
-    decision_put(decision, SLICE_LITERAL("cluster"), buffer_slice(&value))->revision =
-        decision->state->cluster_revision;
+    decision_put(decision, SLICE_LITERAL("cluster"), buffer_slice(&value));
 }
 
 static void put_dictionary(struct decision *decision) {

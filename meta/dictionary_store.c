@@ -25,6 +25,7 @@
  *       dictionary is the true one, and the configuration store's is only deleted.
  *   (DICTIONARY-STORE-4) The controller stops, and changes nothing, if the shard's dictionary has
  *       another id or a later epoch, or is missing although the configuration store has the mark.
+ *       With a shared store, a later epoch only deposes it (ELECTION-6).
  */
 #include "meta/controller_private.h"
 #include "row/table/dictionary_table.h"
@@ -59,12 +60,16 @@ void dictionary_store_open(struct controller *controller) {
     machine_open(&store->machine, states, WAITING);
     arena_open(&store->decision_arena, controller->options.source, 0);
     arena_open(&store->old_arena, controller->options.source, 0);
-    store->stalled_at_us = controller->now_us + STALL_US;
+    dictionary_store_on_claim(controller);
 }
 
 void dictionary_store_close(struct controller *controller) {
     arena_close(&controller->dictionary_store.decision_arena);
     arena_close(&controller->dictionary_store.old_arena);
+}
+
+void dictionary_store_on_claim(struct controller *controller) {
+    controller->dictionary_store.stalled_at_us = controller->now_us + STALL_US;
 }
 
 bool dictionary_store_is_loaded(const struct controller *controller) {
@@ -419,6 +424,8 @@ static void on_done(struct controller *controller, enum status status) {
             controller->out, STOP_REFUSED,
             "meta.sqlite does not belong to the data dictionary in the system shard. It "
             "is from another cluster, or an old copy. Put back this cluster's file.");
+    else if (status == STATUS_OUT_OF_RANGE && placement_store_is_shared(controller))
+        election_on_fenced(controller);
     else if (status == STATUS_OUT_OF_RANGE)
         effects_stop_as(controller->out, STOP_REFUSED,
                         "a later controller has written the data dictionary. Check that no second "
@@ -447,13 +454,9 @@ bool dictionary_store_on_reply(struct controller *controller, const struct messa
 
 /* ---- entry points for controller.c ---- */
 
-/* The epoch is the incarnation with which this process has registered itself in the placement. */
 static void epoch_await(struct controller *controller) {
-    const struct meta_node *own =
-        placement_node(&controller->state.placement, controller->options.node);
-    if (own == NULL || own->nonce != controller->options.registration_nonce) return;
-    if (controller->state.placement.dictionary_id == 0) return;
-    controller->dictionary_store.epoch = own->incarnation;
+    if (controller_epoch(controller) == 0 || controller->state.placement.dictionary_id == 0) return;
+    controller->dictionary_store.epoch = controller_epoch(controller);
     claim_begin(controller);
 }
 

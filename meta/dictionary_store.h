@@ -56,6 +56,8 @@ struct dictionary_store {
 
 void dictionary_store_open(struct controller *controller);
 void dictionary_store_close(struct controller *controller);
+/* Starts the time for which DDL requests wait for the dictionary to be loaded. */
+void dictionary_store_on_claim(struct controller *controller);
 /* Keeps the dictionary pairs among the results of a read of the configuration store. */
 void dictionary_store_keep_old(struct controller *controller, const struct config_store_done *done);
 /* Adds to a placement decision what the dictionary needs in the configuration store: its id, and

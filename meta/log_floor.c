@@ -147,5 +147,6 @@ bool controller_is_flushed(const struct controller *controller) {
         const struct member *member = &controller->members[i];
         if (member->directory.owes_floors && member->is_connected) return false;
     }
+    if (election_is_standby(controller)) return true;
     return log_floors_deadline(controller) == UINT64_MAX && controller->operation_tag == 0;
 }

@@ -41,7 +41,9 @@
 #define BEAT_US            1000000
 /* The grace period for reconnecting after the controller starts. */
 #define COME_BACK_US 2000000
-#define NEVER_US     UINT64_MAX
+/* A storage node reports a peer that has been silent for this long (AGENT-4). */
+#define SUSPECT_US 300000
+#define NEVER_US   UINT64_MAX
 
 static struct member *member_find(const struct controller *controller, uint16_t node) {
     for (uint32_t i = 0; i < controller->member_count; i++)
@@ -77,9 +79,9 @@ void members_on_message(struct controller *controller, const struct message *mes
     const struct meta_node *node = node_of(controller, member->node);
     bool is_same = node != NULL && node->incarnation != 0 &&
                    node->incarnation == message->header.from_incarnation;
-    if (!is_same || node->is_live || node->role != ROLE_STORAGE) return;
+    if (!is_same || node->is_live || node->role == ROLE_SQL) return;
     if (member->dead_incarnation == node->incarnation) return;
-    member->is_back = true; /* The storage node will be declared live again (MEMBERSHIP-1). */
+    member->is_back = true; /* The node will be declared live again (MEMBERSHIP-1). */
     controller->is_decision_wanted = true;
 }
 
@@ -184,6 +186,42 @@ void members_on_load(struct controller *controller) {
             member->closed_since_us = controller->now_us + COME_BACK_US;
     }
     if (controller->beat_at_us == NEVER_US) controller->beat_at_us = controller->now_us + BEAT_US;
+}
+
+static bool host_has_store(const struct placement *placement, struct slice host) {
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        if (placement->nodes[i].role == ROLE_STORAGE && slice_equal(placement->nodes[i].host, host))
+            return true;
+    return false;
+}
+
+void members_on_claim(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        struct member *member = &controller->members[i];
+        const struct meta_node *node = node_of(controller, member->node);
+        if (node == NULL || !node->is_live || !member->is_connected) continue;
+        /* A healthy node answers the heartbeat long before this time. */
+        member->suspect_since_us = member->heard_us + SUSPECT_US;
+        member->is_suspected_with_host = node->role == ROLE_SQL &&
+                                         !slice_equal(node->host, controller->options.node_host) &&
+                                         host_has_store(placement, node->host);
+        member_beat(controller, member);
+    }
+}
+
+void members_forget_failures(struct controller *controller) {
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        controller->members[i].closed_since_us = NEVER_US;
+}
+
+void member_keep_connection(struct controller *controller, const struct member *old) {
+    struct member *member = member_of(controller, old->node);
+    member->is_connected = old->is_connected;
+    member->closed_since_us = old->closed_since_us;
+    member->dead_incarnation = old->dead_incarnation;
+    member->exit_noticed_us = old->exit_noticed_us;
+    member->vote = old->vote;
 }
 
 void members_restart_timers(struct controller *controller) {

@@ -25,6 +25,8 @@ enum controller_fault {
     CONTROLLER_TRUSTS_PLACEMENT,
     CONTROLLER_RECOVERS_FIRST,
     CONTROLLER_REUSES_NUMBERS,
+    CONTROLLER_SKIPS_POLL,
+    CONTROLLER_SKIPS_MARK,
     CONTROLLER_REMOVES_FIRST,
     CONTROLLER_KEEPS_OLD_GROUP,
 };
@@ -38,6 +40,11 @@ struct controller_options {
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;
+    /* The controller belongs to a cluster that another one has formed. It never forms one, and has
+     * no store of its own. */
+    bool is_joined;
+    /* STORE_OWN is an etcd that all controllers share, so the placement never moves. */
+    bool has_external_store;
     /* The next four options form the cluster at the first start. Later starts use the stored
      * values. */
     uint16_t storage_node_count; /* 1 to NODES_MAX */
@@ -79,6 +86,8 @@ void controller_close(struct controller *controller);
  * stepping the controller until controller_is_flushed returns true, but only for a bounded time. */
 void controller_flush(struct controller *controller, uint64_t now_us, struct effects *out);
 bool controller_is_flushed(const struct controller *controller);
+/* Returns the controller's epoch if it believes that it leads, and otherwise 0 (N3). */
+uint32_t controller_epoch(const struct controller *controller);
 /* Adds the nodes, the shards and a summary of the dictionary to a JSON object, for status requests.
  */
 void controller_describe(const struct controller *controller, struct json_builder *json);

@@ -84,7 +84,11 @@ void registration_decide_own(struct controller *controller, struct decision *dec
                                           .address = options->node_address,
                                           .host = options->node_host};
     CHECK(node_is_expected(proposed, &request));
-    (void)incarnation_decide(decision, &request);
+    if (incarnation_decide(decision, &request) != STATUS_OK) return;
+    proposed->leader = options->node;
+    proposed->epoch = proposed->incarnation_last;
+    proposed->is_shared |= controller->placement_store.place == STORE_SHARED;
+    decision_put_leader(decision);
 }
 
 bool registration_next_store(struct reader *stores, struct member_store *store_out) {

@@ -59,7 +59,8 @@ struct member_directory {
 
 /* ---- registration.c ---- */
 
-/* Registers the controller itself. Each start of the process gets a new incarnation. */
+/* Registers the controller itself as the leader. Each claim gets a new incarnation, which is its
+ * epoch (N3). */
 void registration_decide_own(struct controller *controller, struct decision *decision);
 /* Decides a REGISTER message, and stores the result in `pending_request`. */
 void registration_decide(struct controller *controller, struct decision *decision,

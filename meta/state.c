@@ -103,7 +103,6 @@ void state_close(struct meta_state *state) {
 void state_clear_placement(struct meta_state *state) {
     arena_reset(&state->state_arena);
     placement_open(&state->placement, &state->state_arena);
-    state->cluster_revision = 0;
 }
 
 void state_clear_dictionary(struct meta_state *state) {
@@ -134,6 +133,13 @@ static enum status apply_cluster(struct meta_state *state, struct reader *reader
     if (format == 2) return read_end(reader);
     placement->timestamp_floor = reader_u64(reader);
     placement->table_id_floor = reader_u32(reader);
+    return read_end(reader);
+}
+
+static enum status apply_leader(struct meta_state *state, struct reader *reader) {
+    state->placement.leader = reader_u16(reader);
+    state->placement.epoch = reader_u32(reader);
+    state->placement.is_shared = reader_u8(reader) != 0;
     return read_end(reader);
 }
 
@@ -443,7 +449,8 @@ bool state_key_is_placement(struct slice key) {
     return slice_equal(key, SLICE_LITERAL("cluster")) || slice_equal(key, SLICE_LITERAL("ended")) ||
            key_after(key, "node/", &rest) || key_after(key, "shard/", &rest) ||
            key_after(key, "host/", &rest) || slice_equal(key, SLICE_LITERAL("tokens")) ||
-           key_after(key, "map/", &rest) || key_after(key, "floor/", &rest);
+           key_after(key, "map/", &rest) || key_after(key, "floor/", &rest) ||
+           slice_equal(key, SLICE_LITERAL("leader"));
 }
 
 bool state_key_is_floor(struct slice key, uint16_t *node_out) {
@@ -457,10 +464,8 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     struct reader reader = reader_of(pair->value);
     struct meta_dictionary *dictionary = &state->dictionary;
     struct slice rest;
-    if (slice_equal(pair->key, SLICE_LITERAL("cluster"))) {
-        state->cluster_revision = pair->revision;
-        return apply_cluster(state, &reader);
-    }
+    if (slice_equal(pair->key, SLICE_LITERAL("cluster"))) return apply_cluster(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("leader"))) return apply_leader(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
         dictionary->version = reader_u32(&reader);
         dictionary->next_table_id = reader_u32(&reader);
@@ -523,6 +528,7 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
         .revision = placement->revision,
         .durability = placement->durability,
         .replicas_wanted = placement->replicas_wanted,
+        .is_placement_shared = placement->is_shared,
         .node_count = placement->node_count,
         .shard_count = placement->shard_count,
         .map_count = META_MAPS,

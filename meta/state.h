@@ -1,6 +1,7 @@
 /* meta/state.h: the controller's durable state, as key-value pairs and as structs.
  *
- * The placement is in the configuration store:
+ * The placement is one value of the configuration store, which packs these pairs
+ * (meta/placement_store.h):
  *
  *     key                 value (little endian; a string has a varint length)
  *     cluster             u8 format, u8 durability, u8 replicas per shard, u16 storage nodes,
@@ -16,6 +17,8 @@
  *     ended               u32 ended incarnation of a SQL daemon ..
  *     host/00001          the record of a host (wire/host.c)
  *     tokens              (32 bytes of SHA-256, u64 expiry in seconds since 1970) ..
+ *     leader              u16 leading controller, u32 its epoch, u8 whether the placement has
+ *                         moved to the shared store
  *     floor/00011         how far the node's logs have been (meta/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
@@ -35,7 +38,7 @@
  *     done                the results that an older release has stored, without sequence numbers
  *
  *   (STATE-1) A decision changes either the placement or the dictionary. The former compares the
- *       revision of the key `cluster`, and the latter the dictionary's epoch and revision. So two
+ *       revision of the stored value, and the latter the dictionary's epoch and revision. So two
  *       controllers can never both commit a decision that is based on the same state.
  *   (STATE-2) The in-memory state changes only through pairs that are committed. The same
  *       function, state_apply, handles pairs that were loaded and pairs that were just written.
@@ -106,6 +109,9 @@ struct placement {
     /* New snapshots and table ids must exceed these, which a rebuilt placement sets (R9). */
     uint64_t timestamp_floor;
     uint32_t table_id_floor;
+    uint16_t leader; /* The controller that has last claimed the placement, or 0 (N3). */
+    uint32_t epoch;  /* The incarnation with which it did. */
+    bool is_shared;  /* The placement has moved to the shared store (N1). */
     uint32_t node_count, shard_count, ended_count;
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
     struct configuration_shard *shards; /* Sorted by shard number, with capacity shard_capacity. */
@@ -182,8 +188,6 @@ struct meta_state {
     struct placement placement;
     struct meta_dictionary dictionary;
     struct owner_ledger ledger;
-    /* The configuration store's revision of the key `cluster` (STATE-1). */
-    uint64_t cluster_revision;
 };
 
 void state_open(struct meta_state *state, struct chunk_source *source);
@@ -226,6 +230,8 @@ struct meta_node *proposed_add_node(struct decision *decision, uint16_t node);
 void proposed_add_shard(struct decision *decision, const struct configuration_shard *shard);
 void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
+/* Writes the proposed leader, epoch and is_shared. This alone raises no revision. */
+void decision_put_leader(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
 /* Replaces the proposed record with this number, or appends it if the number is the next one. */
 void decision_put_host(struct decision *decision, const struct host_record *host);

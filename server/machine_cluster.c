@@ -19,7 +19,6 @@ struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_na
                                                  });
     const struct cluster_options cluster_options = {
         .node = node,
-        .meta_node = NODE_META_FIRST,
         .node_name = slice_of_text(node_name),
         .node_address = daemon_address(daemon),
         .node_host = daemon_host(daemon),

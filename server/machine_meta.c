@@ -76,6 +76,8 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .registration_nonce = entropy_u64(),
         .source = &daemon->heap.source,
         .seed = entropy_u64(),
+        .is_joined = options->is_joined,
+        .has_external_store = uses_etcd,
         .storage_node_count = (uint16_t)options->storage_count,
         .replica_count = (uint16_t)options->replicas,
         .shards_per_group = (uint16_t)options->shards_per_group,

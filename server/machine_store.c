@@ -37,7 +37,6 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
     const struct disk_identity disk = disk_identity_of(directory);
     const struct store_options store_options = {
         .node = node,
-        .meta_node = NODE_META_FIRST,
         .node_name = slice_of_text(node_name),
         .node_address = daemon_address(daemon),
         .node_host = daemon_host(daemon),

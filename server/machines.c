@@ -17,7 +17,7 @@ struct driven *machines_add(struct daemon *daemon, const struct machine_options 
 
 bool machines_store_serves(const struct daemon *daemon, uint16_t node) {
     const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
-    if (configuration == NULL) return false;
+    if (configuration == NULL || !driver_has_heard_leader(daemon->driver)) return false;
     const struct configuration_node *self = configuration_node_find(configuration, node);
     if (self == NULL || !self->is_live) return false;
     if (self->group == 0) return configuration_is_spare(configuration, node);

@@ -13,6 +13,7 @@ struct meta_options {
     uint64_t storage_count, replicas, shards_per_group, durability;
     const char *node_name;
     uint16_t node;
+    bool is_joined;           /* See struct controller_options. */
     struct etcd_options etcd; /* It must outlive the controller. */
 };
 /* Each of these opens a state machine under the daemon's driver. Its files are in `directory`,

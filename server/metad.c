@@ -6,7 +6,10 @@ static const char usage[] =
     "\n"
     "Runs the controller of a cluster. It tracks which daemons are alive, chooses the primary of\n"
     "each shard, records both in DIR/meta.sqlite, and runs schema changes. It handles no rows or\n"
-    "transactions. The first four options apply only when DIR holds no cluster yet.";
+    "transactions. The first four options apply only when DIR holds no cluster yet.\n"
+    "\n"
+    "With --meta, it joins the cluster of those controllers as a standby, which takes over when\n"
+    "the leader fails. That needs the placement to be in etcd.";
 
 enum { OWN_SETTING_COUNT = 4 };
 
@@ -58,6 +61,7 @@ int main(int argument_count, char **arguments) {
     struct daemon daemon;
     daemon_open(&daemon, &options, ROLE_META);
     meta.node_name = options.name;
+    meta.is_joined = options.meta != NULL;
     meta.node = (uint16_t)options.node;
     struct driven *driven;
     struct controller *controller = machines_open_meta(&daemon, options.data, &meta, &driven);

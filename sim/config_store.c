@@ -2,11 +2,18 @@
  *
  * An operation takes effect at one instant between its submission and its reply. If the reply to a
  * change is lost, the caller gets STATUS_UNKNOWN_OUTCOME, whether or not the change took effect. If
- * the reply to a read is lost, the caller gets STATUS_UNAVAILABLE.
+ * the reply to a read is lost, the caller gets STATUS_UNAVAILABLE. An operation on the remote place
+ * waits for the end of an interruption, but at most for TIMEOUT_US. A change whose reply was lost
+ * there may take effect much later.
  */
 #include "sim/config_store.h"
 
 #include <stdlib.h>
+
+#define TIMEOUT_US  2000000
+#define LATE_US_MAX 300000
+/* No node reaches this generation, so an event with it has no receiver. */
+#define GENERATION_NONE UINT32_MAX
 
 struct entry {
     uint8_t *key, *value;
@@ -22,9 +29,11 @@ struct entries {
 
 struct sim_config_store {
     struct sim *sim;
-    struct entries now;
-    /* The result of the latest read. Its keys and values point into the store's current entries,
-     * the field `now`. */
+    struct entries places[STORE_SHARED + 1];
+    enum config_store_place remote;
+    uint64_t interrupted_until_us;
+    uint16_t cut_node;
+    /* The result of the latest read. Its keys and values point into `places`. */
     struct config_store_pair *answer;
 };
 
@@ -59,11 +68,13 @@ struct sim_config_store *sim_config_store_open(struct sim *sim) {
     struct sim_config_store *store = calloc(1, sizeof *store);
     CHECK(store != NULL);
     store->sim = sim;
+    store->remote = STORE_SHARED;
     return store;
 }
 
 void sim_config_store_close(struct sim_config_store *store) {
-    entries_clear(&store->now);
+    entries_clear(&store->places[STORE_OWN]);
+    entries_clear(&store->places[STORE_SHARED]);
     free(store->answer);
     free(store);
 }
@@ -118,16 +129,42 @@ static void entries_put(struct entries *entries, const struct config_store_pair 
     entry->revision = entries->revision;
 }
 
-void sim_config_store_copy(struct sim_config_store *to, const struct sim_config_store *from) {
-    entries_clear(&to->now);
-    for (uint32_t i = 0; i < from->now.count; i++) {
-        const struct entry *entry = &from->now.items[i];
+static void entries_copy(struct entries *to, const struct entries *from) {
+    entries_clear(to);
+    for (uint32_t i = 0; i < from->count; i++) {
+        const struct entry *entry = &from->items[i];
         const struct config_store_pair pair = {entry_key(entry),
                                                slice_of(entry->value, entry->value_size), 0};
-        to->now.revision = entry->revision;
-        entries_put(&to->now, &pair);
+        to->revision = entry->revision;
+        entries_put(to, &pair);
     }
-    to->now.revision = from->now.revision;
+    to->revision = from->revision;
+}
+
+void sim_config_store_copy(struct sim_config_store *to, const struct sim_config_store *from) {
+    entries_copy(&to->places[STORE_OWN], &from->places[STORE_OWN]);
+    entries_copy(&to->places[STORE_SHARED], &from->places[STORE_SHARED]);
+}
+
+void sim_config_store_make_external(struct sim_config_store *store) { store->remote = STORE_OWN; }
+
+void sim_config_store_interrupt(struct sim_config_store *store, uint64_t until_us) {
+    store->interrupted_until_us = until_us;
+}
+
+void sim_config_store_cut(struct sim_config_store *store, uint16_t node) { store->cut_node = node; }
+
+bool sim_config_store_has_moved(const struct sim_config_store *store) {
+    return store->places[STORE_SHARED].count > 0;
+}
+
+/* Returns for how much longer an operation of this node cannot be performed. */
+static uint64_t unreachable_us(const struct sim_config_store *store, uint16_t node,
+                               const struct config_store_op *op) {
+    uint64_t now_us = sim_now(store->sim);
+    if (op->store != store->remote) return 0;
+    if (node == store->cut_node) return UINT64_MAX;
+    return MAX(store->interrupted_until_us, now_us) - now_us;
 }
 
 /* ---- Operations ---- */
@@ -173,6 +210,9 @@ void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint
     uint64_t takes_us = random_range(sim_random(store->sim), 200, 3000);
     if (sim_with_probability(store->sim, sim_faults(store->sim)->slow_store_rate))
         takes_us += 100000;
+    uint64_t wait_us = unreachable_us(store, node, op);
+    if (wait_us > TIMEOUT_US) wait_us = random_below(sim_random(store->sim), TIMEOUT_US / 4);
+    takes_us += wait_us;
     sim_push(store->sim, (struct sim_event){.at_us = sim_now(store->sim) + takes_us,
                                             .kind = SIM_STORE,
                                             .node = node,
@@ -183,29 +223,43 @@ void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint
 
 static enum status perform_change(struct sim_config_store *store, const struct payload *payload) {
     const struct config_store_op *op = &payload->op;
+    struct entries *entries = &store->places[op->store];
     for (uint32_t i = 0; i < op->pair_count; i++) {
         if (payload->pairs[i].revision == UINT64_MAX) continue;
-        const struct entry *entry = entries_find(&store->now, payload->pairs[i].key);
+        const struct entry *entry = entries_find(entries, payload->pairs[i].key);
         if ((entry == NULL ? 0 : entry->revision) != payload->pairs[i].revision)
             return STATUS_INVALID;
     }
-    store->now.revision++;
-    for (uint32_t i = 0; i < op->pair_count; i++) entries_put(&store->now, &payload->pairs[i]);
+    entries->revision++;
+    sim_counts_mutable(store->sim)->writes_after_move +=
+        op->store == STORE_OWN && sim_config_store_has_moved(store);
+    for (uint32_t i = 0; i < op->pair_count; i++) entries_put(entries, &payload->pairs[i]);
     return STATUS_OK;
 }
 
 static void perform_read(struct sim_config_store *store, const struct payload *payload,
                          struct config_store_done *done) {
+    const struct entries *entries = &store->places[payload->op.store];
     free(store->answer);
-    store->answer = calloc(MAX(store->now.count, 1u), sizeof *store->answer);
+    store->answer = calloc(MAX(entries->count, 1u), sizeof *store->answer);
     CHECK(store->answer != NULL);
-    for (uint32_t i = 0; i < store->now.count; i++) {
-        const struct entry *entry = &store->now.items[i];
+    for (uint32_t i = 0; i < entries->count; i++) {
+        const struct entry *entry = &entries->items[i];
         if (!has_prefix(entry_key(entry), payload->op.prefix)) continue;
         store->answer[done->pair_count++] = (struct config_store_pair){
             entry_key(entry), slice_of(entry->value, entry->value_size), entry->revision};
     }
     done->pairs = store->answer;
+}
+
+/* Queues a change again, without a receiver for its reply. */
+static void change_delay(struct sim_config_store *store, const struct sim_event *event) {
+    const struct payload *payload = event->payload;
+    struct sim_event late = *event;
+    late.at_us = sim_now(store->sim) + random_below(sim_random(store->sim), LATE_US_MAX);
+    late.generation = GENERATION_NONE;
+    late.payload = payload_make(&payload->op, &late.payload_size);
+    sim_push(store->sim, late);
 }
 
 void sim_config_store_perform(struct sim_config_store *store, const struct sim_event *event,
@@ -215,11 +269,15 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
     *done_out = (struct config_store_done){.tag = op->tag, .kind = op->kind, .status = STATUS_OK};
     bool is_lost = sim_with_probability(store->sim, sim_faults(store->sim)->lost_reply_rate);
     bool takes_effect = !is_lost || random_chance(sim_random(store->sim), 0.5);
+    takes_effect = takes_effect && unreachable_us(store, event->node, op) == 0;
+    if (!takes_effect && op->kind == STORE_CHANGE && op->store == store->remote)
+        change_delay(store, event);
     if (takes_effect) {
+        sim_counts_mutable(store->sim)->shared_operations += op->store == STORE_SHARED;
         if (op->kind == STORE_READ) perform_read(store, payload, done_out);
         if (op->kind == STORE_CHANGE) done_out->status = perform_change(store, payload);
     }
-    done_out->revision = store->now.revision;
+    done_out->revision = store->places[op->store].revision;
     if (takes_effect && !is_lost) return;
     sim_counts_mutable(store->sim)->lost_answers++;
     done_out->status = op->kind == STORE_CHANGE ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
@@ -228,7 +286,8 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
 
 void sim_config_store_orphan(struct sim_config_store *store, const struct sim_event *event) {
     const struct payload *payload = event->payload;
-    if (payload->op.kind != STORE_CHANGE) return;
+    if (payload->op.kind != STORE_CHANGE || unreachable_us(store, event->node, &payload->op) > 0)
+        return;
     if (random_chance(sim_random(store->sim), 0.5)) return;
     if (perform_change(store, payload) == STATUS_OK)
         sim_counts_mutable(store->sim)->orphan_changes++;

@@ -73,6 +73,9 @@ enum history_outcome {
     F(COPIES, "copies")           /* a planned change gave up a copy that was needed */            \
     F(MEMBERS, "members")         /* the groups do not have the wanted members */                  \
     F(HAND_OVER, "hand-over")     /* a client noticed a planned move of a primary */               \
+    F(EPOCH, "epoch")             /* a deposed controller was obeyed */                            \
+    F(ELECTION, "election")       /* a leader was replaced too late or without need */             \
+    F(MOVE, "move")               /* both stores of the placement were in use */                   \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */
 

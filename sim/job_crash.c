@@ -16,7 +16,7 @@
 static bool find_job(struct sim_cluster *sim_cluster, enum job_stage stage,
                      struct job_summary *job_out, uint32_t *count_out) {
     const struct controller *controller =
-        sim_machine_of(sim_cluster_sim(sim_cluster), NODE_META_FIRST);
+        sim_machine_of(sim_cluster_sim(sim_cluster), sim_cluster_leader(sim_cluster));
     struct job_summary job;
     bool is_found = false;
     *count_out = 0;
@@ -64,6 +64,7 @@ bool job_crash_aim(struct sim_cluster *sim_cluster, struct random *random,
     struct job_summary job;
     uint32_t job_count, process = 0;
     if (!await_stage(sim_cluster, random, stage, &job, &job_count)) return false;
+    if (party == PARTY_CONTROLLER) process = sim_cluster_process_of_leader(sim_cluster);
     if (party == PARTY_REQUESTER)
         process = sim_cluster_process_of_sql_node(sim_cluster, job.node - NODE_SQL_FIRST);
     if (party == PARTY_PRIMARY) process = some_primary(sim_cluster, random);

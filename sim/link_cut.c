@@ -2,9 +2,8 @@
  * scripted, because random choice would hardly ever produce them. */
 #include "sim/link_cut.h"
 
-#define CONTROLLER_PROCESS 0
-#define CUT_US_MIN         300000
-#define CUT_US_MAX         5000000
+#define CUT_US_MIN 300000
+#define CUT_US_MAX 5000000
 /* The clients need this long to create their tables and prepare some XA branches. */
 #define WARM_UP_US 400000
 /* The longest wait for the controller to declare a silent process dead. */
@@ -77,10 +76,10 @@ static void depose_unnoticed(struct link_cuts *cuts) {
     uint32_t successor = deposed;
     while (successor == deposed) successor = some_process_of(cuts, group);
     link_cut(cuts, deposed, successor, CUT_US_MAX);
-    link_cut(cuts, deposed, CONTROLLER_PROCESS, CUT_US_MAX);
+    link_cut(cuts, deposed, sim_cluster_process_of_leader(sim_cluster), CUT_US_MAX);
     uint64_t end_us = sim_now(sim) + DETECTION_US;
     while (sim_cluster_deaths(sim_cluster) == deaths && sim_step(sim, end_us)) {}
-    link_cut(cuts, requester, CONTROLLER_PROCESS, CUT_US_MAX);
+    link_cut(cuts, requester, sim_cluster_process_of_leader(sim_cluster), CUT_US_MAX);
     const struct checker *checker = sim_cluster_checker(sim_cluster);
     uint64_t commits = checker->xa_commits;
     end_us = sim_now(sim) + UNNOTICED_US;
@@ -103,15 +102,16 @@ static void declare_dead_unnoticed(struct link_cuts *cuts) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
     const struct lock_history *history = sim_cluster_lock_history(sim_cluster);
     uint32_t live_count = history->live_count;
-    link_cut(cuts, some_sql_node_process(cuts), CONTROLLER_PROCESS, CUT_US_MAX);
+    link_cut(cuts, some_sql_node_process(cuts), sim_cluster_process_of_leader(sim_cluster),
+             CUT_US_MAX);
     uint64_t end_us = sim_now(sim) + DETECTION_US;
     while (history->live_count >= live_count && sim_step(sim, end_us)) {}
     for (uint32_t store = 0; store < sim_cluster_options(sim_cluster)->store_count; store++) {
         bool is_system =
             NODE_STORAGE_FIRST + store == sim_cluster_checker(sim_cluster)->system_node;
         if (random_chance(&cuts->random, is_system ? 0.1 : 0.9))
-            link_cut(cuts, sim_cluster_process_of_store(sim_cluster, store), CONTROLLER_PROCESS,
-                     CUT_US_MAX);
+            link_cut(cuts, sim_cluster_process_of_store(sim_cluster, store),
+                     sim_cluster_process_of_leader(sim_cluster), CUT_US_MAX);
     }
     run_for(cuts, UNNOTICED_US);
     link_cuts_heal_all(cuts);

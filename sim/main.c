@@ -74,6 +74,9 @@ static const struct {
     [FAULT_IGNORE_FULL_BACKUP] = {"ignore-full-backup", FOUND_DISK, SCENARIO_DISKS},
     [FAULT_KEEP_STALLED] = {"keep-stalled", FOUND_DISK, SCENARIO_DISKS},
     [FAULT_SKIP_PROBES] = {"skip-probes", FOUND_DISK, SCENARIO_DISKS},
+    [FAULT_OBEY_OLD_EPOCH] = {"obey-old-epoch", FOUND_EPOCH, SCENARIO_CONTROLLERS},
+    [FAULT_SKIP_POLL] = {"skip-poll", FOUND_ELECTION, SCENARIO_CONTROLLERS},
+    [FAULT_SKIP_MARK] = {"skip-mark", FOUND_MOVE, SCENARIO_CONTROLLERS},
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
     [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
     [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_LOST, SCENARIO_RESTARTS},
@@ -154,6 +157,10 @@ struct totals {
     T(restarts.disturbed, "faults during a hand-over")                                             \
     T(partitions.partial, "hosts isolated")                                                        \
     T(partitions.silent_hosts, "silent power failures")                                            \
+    T(elections.changes, "changes of the leading controller")                                      \
+    T(elections.move_crashes, "crashes while the placement moves")                                 \
+    T(elections.store_outages, "outages of the shared store")                                      \
+    T(elections.hosts_lost, "power failures of the leader's host")                                 \
     T(events, "events")
 #define TOTAL_ADD(member, words)   sum->member += result->member;
 #define TOTAL_PRINT(member, words) printf("%llu %s, ", (unsigned long long)sum->member, words);
@@ -308,6 +315,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
     if (strcmp(name, "restarts") == 0) return SCENARIO_RESTARTS;
     if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
+    if (strcmp(name, "controllers") == 0) return SCENARIO_CONTROLLERS;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -329,6 +337,7 @@ static const char usage[] =
     "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
     "                  restarts: planned moves of primaries in every seed.\n"
     "                  disks: a full or stalled disk in every seed.\n"
+    "                  controllers: three controllers in every seed.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

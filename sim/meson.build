@@ -11,6 +11,8 @@ sim_sources = files(
     'disaster.c',
     'disk.c',
     'disk_trouble.c',
+    'election.c',
+    'election_checker.c',
     'history.c',
     'job_crash.c',
     'link_cut.c',

@@ -2,7 +2,8 @@
  *
  *   1. The cluster starts, and the clients make their first commits.
  *   2. The clients work while faults are injected.
- *   3. The faults stop, and all processes are restarted.
+ *   3. The faults stop, and all processes are restarted. A cluster with three controllers runs the
+ *      checks of sim/election.c, and goes on with one.
  *   4. Some seeds run scripted recovery checks (sim/outage.c, sim/mix_up.c, sim/disaster.c), a
  *      partition (sim/partition.c), a check of full or stalled disks (sim/disk_trouble.c), orderly
  *      restarts (sim/restart.c), or a long outage during a job.
@@ -51,6 +52,7 @@ struct run {
     uint64_t copy_crashes[COPY_STAGES];
     uint64_t hosts;
     struct link_cuts link_cuts;
+    struct elections elections;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
     struct restart_counts restarts;
@@ -132,13 +134,14 @@ static void partition_for(struct run *run, uint64_t us) {
     uint64_t bridge = random_chance(&run->random, 0.4)
                           ? BIT(sim_cluster_process_of_sql_node(run->sim_cluster, sql_node))
                           : 0;
+    uint32_t leader = sim_cluster_process_of_leader(run->sim_cluster);
     sim_cluster_watch(run->sim_cluster, sql_node);
     run_until(run, sim_now(sim) + WATCH_US);
     for (int step = SIM_CUT; step >= SIM_HEAL; step--) {
         for (uint32_t a = 0; a < sim_cluster_process_count(run->sim_cluster); a++) {
             for (uint32_t b = 0; b < sim_cluster_process_count(run->sim_cluster); b++) {
                 bool is_between = ((minority >> a) & 1) != ((minority >> b) & 1);
-                bool is_bridged = a != 0 && b != 0 && ((BIT(a) | BIT(b)) & bridge) != 0;
+                bool is_bridged = a != leader && b != leader && ((BIT(a) | BIT(b)) & bridge) != 0;
                 if (is_between && !is_bridged) sim_cut(sim, a, b, (enum sim_cut)step);
             }
         }
@@ -220,7 +223,7 @@ static void controller_down_in_change(struct run *run) {
     process_down(run, sim_cluster_process_of_store(run->sim_cluster, 0));
     while (sim_counts(run->sim)->changes_asked == asked)
         if (!sim_step(run->sim, end_us)) return;
-    process_down(run, 0);
+    process_down(run, sim_cluster_process_of_leader(run->sim_cluster));
 }
 
 /* Ends the controller, the system shard's primary or both, a few events after the controller has
@@ -234,7 +237,7 @@ static void down_in_dictionary_write(struct run *run) {
     for (uint64_t steps = random_below(&run->random, 40); steps > 0; steps--)
         (void)sim_step(run->sim, end_us);
     uint64_t victims = random_range(&run->random, 1, 3);
-    if (victims & 1) process_down(run, 0);
+    if (victims & 1) process_down(run, sim_cluster_process_of_leader(run->sim_cluster));
     if (victims & 2) process_down(run, sim_cluster_process_of_store(run->sim_cluster, store));
 }
 
@@ -332,6 +335,7 @@ static void busy(struct run *run) {
     while (sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
         link_cuts_step(&run->link_cuts);
+        elections_step(&run->elections);
         one_fault(run);
         run_until(run, sim_now(run->sim) + random_range(&run->random, 1000, 100000));
         some_up(run);
@@ -464,6 +468,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     result_out->resolved_changes = migrations->resolved_count;
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
+    result_out->elections = run->elections.counts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
     result_out->job_crashes = run->job_crashes;
@@ -479,15 +484,19 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     struct sim_cluster_options cluster_options = seed_options_draw(&run.random, options->scenario);
     cluster_options.seed = options->seed;
     cluster_options.fault = options->fault;
+    elections_draw(&cluster_options, options->scenario);
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;
     if (options->prints_events) sim_print_events(run.sim);
+    elections_open(&run.elections, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
+    elections_begin(&run.elections);
     busy(&run);
     sim_stop_faults(run.sim);
     all_up(&run);
+    elections_finish(&run.elections);
     interrupt_jobs(&run);
     if (cluster_options.has_ddl_clients)
         run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);

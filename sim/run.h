@@ -3,6 +3,7 @@
 #define SIM_RUN_H
 
 #include "sim/disaster.h"
+#include "sim/election.h"
 #include "sim/job_crash.h"
 #include "sim/mix_up.h"
 #include "sim/partition.h"
@@ -50,6 +51,7 @@ struct seed_result {
     /* Counters of the migration workload (sim/migration_client.h). */
     uint64_t migration_checks, resolved_changes;
     struct job_crashes job_crashes;
+    struct election_counts elections;
     struct mix_up_counts mix_ups;
     struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */

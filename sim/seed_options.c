@@ -174,7 +174,9 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     bool has_one_shard = scenario == SCENARIO_DISKS && random_chance(random, 0.5);
     uint32_t kind = (uint32_t)random_below(random, 10);
     if (scenario == SCENARIO_RESTARTS) kind = MAX(kind, 2u);
-    if (scenario == SCENARIO_DISKS || scenario == SCENARIO_RESTARTS) scenario = SCENARIO_NARROW;
+    if (scenario == SCENARIO_DISKS || scenario == SCENARIO_RESTARTS ||
+        scenario == SCENARIO_CONTROLLERS)
+        scenario = SCENARIO_NARROW;
     sim_cluster.replica_count = kind < 2 ? 1 : kind < 8 ? 2 : 3;
     uint32_t groups = sim_cluster.replica_count == 3 ? 1 : (uint32_t)random_range(random, 1, 2);
     sim_cluster.store_count = (uint16_t)(sim_cluster.replica_count * groups);

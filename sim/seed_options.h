@@ -17,9 +17,10 @@ enum scenario {
     SCENARIO_COLUMNS,
     SCENARIO_MIGRATIONS,
     SCENARIO_REBUILD,
-    SCENARIO_PARTITIONS, /* Every seed with several hosts runs a fault of sim/partition.h. */
-    SCENARIO_DISKS,      /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */
-    SCENARIO_RESTARTS,   /* Like SCENARIO_NARROW, but every seed runs sim/restart.c. */
+    SCENARIO_PARTITIONS,  /* Every seed with several hosts runs a fault of sim/partition.h. */
+    SCENARIO_CONTROLLERS, /* Like SCENARIO_NARROW, but every seed has three controllers. */
+    SCENARIO_DISKS,       /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */
+    SCENARIO_RESTARTS,    /* Like SCENARIO_NARROW, but every seed runs sim/restart.c. */
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

@@ -191,7 +191,7 @@ static void notify_peer_state(struct sim *sim, const struct node *node, const st
                                               .wire_version = WIRE_VERSION,
                                               .from_node = node->node,
                                               .to_node = node->node};
-    message->header.reserved = sim->epochs[node->process][peer->process];
+    message->header.controller_epoch = sim->epochs[node->process][peer->process];
     message->peer = (struct peer){.node = peer->node, .peer_state = (uint8_t)state};
     /* The field `spare` marks the timeout of a severed link. */
     message->header.spare = sim->is_severed[node->process][peer->process];
@@ -632,7 +632,7 @@ static bool notification_is_current(const struct sim *sim, const struct node *no
     const struct node *peer = node_find(sim, notification->peer.node);
     if (notification->header.spare) return sim->is_severed[node->process][peer->process];
     return notification->peer.peer_state != PEER_OPEN ||
-           notification->header.reserved == sim->epochs[node->process][peer->process];
+           notification->header.controller_epoch == sim->epochs[node->process][peer->process];
 }
 
 static void deliver_node(struct sim *sim, struct node *node, const struct sim_event *event) {

@@ -71,6 +71,9 @@ struct sim_counts {
         death_notices;
     uint64_t changes_asked, orphan_changes, full_disks, bit_flips, wipes, published_terms;
     uint64_t stalled_disks;
+    /* The operations that the shared store has performed, and the writes of the own store after the
+     * shared one had a value. */
+    uint64_t shared_operations, writes_after_move;
     /* How often a write of the log has waited for space or for a stalled disk, and how many blocks
      * of checkpoints did not fit. */
     uint64_t space_waits, stall_waits, unfit_blocks;

@@ -44,7 +44,8 @@ struct sim_cluster {
     struct rebuild_history rebuild_history;
     struct checker checker;
     struct dictionary_checker dictionary_checker;
-    struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX],
+    struct election_checker election_checker;
+    struct sim_cluster_node metas[META_NODES_MAX], stores[SIM_CLUSTER_STORES_MAX],
         sql_nodes[SIM_CLUSTER_SQL_NODES_MAX];
     enum workload_phase phases[SIM_CLUSTER_SQL_NODES_MAX];
     bool is_audited;
@@ -55,7 +56,9 @@ struct sim_cluster {
     uint32_t recover_plan_id;
 };
 
+/* Notes the start of a node, and returns a seed for it. */
 static uint64_t start_seed(struct sim_cluster_node *node) {
+    election_checker_on_start(&node->sim_cluster->election_checker, node->node);
     return node->sim_cluster->options.seed * 1000003 + node->node * 1009u + ++node->start_count;
 }
 
@@ -77,6 +80,8 @@ static void scratch_give(struct chunk_source *source, void *bytes, size_t size) 
 
 static enum controller_fault controller_fault_of(enum planted_fault fault) {
     static const enum controller_fault faults[FAULT_COUNT] = {
+        [FAULT_SKIP_POLL] = CONTROLLER_SKIPS_POLL,
+        [FAULT_SKIP_MARK] = CONTROLLER_SKIPS_MARK,
         [FAULT_TRUST_DIRECTORY] = CONTROLLER_TRUSTS_DIRECTORY,
         [FAULT_IGNORE_FLOORS] = CONTROLLER_IGNORES_FLOORS,
         [FAULT_ADMIT_FOREIGN] = CONTROLLER_ADMITS_FOREIGN,
@@ -98,6 +103,8 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .registration_nonce = start_seed(node),
         .source = source,
         .seed = sim_cluster->seed + 1,
+        .is_joined = node->index > 0,
+        .has_external_store = sim_cluster->has_external_store,
         .storage_node_count = sim_cluster->store_count,
         .replica_count = sim_cluster->replica_count,
         .shards_per_group = sim_cluster->shards_per_group,
@@ -131,7 +138,6 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
     size_t spare_bytes = store_spare_bytes(sim_cluster->memory_bytes);
     struct store_options options = {
         .node = node->node,
-        .meta_node = NODE_META_FIRST,
         .node_name = slice_of_text(node->name),
         .node_address = slice_of_text(node->name),
         .node_host = slice_of_text(node->host),
@@ -339,7 +345,6 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     *sql_node = (struct sql_node_machine){.node = node};
     uint64_t seed = start_seed(node);
     struct cluster_options options = {.node = node->node,
-                                      .meta_node = NODE_META_FIRST,
                                       .node_name = slice_of_text(node->name),
                                       .node_address = slice_of_text(node->name),
                                       .node_host = slice_of_text(node->host),
@@ -482,8 +487,11 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
                                 const struct effects *effects) {
     struct sim_cluster *sim_cluster = context;
     checker_observe(&sim_cluster->checker, node, message, effects);
-    if (node == NODE_META_FIRST) {
-        count_deaths(sim_cluster, effects);
+    election_checker_observe(&sim_cluster->election_checker, &sim_cluster->history, message,
+                             effects);
+    if (node < NODE_STORAGE_FIRST) count_deaths(sim_cluster, effects);
+    /* A deposed leader may still send an older dictionary, which the nodes ignore. */
+    if (node == sim_cluster->election_checker.newest.node) {
         dictionary_checker_observe(&sim_cluster->dictionary_checker, &sim_cluster->history,
                                    effects);
     }
@@ -507,8 +515,12 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
 static void assign_hosts(struct sim_cluster *sim_cluster) {
     if (sim_cluster->options.host_count == 1 || sim_cluster->options.fault == FAULT_HIDE_HOSTS)
         return;
-    struct sim_cluster_node *node = &sim_cluster->meta;
-    for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++) {
+    for (uint32_t i = 1; i <= sim_cluster->options.standby_count; i++)
+        snprintf(sim_cluster->metas[i].host, sizeof sim_cluster->metas[i].host, "h%u",
+                 i % sim_cluster->options.host_count);
+    struct sim_cluster_node *node = &sim_cluster->metas[0];
+    uint32_t count = sim_cluster_process_count(sim_cluster) - sim_cluster->options.standby_count;
+    for (uint32_t process = 0; process < count; process++) {
         if (process > 0) node = &sim_cluster->stores[process - 1];
         if (process > sim_cluster->options.store_count)
             node = &sim_cluster->sql_nodes[process - 1 - sim_cluster->options.store_count];
@@ -527,9 +539,14 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
     sim_cluster->checker.history = &sim_cluster->history;
     sim_cluster->checker.size_max = CHECKER_BATCH_BYTES + options->log_segment_bytes / 2;
     sim_observe(sim_cluster->sim, sim_cluster_observe, sim_cluster);
-    node_name(&sim_cluster->meta, sim_cluster, "meta", 0);
-    sim_cluster->meta.node = NODE_META_FIRST;
-    sim_add_node(sim_cluster->sim, NODE_META_FIRST, 0, &controller_machine, &sim_cluster->meta);
+    for (uint32_t i = 0; i <= options->standby_count; i++) {
+        struct sim_cluster_node *meta = &sim_cluster->metas[i];
+        node_name(meta, sim_cluster, "meta", i);
+        meta->node = (uint16_t)(NODE_META_FIRST + i);
+        sim_add_node(sim_cluster->sim, meta->node,
+                     sim_cluster_process_of_controller(sim_cluster, meta->node),
+                     &controller_machine, meta);
+    }
     for (uint32_t i = 0; i < options->store_count; i++) {
         node_name(&sim_cluster->stores[i], sim_cluster, "store", i);
         sim_cluster->stores[i].node = (uint16_t)(NODE_STORAGE_FIRST + i);
@@ -611,7 +628,8 @@ const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *
     return &sim_cluster->options;
 }
 uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster) {
-    return 1u + sim_cluster->options.store_count + sim_cluster->options.sql_node_count;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    return 1u + options->store_count + options->sql_node_count + options->standby_count;
 }
 uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store) {
     (void)sim_cluster;
@@ -621,9 +639,44 @@ uint32_t sim_cluster_process_of_sql_node(const struct sim_cluster *sim_cluster, 
     return 1u + sim_cluster->options.store_count + sql_node;
 }
 
+uint32_t sim_cluster_process_of_controller(const struct sim_cluster *sim_cluster, uint16_t node) {
+    if (node == NODE_META_FIRST) return 0;
+    return sim_cluster->options.store_count + sim_cluster->options.sql_node_count + node - 1u;
+}
+
+uint16_t sim_cluster_leader(const struct sim_cluster *sim_cluster) {
+    uint16_t leader = NODE_META_FIRST;
+    uint32_t epoch = 0;
+    for (uint32_t i = 0; i <= sim_cluster->options.standby_count; i++) {
+        uint16_t node = sim_cluster->metas[i].node;
+        const struct controller *controller = sim_machine_of(sim_cluster->sim, node);
+        if (controller == NULL || controller_epoch(controller) <= epoch) continue;
+        epoch = controller_epoch(controller);
+        leader = node;
+    }
+    return leader;
+}
+
+uint32_t sim_cluster_process_of_leader(const struct sim_cluster *sim_cluster) {
+    return sim_cluster_process_of_controller(sim_cluster, sim_cluster_leader(sim_cluster));
+}
+
+const struct election_checker *sim_cluster_elections(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->election_checker;
+}
+
+void sim_cluster_retire_standbys(struct sim_cluster *sim_cluster) {
+    for (; sim_cluster->options.standby_count > 0; sim_cluster->options.standby_count--) {
+        uint32_t process = sim_cluster_process_count(sim_cluster) - 1;
+        if (sim_state(sim_cluster->sim, process) != SIM_DOWN) sim_kill(sim_cluster->sim, process);
+    }
+}
+
 uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t process) {
     const struct sim_cluster_options *options = &sim_cluster->options;
+    uint32_t sql_last = (uint32_t)options->store_count + options->sql_node_count;
     if (process == 0) return 0;
+    if (process > sql_last) return (process - sql_last) % options->host_count;
     if (process > options->store_count)
         return (process - 1 - options->store_count) % options->host_count;
     if (options->has_host_blocks) return (process - 1) * options->host_count / options->store_count;
@@ -691,7 +744,7 @@ static void describe_node(const struct sim_cluster *sim_cluster,
     struct json_builder json = json_build_object(text->arena);
     if (machine == NULL)
         json_add_text(&json, "state", "down");
-    else if (node == &sim_cluster->meta)
+    else if (node->node < NODE_STORAGE_FIRST)
         controller_describe(machine, &json);
     else if (node >= sim_cluster->sql_nodes &&
              node < sim_cluster->sql_nodes + SIM_CLUSTER_SQL_NODES_MAX)
@@ -938,7 +991,8 @@ void sim_cluster_print(const struct sim_cluster *sim_cluster) {
     struct arena arena;
     arena_open(&arena, &source, 0);
     struct buffer text = buffer_of(&arena);
-    describe_node(sim_cluster, &sim_cluster->meta, &text);
+    for (uint32_t i = 0; i <= sim_cluster->options.standby_count; i++)
+        describe_node(sim_cluster, &sim_cluster->metas[i], &text);
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++)
         describe_node(sim_cluster, &sim_cluster->stores[i], &text);
     for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++)

@@ -1,7 +1,7 @@
 /* sim/sim_cluster.h: a simulated Tessera cluster, with its clients and checkers.
  *
- * Process 0 is the controller. The storage nodes follow it, and the SQL daemons come last. The
- * clients run on fibers inside the SQL daemons. Their requests and the replies are recorded in the
+ * Process 0 is the controller. The storage nodes follow it, then the SQL daemons, and then any
+ * further controllers. The clients run on fibers inside the SQL daemons. Their requests and the replies are recorded in the
  * history (sim/history.h), which lies outside all simulated processes and therefore survives every
  * crash.
  */
@@ -16,6 +16,7 @@
 #include "sim/cycle_client.h"
 #include "sim/ddl_client.h"
 #include "sim/dictionary_checker.h"
+#include "sim/election_checker.h"
 #include "sim/history.h"
 #include "sim/lock_client.h"
 #include "sim/migration_client.h"
@@ -34,6 +35,10 @@
 struct sim_cluster_options {
     uint64_t seed;
     uint16_t store_count, replica_count, shards_per_group, sql_node_count;
+    /* The controllers after the first, which are on the following hosts (sim/election.h). */
+    uint16_t standby_count;
+    bool
+        has_external_store; /* They share one store from the start, so the placement never moves. */
     /* With a single host, the nodes report no host name. The controller runs on the first host. */
     uint16_t host_count;
     /* If true, consecutive storage nodes share a host. Otherwise the nodes are assigned to hosts
@@ -101,6 +106,13 @@ void sim_cluster_start(struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store);
 uint32_t sim_cluster_process_of_sql_node(const struct sim_cluster *sim_cluster, uint32_t sql_node);
+uint32_t sim_cluster_process_of_controller(const struct sim_cluster *sim_cluster, uint16_t node);
+/* These return the running controller with the highest epoch, or else the first controller. */
+uint16_t sim_cluster_leader(const struct sim_cluster *sim_cluster);
+uint32_t sim_cluster_process_of_leader(const struct sim_cluster *sim_cluster);
+const struct election_checker *sim_cluster_elections(const struct sim_cluster *sim_cluster);
+/* Ends all controllers but the first. They no longer count as processes of the cluster. */
+void sim_cluster_retire_standbys(struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t process);
 /* Returns whether the disk of storage node `store` can be destroyed without a loss of data. That is
  * so if all other storage nodes are running, and each of their shards has a primary among them that

@@ -21,6 +21,8 @@ void agent_open(struct agent *agent, struct store *store) {
     arena_open(&agent->arenas[0], store->common.options.source, 0);
     arena_open(&agent->arenas[1], store->common.options.source, 0);
     agent->register_us = agent->beat_us = UINT64_MAX;
+    leader_open(&store->common.leader);
+    store->common.leader.obeys_old_epochs = store_has_fault(&store->common, FAULT_OBEY_OLD_EPOCH);
     unreached_open(&agent->unreached, store->common.options.node);
     CHECK(store->common.incarnation == 0);
 }
@@ -51,7 +53,7 @@ static void agent_register(struct store *store, struct effects *out) {
     CHECK(agent_may_register(agent));
     agent->register_us = store->common.now_us + AGENT_REGISTER_US;
     struct message *message =
-        agent_message(store, MESSAGE_REGISTER, store->common.options.meta_node, out);
+        agent_message(store, MESSAGE_REGISTER, store->common.leader.node, out);
     message->register_node =
         (struct register_node){.node = store->common.options.node,
                                .role = ROLE_STORAGE,
@@ -216,17 +218,15 @@ static void agent_suspect(struct store *store, struct agent_peer *peer, enum sus
                           struct effects *out) {
     CHECK(peer->node != store->common.options.node);
     peer->suspected_us = MAX(store->common.now_us, (uint64_t)1);
-    struct message *message =
-        agent_message(store, MESSAGE_SUSPECT, store->common.options.meta_node, out);
+    struct message *message = agent_message(store, MESSAGE_SUSPECT, store->common.leader.node, out);
     message->suspect = (struct suspect){peer->node, peer->incarnation, (uint8_t)suspicion};
 }
 
 static void agent_on_peer(struct store *store, const struct message *message, struct effects *out) {
     const struct peer *event = &message->peer;
     struct agent *agent = &store->agent;
-    bool is_meta_open =
-        event->peer_state == PEER_OPEN && event->node == store->common.options.meta_node;
-    if (event->node == store->common.options.meta_node) store->drain.has_controller = is_meta_open;
+    bool is_meta_open = event->peer_state == PEER_OPEN && event->node == store->common.leader.node;
+    if (event->node == store->common.leader.node) store->drain.has_controller = is_meta_open;
     if (is_meta_open && agent_may_register(agent))
         agent_register(store, out); /* the controller may have restarted (AGENT-1) */
     struct agent_peer *peer = agent_peer_find(agent, event->node);
@@ -257,8 +257,7 @@ static void agent_report_unreached(struct store *store, struct effects *out) {
     struct unreached report;
     if (unreached_tick(&agent->unreached, agent->configuration, store->common.now_us, out->arena,
                        &report))
-        agent_message(store, MESSAGE_UNREACHED, store->common.options.meta_node, out)->unreached =
-            report;
+        agent_message(store, MESSAGE_UNREACHED, store->common.leader.node, out)->unreached = report;
 }
 
 static void agent_on_beat(struct store *store, const struct message *message, struct effects *out) {
@@ -273,7 +272,7 @@ static void agent_on_beat(struct store *store, const struct message *message, st
     if (message->beat.answer) return;
     struct message *answer = agent_message(store, MESSAGE_BEAT, message->header.from_node, out);
     answer->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
-    if (message->header.from_node == store->common.options.meta_node)
+    if (message->header.from_node == store->common.leader.node)
         answer->beat.log_floors = directory_log_floors(store, out->arena);
 }
 
@@ -288,7 +287,7 @@ static void agent_beat(struct store *store, struct effects *out) {
     struct beat report = unasked;
     report.log_floors = directory_log_floors(store, out->arena);
     report.led_shards = store_led_shards(store, out->arena);
-    agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out)->beat = report;
+    agent_message(store, MESSAGE_BEAT, store->common.leader.node, out)->beat = report;
     for (uint32_t i = 0; i < agent->peer_count; i++) {
         struct agent_peer *peer = &agent->peers[i];
         agent_message(store, MESSAGE_BEAT, peer->node, out)->beat = unasked;
@@ -300,6 +299,16 @@ static void agent_beat(struct store *store, struct effects *out) {
 }
 
 /* ---- dispatch ---- */
+
+bool agent_follow_leader(struct store *store, const struct message *message, struct effects *out) {
+    /* An answer during recovery would keep the node's previous incarnation alive. */
+    bool may_answer = store->agent.machine.state != AGENT_RECOVERING;
+    enum leader_news news = leader_on_message(&store->common.leader, message, store->common.now_us,
+                                              may_answer ? out : NULL);
+    if (news == LEADER_RESIGNED) store->drain.has_controller = false;
+    if (news == LEADER_CHANGED && agent_may_register(&store->agent)) agent_register(store, out);
+    return news == LEADER_DELIVER || news == LEADER_CHANGED;
+}
 
 void agent_on_message(struct store *store, const struct message *message, struct effects *out) {
     CHECK(message->header.shard == 0);

@@ -197,7 +197,7 @@ static void attempt_log(struct shard *shard, struct effects *out) {
 static void attempt_propose(struct shard *shard, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
     struct message *message =
-        shard_message(shard, MESSAGE_PROPOSE, shard->store->options.meta_node, shard->id, out);
+        shard_message(shard, MESSAGE_PROPOSE, shard->store->leader.node, shard->id, out);
     message->header.request_id = attempt->count;
     message->propose = (struct propose){PROPOSAL_HAND_OVER, attempt->successor.node,
                                         attempt->successor.incarnation};

@@ -90,12 +90,14 @@ enum planted_fault {
     FAULT_REFUSE_HELD,        /* an old primary refuses requests instead of returning them (E2) */
     FAULT_FORGET_CARRIED_LOCKS, /* a successor omits the locks of mere readers (E2) */
     FAULT_RESTORE_VOIDED, /* a successor restores transactions after a voided hand-over (E2) */
+    FAULT_OBEY_OLD_EPOCH, /* a node follows a controller that has been deposed (N3) */
+    FAULT_SKIP_POLL,      /* a standby that misses the leader asks no other node (N3) */
+    FAULT_SKIP_MARK,      /* the placement moves without a mark in the old store (N1) */
     FAULT_COUNT
 };
 
 struct store_options {
-    uint16_t node;      /* this storage node's id */
-    uint16_t meta_node; /* the controller's node id */
+    uint16_t node; /* this storage node's id */
     struct slice node_name, node_address, node_host;
     struct slice directory; /* names the disk in messages */
     /* Stores with the same id share a file system, so one cannot help the other when it stalls. 0

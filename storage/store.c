@@ -529,6 +529,13 @@ void store_step(struct store *store, const struct event *event, struct effects *
     store->common.now_us = event->now_us;
     if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
     if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
+    /* The step for a dropped message must still set the deadline (STEP-3). */
+    const struct event nothing = {.now_us = event->now_us, .kind = EVENT_DEADLINE};
+    if (event->kind == EVENT_MESSAGE && leader_is_concerned(event->message) &&
+        !agent_follow_leader(store, event->message, out)) {
+        if (!store->common.is_recovered && store->directory.damage == NULL) return;
+        event = &nothing;
+    }
     if (store->common.is_recovered) {
         store_step_recovered(store, event, out);
     } else if (store->directory.damage != NULL) {

@@ -2,7 +2,8 @@
  *
  *   | format u8 | revision u64 | durability u8 | replicas u8 |
  *   | node count u16 | shard count u16 | map count u16 | ended count u32 |
- *   | nodes | shards | maps | ended | and from format 2 on: | host count u8 | hosts |
+ *   | nodes | shards | maps | ended | and from format 2 on:
+ *   | host count u8 | hosts | whether the placement is shared u8 |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -45,7 +46,7 @@ size_t configuration_encoded_size(const struct cluster_configuration *c) {
     for (uint32_t i = 0; i < c->shard_count; i++) size += shard_size(&c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
     for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
-    return size + 1;
+    return size + 2;
 }
 
 static void node_write(struct writer *writer, const struct configuration_node *node) {
@@ -98,6 +99,7 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
     for (uint32_t i = 0; i < c->ended_count; i++) writer_u32(writer, c->ended[i]);
     writer_u8(writer, (uint8_t)c->host_count);
     for (uint32_t i = 0; i < c->host_count; i++) host_write(writer, &c->hosts[i]);
+    writer_u8(writer, c->is_placement_shared);
 }
 
 static void node_read(struct reader *reader, struct arena *arena, struct configuration_node *node) {
@@ -211,6 +213,7 @@ enum status configuration_read(struct slice bytes, struct arena *arena,
     if (reader.failed) return STATUS_CORRUPT;
     lists_read(&reader, arena, c);
     if (format >= 2) hosts_read(&reader, arena, c);
+    if (format >= 2) c->is_placement_shared = reader_u8(&reader);
     if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
     if (c->durability > DURABILITY_REPLICATED || !configuration_is_ordered(c))
         return STATUS_CORRUPT;

@@ -110,6 +110,12 @@ enum node_verdict {
  * sender has no connection. It replaces the sender's previous list (wire/unreached.h). */
 #define UNREACHED_FIELDS(F) F(bytes, nodes)
 
+/* POLL: standby controller -> every node. It asks whether the node misses the leading controller,
+ * and tells it that the sender does not lead. The reply is POLLED. Both have the highest epoch that
+ * their sender knows, and its own answer to the question (N3). */
+#define POLL_FIELDS(F)   F(u32, epoch) F(u8, misses_leader)
+#define POLLED_FIELDS(F) F(u32, epoch) F(u8, misses_leader)
+
 /* PROPOSE: a shard's primary -> controller. It asks to add a replica to the in-sync set, to remove
  * one, or to change the shard's durability mode (R1, R2, R7). The reply is DECIDED. The controller
  * also pushes the resulting configuration in a CONFIGURATION message.
@@ -146,6 +152,8 @@ MESSAGE_STRUCT(configuration, CONFIGURATION_FIELDS)
 MESSAGE_STRUCT(beat, BEAT_FIELDS)
 MESSAGE_STRUCT(suspect, SUSPECT_FIELDS)
 MESSAGE_STRUCT(unreached, UNREACHED_FIELDS)
+MESSAGE_STRUCT(leader_poll, POLL_FIELDS)
+MESSAGE_STRUCT(polled, POLLED_FIELDS)
 MESSAGE_STRUCT(propose, PROPOSE_FIELDS)
 MESSAGE_STRUCT(decided, DECIDED_FIELDS)
 MESSAGE_STRUCT(peer_query, PEER_QUERY_FIELDS)

@@ -2,6 +2,7 @@ wire_sources = files(
     'configuration.c',
     'host.c',
     'join.c',
+    'leader.c',
     'message.c',
     'pack.c',
     'published_term.c',

@@ -108,6 +108,8 @@
     M(93, UNREACHED, unreached, UNREACHED_FIELDS)                                                  \
     M(130, ADMIN, admin, ADMIN_FIELDS)                                                             \
     M(131, ADMIN_REPLY, admin_reply, ADMIN_REPLY_FIELDS)                                           \
+    M(94, POLL, leader_poll, POLL_FIELDS)                                                          \
+    M(95, POLLED, polled, POLLED_FIELDS)                                                           \
     M(100, DDL, ddl, DDL_FIELDS)                                                                   \
     M(101, DDL_DONE, ddl_done, DDL_DONE_FIELDS)                                                    \
     M(107, DICTIONARY_USE, dictionary_use, DICTIONARY_USE_FIELDS)                                  \
@@ -139,6 +141,7 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
  *     caller_checks_leader  The requester itself asks the backups to confirm the term (T10).
  *     busy_percent          In a shard's reply, the recent load of its node (T11).
  *     order                 An enum request_order, for a request during a hand-over (E2).
+ *     controller_epoch      The epoch of the sender, if it is the leading controller (N3).
  */
 #define HEADER_FIELDS(F)                                                                           \
     F(u8, kind)                                                                                    \
@@ -155,7 +158,8 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u64, request_id)                                                                             \
     F(u64, timestamp_seen)                                                                         \
     F(u64, fence)                                                                                  \
-    F(u8, caller_checks_leader) F(u8, busy_percent) F(u8, order) F(u8, spare) F(u32, reserved)
+    F(u8, caller_checks_leader)                                                                    \
+    F(u8, busy_percent) F(u8, order) F(u8, spare) F(u32, controller_epoch)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

@@ -88,6 +88,10 @@ struct disk_done {
 /* ---- the configuration store, a key-value store for the controller's durable state ---- */
 
 enum config_store_op_kind { STORE_READ, STORE_CHANGE };
+enum config_store_place {
+    STORE_OWN,    /* The store with which the process was started: SQLite, or an external etcd. */
+    STORE_SHARED, /* The cluster's own etcd, to which the placement moves (N1). */
+};
 struct config_store_pair {
     struct slice key, value; /* In a STORE_CHANGE, an empty value deletes the key. */
     /* In the result of a read, the revision of the key's last change. In a change, the revision
@@ -96,6 +100,7 @@ struct config_store_pair {
 };
 struct config_store_op {
     enum config_store_op_kind kind;
+    enum config_store_place store;
     uint64_t tag;
     struct slice prefix; /* STORE_READ returns all keys with this prefix, which may be empty. */
     /* STORE_CHANGE writes these pairs in one atomic compare-and-set. */
@@ -104,7 +109,7 @@ struct config_store_op {
 };
 /* The completion of an operation on the configuration store. The status is OK or one of these:
  *     INVALID          An expected revision did not match, and nothing was changed.
- *     UNKNOWN_OUTCOME  The reply to a change was lost, so the controller must read again.
+ *     UNKNOWN_OUTCOME  The reply to a change was lost, and the change may even commit later.
  *     UNAVAILABLE      Nothing was done.
  */
 struct config_store_done {

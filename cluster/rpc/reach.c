@@ -87,7 +87,7 @@ bool cluster_is_cut_off(const struct cluster *cluster, struct cluster_reason *re
         return true;
     }
     reason_add(reason_out, " is cut off from the controller ");
-    reason_add_node(reason_out, cluster, cluster->options.meta_node);
+    reason_add_node(reason_out, cluster, cluster->leader.node);
     const struct route_shard *system = route_shard_find(&cluster->route, SHARD_SYSTEM);
     if (cluster->incarnation == 0) {
         reason_add(reason_out, ", which has declared it dead");
@@ -211,7 +211,7 @@ static bool reach_lose_overdue(struct cluster *cluster) {
     for (uint32_t slot = 0; slot < cluster->rpcs.slot_count; slot++) {
         struct rpc *rpc = cluster->rpcs.slots[slot];
         if (rpc == NULL || rpc->shard > SHARDS_TOTAL_MAX) continue;
-        bool is_for_controller = rpc->node == cluster->options.meta_node;
+        bool is_for_controller = rpc->node == cluster->leader.node;
         awaits_controller |= is_for_controller;
         if (is_for_controller ? reach_is_controller_mute(reach)
                               : reach->blocked_ticks[rpc->shard] == TIMEOUT_TICKS)
@@ -248,11 +248,18 @@ void reach_on_controller_beat(struct cluster *cluster) {
 }
 
 void reach_on_peer(struct cluster *cluster, const struct peer *peer) {
-    if (peer->node == cluster->options.meta_node) {
+    if (peer->node == cluster->leader.node) {
         cluster->reach.mute_ticks = 0;
         if (peer->peer_state == PEER_OPEN) cluster->reach.awaits_registration = true;
     }
     unreached_on_peer(&cluster->reach.unreached, peer, cluster->now_us);
+    reach_update_cut_off(cluster);
+    reach_watch(cluster);
+}
+
+void reach_on_leader(struct cluster *cluster) {
+    cluster->reach.mute_ticks = 0;
+    cluster->reach.awaits_registration = true;
     reach_update_cut_off(cluster);
     reach_watch(cluster);
 }
@@ -270,5 +277,5 @@ void reach_on_deadline(struct cluster *cluster) {
     if (reach->unreached.tick_us <= cluster->now_us &&
         unreached_tick(&reach->unreached, cluster->route.configuration, cluster->now_us,
                        cluster->out->arena, &report))
-        cluster_message(cluster, MESSAGE_UNREACHED, cluster->options.meta_node)->unreached = report;
+        cluster_message(cluster, MESSAGE_UNREACHED, cluster->leader.node)->unreached = report;
 }

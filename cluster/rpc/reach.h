@@ -36,6 +36,8 @@ void reach_open(struct reach *reach, uint16_t own_node);
 /* Call these after the routing table has been updated. */
 void reach_on_peer(struct cluster *cluster, const struct peer *peer);
 void reach_on_configuration(struct cluster *cluster);
+/* Call it when the leading controller has changed or resigned. */
+void reach_on_leader(struct cluster *cluster);
 void reach_on_controller_beat(struct cluster *cluster);
 /* Schedules a tick, which watches the controller while a request waits for it. */
 void reach_watch(struct cluster *cluster);

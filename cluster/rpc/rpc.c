@@ -150,7 +150,8 @@ static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enu
 struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc,
                                   enum message_kind kind) {
     reach_watch(cluster);
-    return rpc_to_node(cluster, rpc, kind, cluster->options.meta_node);
+    /* No connection leads to node 0, so the RPC is lost at once while no controller leads. */
+    return rpc_to_node(cluster, rpc, kind, cluster->leader.has_resigned ? 0 : cluster->leader.node);
 }
 
 struct message *rpc_to_sql_peer(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,

@@ -72,6 +72,7 @@ struct driver {
     struct arena turn_arena, last_arena;
     struct arena configuration_arena;
     struct cluster_configuration *configuration;
+    bool has_heard_leader;
     struct local_message *local_messages, **local_messages_end;
     uint64_t now_us;
     /* The number of leader checks that were answered without a message, from the term that a backup
@@ -107,6 +108,7 @@ static void driver_learn(struct driver *driver, const struct message *message) {
     struct arena arena;
     struct cluster_configuration *configuration = driver->configuration;
     if (message->header.kind != MESSAGE_CONFIGURATION) return;
+    driver->has_heard_leader |= message->header.controller_epoch != 0;
     if (configuration != NULL && configuration->revision >= message->configuration.revision) return;
     arena_open(&arena, driver->options.source, 0);
     if (configuration_read(message->configuration.configuration, &arena, &configuration) !=
@@ -454,6 +456,8 @@ bool driver_is_asked_to_restart(const struct driver *driver) { return driver->is
 const struct cluster_configuration *driver_configuration(const struct driver *driver) {
     return driver->configuration;
 }
+
+bool driver_has_heard_leader(const struct driver *driver) { return driver->has_heard_leader; }
 
 static void describe_shard(const struct cluster_configuration *configuration,
                            const struct configuration_shard *shard, struct json_builder *shards) {

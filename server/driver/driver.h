@@ -91,6 +91,9 @@ bool driver_is_asked_to_restart(const struct driver *driver);
 /* Returns the newest cluster configuration that the driver has seen, or NULL if there is none yet.
  * It is valid until the next driver_turn. */
 const struct cluster_configuration *driver_configuration(const struct driver *driver);
+/* Returns whether the leading controller has sent a configuration. One from a standby may describe
+ * an earlier process of this node. */
+bool driver_has_heard_leader(const struct driver *driver);
 /* Adds the status of all state machines, and of the SQL server if this process has one (struct
  * driver_guest), to a JSON object. */
 void driver_describe(struct driver *driver, struct json_builder *json);

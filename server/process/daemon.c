@@ -68,8 +68,9 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .least = 1,
          .greatest = 900,
          .what = "NUMBER",
-         .help = "The daemon's unique number. The controller is 1, storage daemons count from 11, "
-                 "and SQL daemons from 201."},
+         .help =
+             "The daemon's unique number. Controllers are 1 to 3, storage daemons count from 11, "
+             "and SQL daemons from 201."},
         {.name = "listen",
          .kind = SETTING_TEXT,
          .value = &options->listen,
@@ -150,13 +151,13 @@ static void daemon_lock(struct daemon *daemon) {
 }
 
 /* Replaces an address such as 0.0.0.0:7000, to which other hosts cannot connect, by that of the
- * interface that leads to the controller. The controller announces none, because every node has its
+ * interface that leads to the controller. Controller 1 announces none, because every node has its
  * address from --meta. */
 static void daemon_announce_interface(struct daemon *daemon, int fd) {
     char meta[SOCKET_ADDRESS_BYTES_MAX];
     const char *list = daemon->options.meta;
     daemon->listen_address[0] = '\0';
-    if (daemon->options.node < NODE_STORAGE_FIRST || list == NULL) return;
+    if (daemon->options.node == NODE_META_FIRST || list == NULL) return;
     list += strspn(list, ",");
     snprintf(meta, sizeof meta, "%.*s", (int)strcspn(list, ","), list);
     if (socket_address_towards(fd, meta, daemon->listen_address) != STATUS_OK)

@@ -47,7 +47,7 @@ static void backup_propose_take_over(struct shard *shard, struct effects *out) {
     if (disk == NULL || !disk->is_stalled || store_has_fault(shard->store, FAULT_KEEP_STALLED))
         return;
     struct message *message =
-        shard_message(shard, MESSAGE_PROPOSE, shard->store->options.meta_node, shard->id, out);
+        shard_message(shard, MESSAGE_PROPOSE, shard->store->leader.node, shard->id, out);
     message->propose = (struct propose){PROPOSAL_TAKE_OVER, disk->node, disk->incarnation};
 }
 

@@ -102,7 +102,7 @@ static void replica_send_proposal(struct shard *shard, const struct replica_peer
     CHECK(shard_leads(shard) && peer->node != shard->store->options.node);
     struct store_common *store = shard->store;
     struct message *message =
-        shard_message(shard, MESSAGE_PROPOSE, store->options.meta_node, shard->id, out);
+        shard_message(shard, MESSAGE_PROPOSE, store->leader.node, shard->id, out);
     message->propose = (struct propose){(uint8_t)kind, peer->node, peer->incarnation};
 }
 

@@ -9,6 +9,7 @@
 #include "storage/rows/memory.h"
 #include "storage/state/disks.h"
 #include "storage/storage.h"
+#include "wire/leader.h"
 
 struct redo;
 struct checkpoint;
@@ -21,6 +22,7 @@ struct store_common {
     struct checkpoint *checkpoint;
     struct group_disks disks;
     struct trace *trace;
+    struct leader leader; /* the controller to which requests go */
     uint32_t incarnation; /* this node's incarnation, or 0 before it has registered */
     /* The current cluster configuration, which the agent (agent.c) owns. It is NULL until the
      * controller has sent the first one. */

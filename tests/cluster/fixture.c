@@ -138,7 +138,6 @@ static void node_open(struct test_cluster *test_cluster, struct test_cluster_nod
                                       .durability = options->durability,
                                       .dictionary_part_bytes = options->dictionary_part_bytes};
     struct store_options store = {.node = node->node,
-                                  .meta_node = NODE_META_FIRST,
                                   .node_name = slice_of_text(name),
                                   .node_address = slice_of_text(name),
                                   .registration_nonce = ++test_cluster->nonce,
@@ -148,7 +147,6 @@ static void node_open(struct test_cluster *test_cluster, struct test_cluster_nod
                                   .log_segment_bytes = 1u << 20,
                                   .seed = node->node};
     struct cluster_options sql = {.node = node->node,
-                                  .meta_node = NODE_META_FIRST,
                                   .node_name = slice_of_text(name),
                                   .node_address = slice_of_text(name),
                                   .registration_nonce = ++test_cluster->nonce,

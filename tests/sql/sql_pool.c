@@ -58,7 +58,6 @@ static void *open_store(void *context, struct chunk_source *source, uint64_t now
                         struct effects *out) {
     const struct sql_pool *pool = context;
     const struct store_options options = {.node = NODE_STORAGE_FIRST,
-                                          .meta_node = NODE_META_FIRST,
                                           .node_name = SLICE_LITERAL("store1"),
                                           .node_address = SLICE_LITERAL("sim:11"),
                                           .registration_nonce = 2,
@@ -75,7 +74,6 @@ static void *open_cluster(void *context, struct chunk_source *source, uint64_t n
     uint32_t start = pool->start_counts[POOL_DAEMON]++;
     pool->daemon_source = source;
     const struct cluster_options options = {.node = NODE_SQL_FIRST,
-                                            .meta_node = NODE_META_FIRST,
                                             .node_name = SLICE_LITERAL("sql1"),
                                             .node_address = SLICE_LITERAL("sim:201"),
                                             .registration_nonce = 3 + 10 * start,

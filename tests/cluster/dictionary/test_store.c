@@ -348,6 +348,18 @@ static void config_store_put(struct test_cluster *world, struct slice key, struc
     fake_store_forget(&world->store);
 }
 
+/* Stores each pair of the placement under its own key, as older releases did. */
+static void config_store_unpack(struct test_cluster *world) {
+    static uint8_t packed[4096];
+    struct slice value = fake_store_value(&world->store, "cluster");
+    cr_assert_leq(value.size, sizeof packed);
+    memcpy(packed, value.data, value.size);
+    struct reader reader = reader_of(slice_of(packed + 1, value.size - 1));
+    for (struct config_store_pair put; placement_store_next_pair(&reader, &put);)
+        if (!slice_equal(put.key, SLICE_LITERAL("leader")))
+            config_store_put(world, put.key, put.value);
+}
+
 /* Puts the dictionary into the configuration store, whose every value must be one piece. Format 1
  * has no cluster id. Format 2 keeps it, as after the first step of a conversion. */
 static void config_store_make_old(struct test_cluster *world, uint8_t format) {
@@ -361,6 +373,7 @@ static void config_store_make_old(struct test_cluster *world, uint8_t format) {
             config_store_put(world, value_slice(&values[PAIR_NAME]),
                              value_slice(&values[PAIR_VALUE]));
     }
+    config_store_unpack(world);
     uint8_t cluster[28];
     memcpy(cluster, fake_store_value(&world->store, "cluster").data, sizeof cluster);
     cluster[0] = format;
@@ -407,7 +420,8 @@ Test(dictionary_store, a_conversion_survives_a_crash_at_any_message) {
         if (messages % 2 == 0) restart(world, STORE);
         reload(world);
         cr_assert_not(config_store_has_dictionary(world), "after %d", (int)messages);
-        cr_assert_eq(fake_store_value(&world->store, "cluster").data[0], CLUSTER_FORMAT);
+        cr_assert_eq(fake_store_value(&world->store, "cluster").data[0], PLACEMENT_PACKED);
+        cr_assert_eq(fake_store_value(&world->store, "shard/00001").size, 0);
         cr_assert_eq(object_size(world, "long"), 20000);
         cr_assert_eq(test_cluster_dictionary_count(world, "object/"), count + 1);
         cr_assert_eq(put_now(world, "v", 5), STATUS_OK);

@@ -115,11 +115,11 @@ def test_an_old_directory_opens_with_everything_in_it():
             run(cluster, "CREATE TABLE IF NOT EXISTS d.new (id INT PRIMARY KEY)")
             cluster.restart()
         cluster.tool("down")
-        assert stored_keys(cluster) <= {b"cluster", b"node", b"shard", b"map", b"ended", b"floor"}
+        assert stored_keys(cluster) == {b"cluster"}
 
 
 def test_the_configuration_store_has_no_dictionary():
     with Cluster(*EMBEDDED) as cluster:
         run(cluster, "CREATE DATABASE d")
         cluster.tool("down")
-        assert stored_keys(cluster) <= {b"cluster", b"node", b"shard", b"map", b"ended", b"floor"}
+        assert stored_keys(cluster) == {b"cluster"}

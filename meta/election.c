@@ -1,0 +1,510 @@
+/* election.c: the roles of a controller, the standby's polls and the leader's heartbeats. The
+ * invariants are in election.h. */
+#include "base/hash.h"
+#include "meta/controller_private.h"
+#include "row/json/json_build.h"
+
+#define MISSED_US 300000
+/* Each standby with a lower number goes first by this much, so that two rarely compete. */
+#define RANK_US 50000
+/* A new standby allows this long for its connections to open. */
+#define CONNECT_US 1000000
+/* A standby polls faster while an election is near. */
+#define HURRY_FROM_US  200000
+#define HURRY_UNTIL_US 1500000
+#define HURRY_TICK_US  20000
+#define VOTE_LIFE_US   150000
+#define VOTE_GAP_US    500000
+/* A standby trusts its view of the nodes after it has heard another controller for this long. */
+#define CONTACT_US    1500000
+#define READ_SOON_US  40000
+#define READ_LATER_US 500000
+#define QUIET_US      3000000
+#define REWRITE_US    1000000
+#define YIELD_US      1000000
+#define REGISTER_US   1000000
+#define NEVER_US      UINT64_MAX
+
+enum { CLAIMING, LEADING, STANDBY };
+static const struct machine_state states[] = {
+    [CLAIMING] = {"claiming", TO(LEADING) | TO(STANDBY)},
+    [LEADING] = {"leading", TO(STANDBY)},
+    [STANDBY] = {"standby", TO(CLAIMING)},
+};
+
+static uint64_t nonce_after(uint64_t nonce) { return hash_bytes(slice_of(&nonce, sizeof nonce)); }
+
+static void standby_begin(struct controller *controller) {
+    struct election *election = &controller->election;
+    machine_move(&election->machine, STANDBY);
+    election->leader.has_resigned |= election->leader.node == controller->options.node;
+    election->epoch = election->incarnation = 0;
+    election->has_stood_by = true;
+    election->tick_us = election->register_at_us = controller->now_us;
+    election->quiet_since_us = NEVER_US;
+    /* Each role gets a new incarnation, so the next claim has a new epoch. */
+    election->nonce = nonce_after(controller->options.registration_nonce);
+    controller->options.registration_nonce = nonce_after(election->nonce);
+}
+
+void election_open(struct controller *controller) {
+    struct election *election = &controller->election;
+    machine_open(&election->machine, states, CLAIMING);
+    leader_open(&election->leader);
+    arena_open(&election->configuration_arena, controller->options.source, 0);
+    election->missed_since_us = controller->now_us + CONNECT_US;
+    if (controller->options.is_joined && !controller->recover.is_active) standby_begin(controller);
+    placement_store_read(controller);
+    effects_deadline(controller->out, election_deadline(controller));
+}
+
+void election_close(struct controller *controller) {
+    arena_close(&controller->election.configuration_arena);
+}
+
+bool election_is_standby(const struct controller *controller) {
+    return controller->election.machine.state == STANDBY;
+}
+
+static bool is_other_controller(const struct controller *controller, uint16_t node) {
+    return node_is_controller(node) && node != controller->options.node;
+}
+
+static bool has_other_controllers(const struct controller *controller) {
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        if (is_other_controller(controller, controller->members[i].node)) return true;
+    return false;
+}
+
+/* Gives up leading or claiming (ELECTION-4). `reason` is NULL if there is nothing to log. */
+static void election_yield(struct controller *controller, const char *reason) {
+    struct election *election = &controller->election;
+    if (election->machine.state == LEADING) election->missed_since_us = controller->now_us;
+    if (reason != NULL)
+        effects_log(
+            controller->out, LOG_LEVEL_WARNING,
+            slice_of_text(arena_printf(controller->out->arena,
+                                       "this controller is a standby now, because %s", reason)));
+    standby_begin(controller);
+    controller_start_over(controller);
+}
+
+/* Notes that some controller has claimed `epoch`. A new leader gets the full time to be heard. */
+static void epoch_see(struct controller *controller, uint32_t epoch) {
+    struct election *election = &controller->election;
+    if (epoch <= election->epoch_seen) return;
+    election->epoch_seen = epoch;
+    election->missed_since_us = MAX(election->missed_since_us, controller->now_us);
+}
+
+/* ---- the configuration that a standby knows ---- */
+
+/* Sends the configuration without an epoch. The receiver's driver learns from it where the other
+ * controllers are, and its state machine ignores it (LEADER-2). */
+static void configuration_tell(struct controller *controller, uint16_t node) {
+    struct configuration known = controller->election.configuration;
+    if (known.revision == 0) return;
+    known.configuration = arena_copy(controller->out->arena, known.configuration);
+    controller_message(controller, MESSAGE_CONFIGURATION, node)->configuration = known;
+}
+
+/* Returns the decoded configuration if it is newer than the known one, and otherwise NULL. */
+static const struct cluster_configuration *configuration_keep(struct controller *controller,
+                                                              const struct configuration *news) {
+    struct election *election = &controller->election;
+    struct cluster_configuration *decoded;
+    if (news->revision <= election->configuration.revision ||
+        configuration_read(news->configuration, controller->out->arena, &decoded) != STATUS_OK)
+        return NULL;
+    arena_reset(&election->configuration_arena);
+    election->configuration = (struct configuration){
+        news->revision, arena_copy(&election->configuration_arena, news->configuration)};
+    election->controller_count = 0;
+    for (uint32_t i = 0; i < decoded->node_count; i++)
+        election->controller_count += decoded->nodes[i].role == ROLE_META;
+    return decoded;
+}
+
+/* Lets this controller's own driver and its nodes learn of a placement that was read. */
+static void configuration_on_loaded(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    if (!placement->is_formed || !placement_store_is_shared(controller)) return;
+    const struct configuration loaded = {placement->revision,
+                                         placement_encode(placement, controller->out->arena)};
+    if (configuration_keep(controller, &loaded) == NULL) return;
+    configuration_tell(controller, controller->options.node);
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        if (controller->members[i].is_connected)
+            configuration_tell(controller, controller->members[i].node);
+}
+
+/* ---- polls (ELECTION-1) ---- */
+
+static void vote_note(struct controller *controller, uint16_t node, const struct polled *polled) {
+    struct member *member = member_of(controller, node);
+    epoch_see(controller, polled->epoch);
+    if (member == NULL) return;
+    struct member_vote *vote = &member->vote;
+    if (vote->at_us == 0 || controller->now_us > vote->at_us + VOTE_GAP_US)
+        vote->since_us = controller->now_us;
+    vote->at_us = controller->now_us;
+    vote->misses_leader = polled->misses_leader != 0;
+}
+
+struct tally {
+    uint32_t heard, missing;      /* The other nodes that vote, and those that miss the leader. */
+    uint32_t controllers, before; /* The controllers among the latter, and those that go first. */
+    bool has_contact;             /* Another controller has been voting for CONTACT_US. */
+};
+
+static struct tally tally_of(const struct controller *controller) {
+    struct tally tally = {0};
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        const struct member *member = &controller->members[i];
+        const struct member_vote *vote = &member->vote;
+        if (vote->at_us == 0 || controller->now_us > vote->at_us + VOTE_LIFE_US) continue;
+        bool is_controller = node_is_controller(member->node);
+        tally.heard++;
+        tally.has_contact |= is_controller && vote->at_us >= vote->since_us + CONTACT_US;
+        if (!vote->misses_leader) continue;
+        tally.missing++;
+        tally.controllers += is_controller;
+        tally.before += member->node < controller->options.node;
+    }
+    return tally;
+}
+
+enum support {
+    SUPPORT_NONE,
+    SUPPORT_NODES, /* Most of the nodes that this standby hears miss the leader. */
+    SUPPORT_FULL,  /* So do most controllers. */
+};
+
+static enum support support_of(const struct controller *controller) {
+    const struct election *election = &controller->election;
+    struct tally tally = tally_of(controller);
+    if (controller->now_us < election->missed_since_us + MISSED_US + tally.before * RANK_US)
+        return SUPPORT_NONE;
+    if (controller->options.fault == CONTROLLER_SKIPS_POLL) return SUPPORT_FULL;
+    if (tally.missing == 0 || 2 * (tally.missing + 1) <= tally.heard + 1) return SUPPORT_NONE;
+    return 2 * (tally.controllers + 1) > election->controller_count ? SUPPORT_FULL : SUPPORT_NODES;
+}
+
+/* ---- the standby ---- */
+
+static void standby_register(struct controller *controller) {
+    const struct controller_options *options = &controller->options;
+    struct election *election = &controller->election;
+    election->register_at_us = controller->now_us + REGISTER_US;
+    if (election->leader.node == options->node) return;
+    struct arena *arena = controller->out->arena;
+    controller_message(controller, MESSAGE_REGISTER, election->leader.node)->register_node =
+        (struct register_node){.node = options->node,
+                               .role = ROLE_META,
+                               .nonce = election->nonce,
+                               .name = arena_copy(arena, options->node_name),
+                               .address = arena_copy(arena, options->node_address),
+                               .host = arena_copy(arena, options->node_host)};
+}
+
+static void standby_on_registered(struct controller *controller,
+                                  const struct registered *registered) {
+    struct election *election = &controller->election;
+    if (registered->nonce != election->nonce) return;
+    if (registered->verdict == VERDICT_REMOVED)
+        effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
+    else if (registered->status == STATUS_DENIED)
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "the leading controller refuses to register this one. Check --node and "
+                        "--meta, and that this host has not left the cluster.");
+    if (registered->status != STATUS_OK) return;
+    election->incarnation = registered->incarnation;
+    election->register_at_us = NEVER_US;
+}
+
+static void standby_on_peer(struct controller *controller, const struct peer *peer) {
+    struct election *election = &controller->election;
+    members_on_peer(controller, peer);
+    /* Only a process on the same host can know this, so the leader may not. */
+    if (peer->peer_state == PEER_DEAD && election->leader.node != controller->options.node)
+        controller_message(controller, MESSAGE_SUSPECT, election->leader.node)->suspect =
+            (struct suspect){peer->node, peer->incarnation, .proof = 1};
+    if (peer->peer_state != PEER_OPEN) return;
+    configuration_tell(controller, peer->node);
+    if (peer->node == election->leader.node) standby_register(controller);
+}
+
+static void standby_on_configuration(struct controller *controller, const struct message *message) {
+    const struct cluster_configuration *news =
+        configuration_keep(controller, &message->configuration);
+    /* The own store has no mark if it was lost or restored after the move. */
+    if (news != NULL && news->is_placement_shared && message->header.controller_epoch != 0 &&
+        !placement_store_is_shared(controller)) {
+        controller->placement_store.place = STORE_SHARED;
+        controller->operation_tag = 0;
+    }
+}
+
+static void standby_on_message(struct controller *controller, const struct message *message) {
+    switch (message->header.kind) {
+    case MESSAGE_PEER: standby_on_peer(controller, &message->peer); return;
+    case MESSAGE_REGISTERED: standby_on_registered(controller, &message->registered); return;
+    case MESSAGE_CONFIGURATION: standby_on_configuration(controller, message); return;
+    case MESSAGE_ADMIN: admin_reply_now(controller, message, STATUS_WRONG_PRIMARY, NULL); return;
+    case MESSAGE_BEAT:
+        if (message->beat.answer) return;
+        controller_message(controller, MESSAGE_BEAT, message->header.from_node)->beat =
+            (struct beat){.sequence = message->beat.sequence, .answer = 1};
+        return;
+    }
+}
+
+static void standby_poll(struct controller *controller) {
+    struct election *election = &controller->election;
+    uint64_t now_us = controller->now_us;
+    bool hurries = now_us + LEADER_BEAT_US >= election->missed_since_us + HURRY_FROM_US + RANK_US &&
+                   now_us < election->missed_since_us + HURRY_UNTIL_US;
+    election->tick_us = now_us + (hurries ? HURRY_TICK_US : LEADER_BEAT_US);
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        if (controller->members[i].is_connected)
+            controller_message(controller, MESSAGE_POLL, controller->members[i].node)->leader_poll =
+                (struct leader_poll){election->epoch_seen,
+                                     leader_is_missed(&election->leader, now_us)};
+}
+
+static void standby_work(struct controller *controller) {
+    struct election *election = &controller->election;
+    uint64_t now_us = controller->now_us;
+    if (election->register_at_us <= now_us) standby_register(controller);
+    if (election->tick_us <= now_us) standby_poll(controller);
+    if (controller->operation_tag != 0 || now_us < election->missed_since_us + MISSED_US) return;
+    uint64_t pause_us = support_of(controller) == SUPPORT_FULL ? READ_SOON_US : READ_LATER_US;
+    if (now_us >= election->last_read_us + pause_us) placement_store_read(controller);
+}
+
+/* Returns whether a standby replaces the leader that the placement in memory names. */
+static bool standby_should_claim(struct controller *controller) {
+    struct election *election = &controller->election;
+    const struct placement *placement = &controller->state.placement;
+    uint64_t revision = controller->placement_store.revision;
+    if (election->quiet_since_us == NEVER_US || election->quiet_revision != revision)
+        election->quiet_since_us = controller->now_us;
+    election->quiet_revision = revision;
+    /* The nodes connect only to the controllers that the placement lists. */
+    if (placement_node(placement, controller->options.node) == NULL) return false;
+    enum support support = support_of(controller);
+    bool is_quiet = controller->now_us >= election->quiet_since_us + QUIET_US; /* ELECTION-2 */
+    return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet);
+}
+
+static void standby_claim(struct controller *controller) {
+    struct election *election = &controller->election;
+    machine_move(&election->machine, CLAIMING);
+    election->incarnation = 0;
+    controller->placement_store.failing_since_us = NEVER_US;
+    dictionary_store_on_claim(controller);
+    if (tally_of(controller).has_contact)
+        members_on_claim(controller); /* ELECTION-5 */
+    else
+        members_forget_failures(controller);
+}
+
+/* ---- the leader ---- */
+
+/* Returns whether a standby might take the leader for dead while it is useful (ELECTION-2). */
+static bool leader_must_rewrite(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    uint32_t store_count = 0, live_count = 0;
+    bool has_lost_standby = false;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        store_count += node->role == ROLE_STORAGE;
+        live_count += node->role == ROLE_STORAGE && node->is_live;
+        if (!is_other_controller(controller, node->node)) continue;
+        const struct member *member = member_of(controller, node->node);
+        has_lost_standby |= member == NULL || member->vote.misses_leader ||
+                            controller->now_us > member->vote.at_us + VOTE_GAP_US;
+    }
+    return has_lost_standby && 2 * live_count >= store_count;
+}
+
+static void leader_beat(struct controller *controller) {
+    controller->election.tick_us = (controller->now_us / LEADER_BEAT_US + 1) * LEADER_BEAT_US;
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        if (controller->members[i].is_connected)
+            controller_message(controller, MESSAGE_BEAT, controller->members[i].node)->beat.answer =
+                1;
+}
+
+static void leader_tick(struct controller *controller) {
+    struct placement_store *store = &controller->placement_store;
+    leader_beat(controller);
+    placement_store_probe(controller);
+    if (placement_store_is_shared(controller) &&
+        controller->now_us >= store->written_us + REWRITE_US && leader_must_rewrite(controller))
+        store->is_write_due = controller->is_placement_due = true;
+}
+
+/* Returns whether the placement in memory has the claim of this controller in its present role. */
+static bool claim_is_stored(const struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    const struct meta_node *own = placement_node(placement, controller->options.node);
+    return own != NULL && own->nonce == controller->options.registration_nonce &&
+           own->incarnation == placement->epoch;
+}
+
+void election_on_committed(struct controller *controller) {
+    struct election *election = &controller->election;
+    if (election->machine.state != CLAIMING || !claim_is_stored(controller)) return;
+    machine_move(&election->machine, LEADING);
+    election->epoch = controller->state.placement.epoch;
+    election->epoch_seen = MAX(election->epoch_seen, election->epoch);
+    election->has_logged_no_store = false;
+    if (election->epoch > election->leader.epoch) {
+        election->leader.node = controller->options.node;
+        election->leader.epoch = election->epoch;
+        election->leader.has_resigned = false;
+    }
+    if (!election->has_stood_by && !has_other_controllers(controller)) return;
+    effects_log(
+        controller->out, LOG_LEVEL_INFO,
+        slice_of_text(arena_printf(controller->out->arena, "this controller leads, with epoch %u",
+                                   election->epoch)));
+    leader_beat(controller);
+}
+
+/* ---- entry points for controller.c ---- */
+
+bool election_on_message(struct controller *controller, const struct message *message) {
+    struct election *election = &controller->election;
+    const struct message_header *header = &message->header;
+    if (controller->recover.is_active) return true;
+    if (election->machine.state == LEADING) election->leader.heard_us = controller->now_us;
+    enum leader_news news =
+        leader_on_message(&election->leader, message, controller->now_us, controller->out);
+    if (header->kind == MESSAGE_POLLED) vote_note(controller, header->from_node, &message->polled);
+    if (header->kind == MESSAGE_POLL)
+        vote_note(controller, header->from_node,
+                  &(struct polled){message->leader_poll.epoch, message->leader_poll.misses_leader});
+    bool is_from_leader = header->kind != MESSAGE_PEER && header->controller_epoch != 0 &&
+                          is_other_controller(controller, header->from_node) &&
+                          header->controller_epoch >= election->epoch_seen;
+    if (is_from_leader) {
+        election->epoch_seen = header->controller_epoch;
+        election->missed_since_us = controller->now_us;
+        election->quiet_since_us = NEVER_US;
+        election->has_logged_no_store = false;
+    }
+    if (!election_is_standby(controller)) return true;
+    if (header->kind != MESSAGE_PEER && header->kind != MESSAGE_ADMIN)
+        members_on_message(controller, message);
+    if (news == LEADER_CHANGED) standby_register(controller);
+    if (news == LEADER_CHANGED || news == LEADER_DELIVER) standby_on_message(controller, message);
+    return false;
+}
+
+void election_on_read_begun(struct controller *controller) {
+    controller->election.read_epoch = controller->election.epoch_seen;
+}
+
+void election_on_mark(struct controller *controller) {
+    if (controller->election.machine.state != LEADING) configuration_on_loaded(controller);
+}
+
+void election_on_read_failed(struct controller *controller) {
+    struct election *election = &controller->election;
+    election->last_read_us = controller->now_us;
+    election->quiet_since_us = NEVER_US;
+    if (!election_is_standby(controller) || election->has_logged_no_store ||
+        controller->now_us < election->missed_since_us + YIELD_US)
+        return;
+    election->has_logged_no_store = true;
+    effects_log(controller->out, LOG_LEVEL_ERROR,
+                SLICE_LITERAL("no controller leads, and this one cannot read the placement from "
+                              "etcd. Failovers and DDL wait. Bring back the first host, or two of "
+                              "the three hosts that run etcd."));
+}
+
+bool election_on_loaded(struct controller *controller) {
+    struct election *election = &controller->election;
+    const struct placement *placement = &controller->state.placement;
+    if (placement->epoch < election->read_epoch) { /* ELECTION-6 */
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "the configuration store is older than the one that the other daemons have "
+                        "seen. No rows were changed. Put back its newest files. If they are lost, "
+                        "run `tessera down` on every host, and then `tessera recover`.");
+        return false;
+    }
+    election->last_read_us = controller->now_us;
+    epoch_see(controller, placement->epoch);
+    if (election->machine.state != LEADING) configuration_on_loaded(controller);
+    if (!election_is_standby(controller) && claim_is_stored(controller)) {
+        election_on_committed(controller);
+        return true;
+    }
+    bool is_own = placement->leader == 0 || placement->leader == controller->options.node;
+    if (election->machine.state == LEADING && is_own) {
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "another process has taken over as this controller. Check that no second "
+                        "one runs with the same --node.");
+        return false;
+    }
+    if (!election_is_standby(controller)) {
+        if (!is_own) election_yield(controller, "another one leads");
+        return is_own; /* ELECTION-3 */
+    }
+    if (is_own || standby_should_claim(controller)) {
+        standby_claim(controller);
+        return true;
+    }
+    state_clear_placement(&controller->state);
+    return false;
+}
+
+void election_on_fenced(struct controller *controller) {
+    epoch_see(controller, controller->election.epoch + 1);
+}
+
+void election_on_stall(struct controller *controller) {
+    struct election *election = &controller->election;
+    election->missed_since_us = MAX(election->missed_since_us, controller->now_us);
+    if (!election_is_standby(controller)) return;
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        controller->members[i].heard_us = controller->now_us;
+}
+
+void election_work(struct controller *controller) {
+    struct election *election = &controller->election;
+    if (controller->recover.is_active) return;
+    if (election->machine.state == LEADING && election->epoch_seen > election->epoch)
+        election_yield(controller, "another one was elected");
+    if (!election_is_standby(controller) && placement_store_is_shared(controller) &&
+        placement_store_fails_for(controller, YIELD_US) && has_other_controllers(controller))
+        election_yield(controller, "it cannot reach etcd");
+    if (election_is_standby(controller)) {
+        standby_work(controller);
+    } else if (election->tick_us <= controller->now_us && has_other_controllers(controller)) {
+        election->tick_us = controller->now_us + LEADER_BEAT_US;
+        if (election->machine.state == LEADING) leader_tick(controller);
+    }
+}
+
+uint64_t election_deadline(const struct controller *controller) {
+    const struct election *election = &controller->election;
+    if (election_is_standby(controller)) return MIN(election->tick_us, election->register_at_us);
+    return !controller->recover.is_active && has_other_controllers(controller) ? election->tick_us
+                                                                               : NEVER_US;
+}
+
+uint32_t controller_epoch(const struct controller *controller) {
+    return controller->election.epoch;
+}
+
+void election_describe(const struct controller *controller, struct json_builder *json) {
+    const struct election *election = &controller->election;
+    bool has_leader = election->machine.state == LEADING ||
+                      !leader_is_missed(&election->leader, controller->now_us);
+    json_add_number(json, "leader", has_leader ? election->leader.node : 0);
+    json_add_number(json, "epoch", election->epoch_seen);
+    json_add_bool(json, "store_is_shared", placement_store_is_shared(controller));
+}

@@ -1,0 +1,270 @@
+/* placement_store.c: packs the placement into one stored value, and moves it between stores. The
+ * format and the invariants are in placement_store.h. */
+#include "meta/controller_private.h"
+
+#define KEY      SLICE_LITERAL("cluster")
+#define PROBE_US 300000
+#define NEVER_US UINT64_MAX
+
+/* The placement moves when this many controllers run, because each host of theirs has a member of
+ * the shared store. */
+enum { VOTER_COUNT = 3 };
+
+void placement_store_open(struct controller *controller) {
+    const struct controller_options *options = &controller->options;
+    struct placement_store *store = &controller->placement_store;
+    store->place = options->is_joined && !options->has_external_store ? STORE_SHARED : STORE_OWN;
+    store->failing_since_us = NEVER_US;
+    arena_open(&store->value_arena, options->source, 0);
+    arena_open(&store->next_arena, options->source, 0);
+}
+
+void placement_store_close(struct controller *controller) {
+    arena_close(&controller->placement_store.value_arena);
+    arena_close(&controller->placement_store.next_arena);
+}
+
+bool placement_store_is_shared(const struct controller *controller) {
+    return controller->options.has_external_store ||
+           controller->placement_store.place == STORE_SHARED;
+}
+
+bool placement_store_fails_for(const struct controller *controller, uint64_t us) {
+    uint64_t since_us = controller->placement_store.failing_since_us;
+    return since_us != NEVER_US && controller->now_us >= MAX(since_us, controller->resumed_us) + us;
+}
+
+static void operation_begin(struct controller *controller, struct config_store_op op) {
+    struct placement_store *store = &controller->placement_store;
+    store->failing_since_us = MIN(store->failing_since_us, controller->now_us);
+    op.store = store->place;
+    op.tag = controller->operation_tag = ++controller->tag_last;
+    effects_store(controller->out, &op);
+}
+
+/* ---- the packed value ---- */
+
+static void bytes_pack(struct buffer *packed, struct slice bytes) {
+    uint8_t head[10];
+    struct writer writer = writer_of(head, sizeof head);
+    writer_varint(&writer, bytes.size);
+    buffer_append(packed, writer_written(&writer));
+    buffer_append(packed, bytes);
+}
+
+static void pair_pack(struct buffer *packed, const struct config_store_pair *pair) {
+    bytes_pack(packed, pair->key);
+    bytes_pack(packed, pair->value);
+}
+
+bool placement_store_next_pair(struct reader *reader, struct config_store_pair *pair_out) {
+    if (reader_left(reader) == 0) return false;
+    *pair_out = (struct config_store_pair){.key = reader_slice(reader)};
+    pair_out->value = reader_slice(reader);
+    return !reader->failed;
+}
+
+static struct reader pairs_of(struct slice value) {
+    return reader_of(slice_part(value, MIN(value.size, (size_t)1), value.size));
+}
+
+/* Packs the pairs that an older release has stored, and remembers their keys. */
+static void value_convert(struct placement_store *store, const struct config_store_done *done) {
+    store->old_keys = arena_array(&store->value_arena, struct slice, done->pair_count);
+    struct buffer packed = buffer_of(&store->value_arena);
+    buffer_append_byte(&packed, PLACEMENT_PACKED);
+    for (uint32_t i = 0; i < done->pair_count; i++) {
+        const struct config_store_pair *pair = &done->pairs[i];
+        if (!state_key_is_placement(pair->key)) continue;
+        pair_pack(&packed, pair);
+        if (!slice_equal(pair->key, KEY))
+            store->old_keys[store->old_key_count++] = arena_copy(&store->value_arena, pair->key);
+    }
+    store->value = buffer_slice(&packed);
+}
+
+static enum status value_unpack(struct placement_store *store,
+                                struct config_store_done *loaded_out) {
+    struct config_store_pair pair;
+    struct reader reader = pairs_of(store->value);
+    uint32_t count = 0;
+    while (placement_store_next_pair(&reader, &pair)) count++;
+    if (reader.failed) return STATUS_CORRUPT;
+    struct config_store_pair *pairs =
+        arena_array(&store->value_arena, struct config_store_pair, count + 1);
+    reader = pairs_of(store->value);
+    for (uint32_t i = 0; i < count; i++) (void)placement_store_next_pair(&reader, &pairs[i]);
+    *loaded_out = (struct config_store_done){.pairs = pairs, .pair_count = count};
+    return STATUS_OK;
+}
+
+/* Returns the stored value with the changes of the decision, in next_arena. */
+static struct slice value_merge(struct controller *controller, const struct decision *decision) {
+    struct placement_store *store = &controller->placement_store;
+    struct slice_map changed;
+    slice_map_open(&changed, controller->options.source, 0);
+    arena_reset(&store->next_arena);
+    struct buffer packed = buffer_of(&store->next_arena);
+    buffer_append_byte(&packed, PLACEMENT_PACKED);
+    for (uint32_t i = 0; i < decision->pair_count; i++) {
+        struct config_store_pair *pair = &decision->pairs[i];
+        if (!state_key_is_placement(pair->key)) continue;
+        (void)slice_map_put(&changed, pair->key, pair);
+        if (pair->value.size > 0) pair_pack(&packed, pair);
+    }
+    struct reader reader = pairs_of(store->value);
+    for (struct config_store_pair pair; placement_store_next_pair(&reader, &pair);)
+        if (slice_map_find(&changed, pair.key) == NULL) pair_pack(&packed, &pair);
+    slice_map_close(&changed);
+    return buffer_slice(&packed);
+}
+
+/* ---- reading and writing ---- */
+
+void placement_store_read(struct controller *controller) {
+    election_on_read_begun(controller);
+    operation_begin(controller, (struct config_store_op){.kind = STORE_READ});
+}
+
+static const struct config_store_pair *value_find(const struct config_store_done *done) {
+    for (uint32_t i = 0; i < done->pair_count; i++)
+        if (slice_equal(done->pairs[i].key, KEY)) return &done->pairs[i];
+    return NULL;
+}
+
+/* Writes the marked value to the shared store (PLACEMENT-STORE-2). */
+static void copy_begin(struct controller *controller) {
+    struct arena *arena = controller->out->arena;
+    struct config_store_pair *copy = arena_new(arena, struct config_store_pair);
+    *copy =
+        (struct config_store_pair){KEY, arena_copy(arena, controller->placement_store.value), 0};
+    operation_begin(controller,
+                    (struct config_store_op){.kind = STORE_CHANGE, .pairs = copy, .pair_count = 1});
+}
+
+enum status placement_store_on_read(struct controller *controller,
+                                    const struct config_store_done *done,
+                                    struct config_store_done *loaded_out) {
+    struct placement_store *store = &controller->placement_store;
+    if (done->status != STATUS_OK) return STATUS_UNAVAILABLE;
+    const struct config_store_pair *found = value_find(done);
+    if (found == NULL && store->is_copy_due) {
+        copy_begin(controller);
+        return STATUS_BUSY;
+    }
+    bool may_form = !controller->options.is_joined && store->place == STORE_OWN;
+    if (found == NULL && !may_form && !controller->recover.is_active) return STATUS_UNAVAILABLE;
+    if (store->is_copy_due)
+        effects_log(controller->out, LOG_LEVEL_INFO, SLICE_LITERAL("the placement is in etcd"));
+    /* A store that answers reads but no writes is still failing. */
+    if (!store->is_write_due) store->failing_since_us = NEVER_US;
+    arena_reset(&store->value_arena);
+    store->is_copy_due = false;
+    store->old_key_count = 0;
+    store->revision = found == NULL ? 0 : found->revision;
+    if (found != NULL && found->value.size > 0 && found->value.data[0] == PLACEMENT_PACKED)
+        store->value = arena_copy(&store->value_arena, found->value);
+    else
+        value_convert(store, done);
+    return value_unpack(store, loaded_out);
+}
+
+void placement_store_write(struct controller *controller, const struct decision *decision) {
+    struct placement_store *store = &controller->placement_store;
+    struct arena *arena = controller->out->arena;
+    store->next_value = value_merge(controller, decision);
+    if (controller->options.fault == CONTROLLER_SKIPS_MARK && decision->proposed.is_shared &&
+        store->place == STORE_OWN) {
+        store->place = STORE_SHARED;
+        store->revision = 0;
+    }
+    struct config_store_pair *pairs = arena_array(arena, struct config_store_pair,
+                                                  1 + store->old_key_count + decision->pair_count);
+    uint32_t count = 0;
+    pairs[count++] =
+        (struct config_store_pair){KEY, arena_copy(arena, store->next_value), store->revision};
+    for (uint32_t i = 0; i < store->old_key_count; i++)
+        pairs[count++] = (struct config_store_pair){arena_copy(arena, store->old_keys[i]),
+                                                    SLICE_EMPTY, REVISION_ANY};
+    /* The remaining pairs delete the dictionary of an old store. */
+    for (uint32_t i = 0; i < decision->pair_count; i++)
+        if (!state_key_is_placement(decision->pairs[i].key))
+            pairs[count++] = (struct config_store_pair){arena_copy(arena, decision->pairs[i].key),
+                                                        SLICE_EMPTY, REVISION_ANY};
+    operation_begin(controller, (struct config_store_op){
+                                    .kind = STORE_CHANGE, .pairs = pairs, .pair_count = count});
+}
+
+void placement_store_on_written(struct controller *controller,
+                                const struct config_store_done *done) {
+    struct placement_store *store = &controller->placement_store;
+    bool has_failed = done->status == STATUS_UNKNOWN_OUTCOME || done->status == STATUS_UNAVAILABLE;
+    if (!has_failed) store->failing_since_us = NEVER_US;
+    store->is_write_due |= has_failed; /* PLACEMENT-STORE-3 */
+    if (done->status != STATUS_OK) return;
+    struct arena unused = store->value_arena;
+    store->value_arena = store->next_arena;
+    store->next_arena = unused;
+    store->value = store->next_value;
+    store->revision = done->revision;
+    store->old_key_count = 0;
+    store->is_write_due = false;
+    store->written_us = controller->now_us;
+}
+
+/* ---- moving to the shared store ---- */
+
+bool placement_store_follow_mark(struct controller *controller) {
+    struct placement_store *store = &controller->placement_store;
+    if (placement_store_is_shared(controller) || !controller->state.placement.is_shared)
+        return false;
+    store->place = STORE_SHARED; /* PLACEMENT-STORE-1 */
+    store->is_copy_due = true;
+    return true;
+}
+
+static bool placement_may_move(const struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    uint32_t live_count = 0;
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        live_count += placement->nodes[i].role == ROLE_META && placement->nodes[i].is_live;
+    /* An old dictionary in the own store would be left behind. */
+    return !placement_store_is_shared(controller) && placement->has_dictionary &&
+           live_count >= VOTER_COUNT;
+}
+
+void placement_store_probe(struct controller *controller) {
+    struct placement_store *store = &controller->placement_store;
+    if (store->probe_tag != 0 || controller->now_us < store->probe_at_us ||
+        !placement_may_move(controller))
+        return;
+    store->probe_tag = ++controller->tag_last;
+    effects_store(controller->out, &(struct config_store_op){.kind = STORE_READ,
+                                                             .store = STORE_SHARED,
+                                                             .tag = store->probe_tag});
+}
+
+void placement_store_on_probed(struct controller *controller,
+                               const struct config_store_done *done) {
+    struct placement_store *store = &controller->placement_store;
+    store->probe_tag = 0;
+    store->probe_at_us = controller->now_us + PROBE_US;
+    if (done->status != STATUS_OK || !placement_may_move(controller)) return;
+    store->is_move_due = value_find(done) == NULL;
+    controller->is_placement_due |= store->is_move_due;
+    if (store->is_move_due || store->has_logged_obstacle) return;
+    store->has_logged_obstacle = true;
+    effects_log(controller->out, LOG_LEVEL_ERROR,
+                SLICE_LITERAL("the placement stays in meta.sqlite, because etcd already has "
+                              "another one. If meta.sqlite is the right one, stop the cluster and "
+                              "delete the etcd directories of all hosts."));
+}
+
+void placement_store_decide(struct controller *controller, struct decision *decision) {
+    struct placement_store *store = &controller->placement_store;
+    struct placement *proposed = &decision->proposed;
+    bool moves = store->is_move_due && !proposed->is_shared;
+    store->is_move_due = false;
+    if (moves) proposed->is_shared = decision->is_placement_changed = true;
+    if (moves || store->is_write_due) decision_put_leader(decision);
+}

@@ -1,0 +1,40 @@
+/* sim/election.h: the faults and the scripted checks of a cluster with three controllers (N1, N3).
+ *
+ *   (SIM-ELECTION-1) The placement moves to the shared store although the controller crashes during
+ *       the move, and the old store is never written afterwards.
+ *   (SIM-ELECTION-2) A leader that is killed, paused or cut off is replaced within a second. One
+ *       that has only lost the store is replaced within three. No other node is declared dead.
+ *   (SIM-ELECTION-3) Standbys that cannot hear a working leader do not depose it.
+ *   (SIM-ELECTION-4) When the leader's host loses power, and the store pauses for its own election,
+ *       every shard has a primary within a second.
+ *   (SIM-ELECTION-5) A controller that is left alone with the store becomes the leader.
+ */
+#ifndef SIM_ELECTION_H
+#define SIM_ELECTION_H
+
+#include "sim/seed_options.h"
+
+struct election_counts {
+    uint64_t changes, move_crashes, store_outages, hosts_lost;
+};
+
+struct elections {
+    struct sim_cluster *sim_cluster;
+    struct sim *sim;
+    struct random random;
+    struct election_counts counts;
+};
+
+/* Gives some seeds three controllers. It draws from a generator of its own. */
+void elections_draw(struct sim_cluster_options *options, enum scenario scenario);
+/* The remaining functions do nothing in a cluster with one controller. */
+void elections_open(struct elections *elections, struct sim_cluster *sim_cluster);
+/* Starts the shared store, which lets the placement move. */
+void elections_begin(struct elections *elections);
+/* May inject a fault into the leader or the store. Call it between the other random faults. */
+void elections_step(struct elections *elections);
+/* Runs the scripted checks when all processes are up. It then ends the controllers 2 and 3 for
+ * good, because the later phases of a run expect process 0 to lead. */
+void elections_finish(struct elections *elections);
+
+#endif
