@@ -215,6 +215,15 @@ static bool host_number(const struct placement *placement, struct pending_reques
     return pending_request->status == STATUS_OK;
 }
 
+static struct slice hosts_encode(const struct placement *placement, struct arena *arena) {
+    size_t size = 0;
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        size += host_encoded_size(&placement->hosts[i]);
+    struct writer writer = writer_of(arena_alloc(arena, size), size);
+    for (uint32_t i = 0; i < placement->host_count; i++) host_write(&writer, &placement->hosts[i]);
+    return writer_written(&writer);
+}
+
 static void join_grant(const struct controller *controller, const struct placement *placement,
                        struct pending_request *pending_request, const struct host_record *host) {
     char controllers[HOST_CONTROLLERS_BYTES];
@@ -223,6 +232,7 @@ static void join_grant(const struct controller *controller, const struct placeme
         .durability = placement->durability,
         .replicas = placement->replicas_wanted,
         .controllers = host_controllers(placement->hosts, placement->host_count, controllers),
+        .hosts = hosts_encode(placement, &pending_request->pending_request_arena),
         .access = controller->options.join_access,
     };
     pending_request->payload = join_grant_encode(&grant, &pending_request->pending_request_arena);

@@ -1,8 +1,8 @@
 /* join.c: the encoding of a request to join a cluster, and of the reply.
  *
  *   request: | token | host record |
- *   grant:   | host record | durability u8 | replicas u8 | controllers | secret | authority |
- *            | etcd URLs | etcd prefix |
+ *   grant:   | host record | durability u8 | replicas u8 | controllers | hosts | secret |
+ *            | authority | etcd URLs | etcd prefix |
  */
 #include "wire/join.h"
 
@@ -29,14 +29,15 @@ enum status join_request_decode(struct slice bytes, struct join_request *request
 
 struct slice join_grant_encode(const struct join_grant *grant, struct arena *arena) {
     const struct join_access *access = &grant->access;
-    size_t size = host_encoded_size(&grant->host) + grant->controllers.size + access->secret.size +
-                  access->authority.size + access->etcd_urls.size + access->etcd_prefix.size +
-                  OVERHEAD_BYTES_MAX;
+    size_t size = host_encoded_size(&grant->host) + grant->controllers.size + grant->hosts.size +
+                  access->secret.size + access->authority.size + access->etcd_urls.size +
+                  access->etcd_prefix.size + OVERHEAD_BYTES_MAX;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     host_write(&writer, &grant->host);
     writer_u8(&writer, grant->durability);
     writer_u8(&writer, grant->replicas);
     writer_slice(&writer, grant->controllers);
+    writer_slice(&writer, grant->hosts);
     writer_slice(&writer, access->secret);
     writer_slice(&writer, access->authority);
     writer_slice(&writer, access->etcd_urls);
@@ -51,6 +52,7 @@ enum status join_grant_decode(struct slice bytes, struct join_grant *grant_out) 
     grant_out->durability = reader_u8(&reader);
     grant_out->replicas = reader_u8(&reader);
     grant_out->controllers = reader_slice(&reader);
+    grant_out->hosts = reader_slice(&reader);
     grant_out->access.secret = reader_slice(&reader);
     grant_out->access.authority = reader_slice(&reader);
     grant_out->access.etcd_urls = reader_slice(&reader);

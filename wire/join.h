@@ -27,6 +27,7 @@ struct join_grant {
     struct host_record host;
     uint8_t durability, replicas;
     struct slice controllers; /* The list of host_controllers. */
+    struct slice hosts;       /* The records of all hosts, one after the other (host_write). */
     struct join_access access;
 };
 

@@ -257,3 +257,20 @@ bool peer_keys_learn(struct peer_keys *keys, const struct cluster_configuration 
     keys->job_at_us = 0;
     return true;
 }
+
+enum status peer_keys_save_first(const char *directory, struct slice records) {
+    char path[PATH_MAX];
+    struct host_record *hosts = calloc(HOSTS_MAX, sizeof *hosts);
+    if (hosts == NULL) die_no_memory("the host records");
+    struct reader reader = reader_of(records);
+    uint32_t count = 0;
+    while (count < HOSTS_MAX && !reader.failed && reader_left(&reader) > 0)
+        host_read(&reader, &hosts[count++]);
+    bool is_valid = count > 0 && !reader.failed && reader_left(&reader) == 0;
+    struct admitted *admitted = is_valid ? admitted_make(0, hosts, count) : NULL;
+    snprintf(path, sizeof path, "%s/" PEER_KEYS_FILE, directory);
+    enum status status = admitted == NULL ? STATUS_CORRUPT : file_write(path, admitted->bytes);
+    admitted_free(admitted);
+    free(hosts);
+    return status;
+}

@@ -10,8 +10,8 @@
  *   (PEER-KEYS-2) The daemons save the records in the file PEER_KEYS_FILE beside the certificates.
  *       A restarted daemon and the tool thus refuse a removed host before they have a
  *       configuration.
- *   (PEER-KEYS-3) A host that has never seen a record admits any certificate from the CA. It would
- *       otherwise be unable to reach the controller that sends it the first records.
+ *   (PEER-KEYS-3) `tessera join` writes that file before a daemon starts. Without it, a process
+ *       admits any certificate from the CA, so that it can reach a controller and get the records.
  *   (PEER-KEYS-4) A daemon renews the certificates when they are due, and reloads them every hour.
  *       Open links stay open, because TLS checks a certificate only in the handshake. A thread does
  *       the work on files, so that a slow disk does not stall the event loop.
@@ -44,6 +44,11 @@ enum link_failure peer_keys_judge(const struct peer_keys *keys, const struct tls
 /* Adopts the host records of a configuration, unless it has none or is older than the saved ones.
  * Returns true if they have changed, and the open links have to be judged again. */
 bool peer_keys_learn(struct peer_keys *keys, const struct cluster_configuration *configuration);
+
+/* Saves the records that a joining host has received, which are encoded one after the other. Any
+ * configuration counts as newer. Returns CORRUPT if they are malformed, or a status of
+ * file_write. */
+MUST_USE enum status peer_keys_save_first(const char *directory, struct slice records);
 
 /* Starts the work on files that is due. Returns when to call it again, or UINT64_MAX for never.
  * Call it also after peer_keys_learn has returned true. */

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "server/driver/peer_keys.h"
 #include "server/tool/join_client.h"
 #include "server/tool/tool.h"
 #include "server/tool/up.h"
@@ -185,8 +186,10 @@ static bool join_store(const struct join *join, const struct join_grant *grant) 
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
     enum status status = certificate_authority_import(path, grant->access.authority);
+    if (status == STATUS_OK) status = peer_keys_save_first(path, grant->hosts);
     if (status != STATUS_OK) {
-        log_error("cannot store the cluster's CA in %s: %s", path, certificate_status_text(status));
+        log_error("cannot store the cluster's keys in %s: %s", path,
+                  certificate_status_text(status));
         return false;
     }
     if (!host_sign(&join->deployment)) return false;

@@ -102,7 +102,10 @@ static void *inquiry_run(void *argument) {
     return NULL;
 }
 
-static const char *mismatch_of(enum status status) {
+static const char *mismatch_of(const struct inquiry *inquiry) {
+    enum status status = inquiry->status;
+    if (status == STATUS_DENIED && strncmp(inquiry->target.address, "unix:", 5) != 0)
+        return "refuses this host's secret or certificate";
     if (status == STATUS_NOT_FOUND) return "runs with a secret whose file is missing";
     if (status == STATUS_DENIED) return "runs with another secret than the one in the file";
     return status == STATUS_INVALID ? "seems to run another release of Tessera" : NULL;
@@ -131,7 +134,7 @@ static void report_ask_all(struct status_report *report, uint32_t first, struct 
     for (uint32_t i = 0; i < report->count; i++) {
         if (inquiries[i].node == NULL) continue;
         pthread_join(inquiries[i].thread, NULL);
-        report->nodes[i].mismatch = mismatch_of(inquiries[i].status);
+        report->nodes[i].mismatch = mismatch_of(&inquiries[i]);
         report_adopt_configuration(report, report->nodes[i].reply);
     }
 }
@@ -226,8 +229,8 @@ static bool remote_ask_controller(struct status_report *report, const char *addr
     enum status status = request_status(&target, &report->arena, &reply);
     report_adopt_configuration(report, reply);
     if (status == STATUS_DENIED)
-        log_error("the daemon at %s has another secret or is not the controller. Check "
-                  "--secret-file and --meta.",
+        log_error("the daemon at %s has another secret, refuses this host's certificate, or is not "
+                  "the controller. Check --secret-file and --meta, and that daemon's log.",
                   address);
     else if (status == STATUS_INVALID || status == STATUS_CORRUPT)
         log_error("%s is not a controller of this release of Tessera. Check --meta.", address);

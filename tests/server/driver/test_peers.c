@@ -199,6 +199,20 @@ Test(peers, a_host_needs_a_certificate_and_a_record_with_its_key_and_node) {
     cr_assert_not(connects(STORE - 1, folders[1]));
 }
 
+/* PEER-KEYS-3 */
+Test(peers, a_host_that_has_just_joined_refuses_a_removed_one) {
+    struct arena arena;
+    arena_open(&arena, &heap.source, 0);
+    hosts[0].is_removed = true;
+    struct slice records = host_encode(&hosts[0], &arena);
+    cr_assert_eq(peer_keys_save_first(folders[1], slice_part(records, 0, records.size - 1)),
+                 STATUS_CORRUPT);
+    cr_assert_eq(peer_keys_save_first(folders[1], records), STATUS_OK);
+    arena_close(&arena);
+    end_open(&controller, CONTROLLER, folders[0]);
+    cr_assert_not(connects(STORE, folders[1]));
+}
+
 Test(peers, a_host_refuses_a_controller_without_a_certificate) {
     end_open(&controller, CONTROLLER, NULL);
     cr_assert_not(connects(STORE, folders[1]));
