@@ -563,6 +563,8 @@ static void link_on_readable(struct link *link) {
     bool is_brief = link->machine.state != OPEN && !channel_has_rings(&link->channel);
     uint8_t *room = link_stream_room(&link->stream,
                                      is_brief ? PEER_AUTH_FRAME_BYTES_MAX : RECEIVE_BYTES, &size);
+    /* OpenSSL copies the bytes into a buffer that never shrinks. */
+    if (link->is_tcp) size = MIN(size, (size_t)RECEIVE_BYTES);
     enum status status = channel_receive(&link->channel, room, size, &got);
     if (status == STATUS_BUSY) return;
     if (status == STATUS_OK) status = link_stream_take(&link->stream, got);
