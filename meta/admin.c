@@ -22,7 +22,9 @@ static struct admin_reply *reply_send(struct controller *controller, const struc
 
 void admin_reply_now(struct controller *controller, const struct message *request,
                      enum status status, const char *reason) {
-    (void)reply_send(controller, request, status, reason);
+    struct admin_reply *reply = reply_send(controller, request, status, reason);
+    if (status == STATUS_WRONG_PRIMARY && request->admin.command == ADMIN_JOIN)
+        reply->payload = hosts_list_controllers(controller);
 }
 
 void admin_refuse(struct pending_request *pending_request, enum status status, const char *format,

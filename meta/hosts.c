@@ -3,7 +3,8 @@
  *   (HOSTS-1) A host is identified by its key. A repeated request to join gets the record that the
  *       first one has created, so `tessera join` can be interrupted and run again.
  *   (HOSTS-2) The placement holds only the SHA-256 of a token, so reading the configuration store
- *       admits no host. A request without a valid token learns nothing about the cluster.
+ *       admits no host. A request without a valid token learns at most the addresses of the
+ *       controllers.
  *   (HOSTS-3) A new host gets storage and SQL node numbers above all that the placement knows, and
  *       the lowest controller number that no present host has.
  *   (HOSTS-4) Removing a host revokes all tokens, because that host may still know one.
@@ -258,6 +259,16 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     if (!host_is_distinct(decision, pending_request, &request.host)) return;
     decision_put_host(decision, &request.host);
     join_grant(controller, proposed, pending_request, &request.host);
+}
+
+struct slice hosts_list_controllers(struct controller *controller) {
+    struct arena *arena = controller->out->arena;
+    struct cluster_configuration *known = NULL;
+    if (configuration_read(controller->election.configuration.configuration, arena, &known) !=
+        STATUS_OK)
+        return SLICE_EMPTY;
+    return host_controllers(known->hosts, known->host_count,
+                            arena_alloc(arena, HOST_CONTROLLERS_BYTES));
 }
 
 void hosts_mark_removed(struct decision *decision, struct slice name) {

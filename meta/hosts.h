@@ -18,6 +18,10 @@ void hosts_decide_invite(struct controller *controller, struct decision *decisio
 void hosts_decide_join(struct controller *controller, struct decision *decision,
                        struct pending_request *pending_request);
 
+/* Returns the list of host_controllers that a standby knows, in the arena of the effects. It may be
+ * empty. A joining host finds the leader with it. */
+struct slice hosts_list_controllers(struct controller *controller);
+
 /* Marks the host with this name as removed (HOST-1). It does nothing if there is none. */
 void hosts_mark_removed(struct decision *decision, struct slice name);
 

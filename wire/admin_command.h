@@ -15,7 +15,8 @@ enum admin_command {
      * reply's payload is the record of the leader's host. An empty payload revokes all tokens. */
     ADMIN_INVITE = 11,
     /* Admits a host (wire/join.h). It is the only command that needs neither the cluster's secret
-     * nor a certificate. The receiving driver sets `number` to the seconds since 1970. */
+     * nor a certificate. The receiving driver sets `number` to the seconds since 1970. A
+     * standby's reply has the list of host_controllers as its payload. */
     ADMIN_JOIN = 12,
     /* Sends RESTART to the node `name`, if its incarnation is still `number`. */
     ADMIN_RESTART = 20,

@@ -38,21 +38,50 @@ const char *report_host_daemons(struct status_report *report, const char *name) 
     return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
 }
 
+static bool report_has_one_controller(const struct status_report *report) {
+    char controllers[HOST_CONTROLLERS_BYTES];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < report->count; i++) count += report->nodes[i].node.role == ROLE_META;
+    return count == 1 && !deployment_controllers(&report->deployment, controllers);
+}
+
+/* Returns whether the leader, or the best other controller, says that `store_is_shared` is `kind`.
+ */
+static bool sharing_is(const struct status_report *report, enum json_kind kind) {
+    const struct node_state *controller = report_controller(report);
+    const struct json *is_shared =
+        controller == NULL ? NULL
+                           : json_get(json_get(controller->reply, "meta"), "store_is_shared");
+    return is_shared != NULL && is_shared->kind == kind;
+}
+
 const char *report_hosts_warning(struct status_report *report) {
+    static const char remedy[] =
+        "         Add another with `tessera invite`. A small one can join with --witness.\n";
     const struct json *hosts = json_get(report->newest, "hosts");
-    const char *first_voter = NULL;
-    uint32_t voter_count = 0;
+    const char *voters[HOST_CONTROLLERS_MAX] = {0};
+    uint32_t count = 0;
     if (report->deployment.is_embedded) return "";
-    if (json_array_length(hosts) < 2) return TOOL_CONTROLLER_NOTE;
-    for (uint32_t i = 0; i < json_array_length(hosts); i++) {
-        if (json_as_number(json_get(&hosts->items[i], "controller")) == 0) continue;
-        if (voter_count++ == 0)
-            first_voter = report_text(report, json_get(&hosts->items[i], "name"));
-    }
-    if (voter_count >= HOST_CONTROLLERS_MAX || first_voter == NULL) return "";
-    return arena_printf(
-        &report->arena,
-        "warning: the host %s is indispensable, because failover needs three hosts that vote.\n"
-        "         Add another with `tessera invite`. A small one can join with --witness.\n",
-        first_voter);
+    for (uint32_t i = 0; i < json_array_length(hosts) && count < HOST_CONTROLLERS_MAX; i++)
+        if (json_as_number(json_get(&hosts->items[i], "controller")) != 0)
+            voters[count++] = report_text(report, json_get(&hosts->items[i], "name"));
+    if (count == 0) return report_has_one_controller(report) ? TOOL_CONTROLLER_NOTE : "";
+    if (json_array_length(hosts) == 1) return TOOL_CONTROLLER_NOTE;
+    /* The operator's etcd decides between two controllers. */
+    if (count > 1 && report->deployment.etcd.urls[0] != '\0') return "";
+    if (count == HOST_CONTROLLERS_MAX)
+        return sharing_is(report, JSON_FALSE)
+                   ? arena_printf(&report->arena,
+                                  "warning: the host %s is indispensable until the placement has "
+                                  "moved to etcd.\n",
+                                  voters[0])
+                   : "";
+    const char *subject =
+        count == 2 && sharing_is(report, JSON_TRUE)
+            ? arena_printf(&report->arena, "hosts %s and %s are", voters[0], voters[1])
+            : arena_printf(&report->arena, "host %s is", voters[0]);
+    return arena_printf(&report->arena,
+                        "warning: the %s indispensable, because failover needs three hosts that "
+                        "vote.\n%s",
+                        subject, remedy);
 }
