@@ -14,8 +14,6 @@
 #include "base/codec/digest.h"
 #include "meta/controller_private.h"
 
-#define CONTROLLERS_WANTED 1
-
 static const char *text_of(struct decision *decision, struct slice text) {
     return arena_text(decision->arena, text);
 }
@@ -159,7 +157,7 @@ static bool host_is_distinct(struct decision *decision, struct pending_request *
 }
 
 static uint16_t controller_number_free(const struct placement *placement) {
-    for (uint16_t node = NODE_META_FIRST; node <= CONTROLLERS_WANTED; node++) {
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++) {
         const struct host_record *host =
             host_of_node(placement->hosts, placement->host_count, node);
         if (host == NULL || host->is_removed) return node;

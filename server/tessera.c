@@ -10,25 +10,27 @@ static const char usage[] =
     "\n"
     "Creates and manages a Tessera cluster, or this machine's part of one.\n"
     "\n"
-    "  up          Create a cluster, or restart one from its data directory.\n"
-    "  plan        Show which daemons `up` would start, and why.\n"
-    "  invite      Print the command with which another machine joins this cluster.\n"
-    "  join        Add this machine to a cluster, and start its daemons.\n"
-    "  down        Stop all daemons.\n"
-    "  status      Say whether the cluster is healthy, and show the state of each daemon.\n"
-    "  sql         Run the MySQL command-line client on the cluster.\n"
-    "  logs        Print the daemons' logs, merged by time.\n"
-    "  restart     Stop one daemon or all of them, and start them again.\n"
-    "  start       Start one daemon, or all that are down, and wait until they serve.\n"
-    "  stop        Stop a daemon. It stays down until you start it.\n"
-    "  kill        Stop a daemon with SIGKILL. It stays down until you start it.\n"
-    "  pause       Freeze a daemon with SIGSTOP.\n"
-    "  resume      Continue a paused daemon.\n"
-    "  pid         Print a daemon's process id.\n"
-    "  reset-root  Give root@localhost a new password, and unlock or recreate the account.\n"
-    "  recover     Repair a cluster whose controller or a needed replica has lost its files.\n"
-    "  supervise   Run one daemon, and restart it whenever it exits.\n"
-    "  demo        Kill a node of a temporary cluster under load, and check that nothing is lost.\n"
+    "  up           Create a cluster, or restart one from its data directory.\n"
+    "  plan         Show which daemons `up` would start, and why.\n"
+    "  invite       Print the command with which another machine joins this cluster.\n"
+    "  join         Add this machine to a cluster, and start its daemons.\n"
+    "  down         Stop all daemons.\n"
+    "  status       Say whether the cluster is healthy, and show the state of each daemon.\n"
+    "  sql          Run the MySQL command-line client on the cluster.\n"
+    "  logs         Print the daemons' logs, merged by time.\n"
+    "  restart      Stop one daemon or all of them, and start them again.\n"
+    "  start        Start one daemon, or all that are down, and wait until they serve.\n"
+    "  stop         Stop a daemon. It stays down until you start it.\n"
+    "  kill         Stop a daemon with SIGKILL. It stays down until you start it.\n"
+    "  pause        Freeze a daemon with SIGSTOP.\n"
+    "  resume       Continue a paused daemon.\n"
+    "  pid          Print a daemon's process id.\n"
+    "  reset-root   Give root@localhost a new password, and unlock or recreate the account.\n"
+    "  recover      Repair a cluster whose controller or a needed replica has lost its files.\n"
+    "  supervise    Run one daemon, and restart it whenever it exits.\n"
+    "  etcd-member  Run this host's member of the cluster's etcd. `up` starts it.\n"
+    "  demo         Kill a node of a temporary cluster under load, and check that nothing is "
+    "lost.\n"
     "\n"
     "`tessera COMMAND --help` lists the options of a command.\n"
     "`tessera --version` prints the version.\n";
@@ -46,7 +48,7 @@ static const struct {
     {"pause", tool_node},      {"resume", tool_node},
     {"pid", tool_node},        {"reset-root", tool_reset_root},
     {"recover", tool_recover}, {"supervise", tool_supervise},
-    {"demo", tool_demo},
+    {"demo", tool_demo},       {"etcd-member", tool_etcd_member},
 };
 
 static int refuse_command(const char *name) {

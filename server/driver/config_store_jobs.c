@@ -5,15 +5,22 @@
  */
 #include "server/driver/config_store_jobs.h"
 
+#include <libgen.h>
 #include <stdlib.h>
 
 #include "base/list.h"
+#include "server/driver/etcd_members.h"
+
+#define SHARED_PREFIX "/tessera/"
 
 struct config_store_jobs {
     struct config_store_jobs_options options;
-    struct config_store *store;
-    struct etcd_gateway *gateway; /* That of the store in etcd, or NULL if there is none. */
-    struct list jobs;             /* The jobs in progress (struct store_job). */
+    struct arena paths_arena;
+    struct config_store *own, *shared;
+    const char *directory;
+    struct etcd_members members;
+    bool are_members_unwritten; /* The file could not be written, and is out of date. */
+    struct list jobs;           /* The jobs in progress (struct store_job). */
 };
 
 struct store_job {
@@ -51,36 +58,83 @@ static void config_store_jobs_on_done(struct config_job *config_job,
     free(found);
 }
 
+/* ---- the cluster's own etcd ---- */
+
+static bool shared_is_possible(const struct config_store_jobs *ops) {
+    return ops->options.certificates != NULL && ops->options.etcd == NULL;
+}
+
+static void shared_use_members(struct config_store_jobs *ops) {
+    char urls[ETCD_URLS_BYTES_MAX] = "";
+    if (etcd_members_are_needed(&ops->members))
+        etcd_members_urls(&ops->members, ops->options.node, urls);
+    etcd_gateway_set_urls(etcd_store_gateway(ops->shared), urls);
+}
+
+static void shared_open(struct config_store_jobs *ops) {
+    const struct config_store_jobs_options *options = &ops->options;
+    struct etcd_store_options store = {
+        .gateway = {.loop = options->loop, .source = options->source, .urls = ""},
+        .prefix = SHARED_PREFIX};
+    if (shared_is_possible(ops))
+        store.gateway.credentials =
+            etcd_members_credentials(options->certificates, &ops->paths_arena);
+    ops->shared = etcd_store_open(&store);
+    if (!shared_is_possible(ops)) return;
+    ops->directory = dirname(arena_text(&ops->paths_arena, slice_of_text(options->path)));
+    if (etcd_members_read(ops->directory, &ops->members) != STATUS_OK)
+        log_warning("cannot read %s/" ETCD_MEMBERS_FILE ", so this controller finds etcd only "
+                    "after it has heard from another one",
+                    ops->directory);
+    shared_use_members(ops);
+}
+
+void config_store_jobs_learn(struct config_store_jobs *ops,
+                             const struct cluster_configuration *configuration) {
+    if (!shared_is_possible(ops)) return;
+    if (!etcd_members_learn(&ops->members, configuration) && !ops->are_members_unwritten) return;
+    shared_use_members(ops);
+    enum status status = etcd_members_write(ops->directory, &ops->members);
+    if (status != STATUS_OK && !ops->are_members_unwritten)
+        log_error("cannot write %s/" ETCD_MEMBERS_FILE ": %s", ops->directory,
+                  file_status_text(status));
+    ops->are_members_unwritten = status != STATUS_OK;
+}
+
+/* ---- both stores ---- */
+
 enum status config_store_jobs_open(const struct config_store_jobs_options *options,
                                    struct config_store_jobs **ops_out) {
+    struct config_store *own = NULL;
+    if (options->etcd != NULL) own = etcd_store_open(options->etcd);
+    enum status status =
+        own != NULL ? STATUS_OK : config_store_open(options->loop, options->path, &own);
+    if (status != STATUS_OK) return status;
     struct config_store_jobs *ops = calloc(1, sizeof *ops);
     if (ops == NULL) die_no_memory("the configuration store");
     ops->options = *options;
+    ops->own = own;
     list_open(&ops->jobs);
-    enum status status = STATUS_OK;
-    if (options->etcd != NULL) {
-        ops->store = etcd_store_open(options->etcd);
-        ops->gateway = etcd_store_gateway(ops->store);
-    } else {
-        status = config_store_open(options->loop, options->path, &ops->store);
-    }
-    if (status == STATUS_OK)
-        *ops_out = ops;
-    else
-        free(ops);
-    return status;
+    arena_open(&ops->paths_arena, options->source, 0);
+    shared_open(ops);
+    *ops_out = ops;
+    return STATUS_OK;
 }
 
 void config_store_jobs_close(struct config_store_jobs *ops) {
-    config_store_close(ops->store);
+    config_store_close(ops->own);
+    config_store_close(ops->shared);
     LIST_EACH(link, &ops->jobs) store_job_free(CONTAINER_OF(link, struct store_job, link));
+    arena_close(&ops->paths_arena);
     free(ops);
 }
 
 void config_store_jobs_describe(const struct config_store_jobs *ops, struct json_builder *json) {
-    if (ops->gateway == NULL) return;
+    bool is_external = ops->options.etcd != NULL;
+    if (!is_external && !etcd_members_are_needed(&ops->members)) return;
     struct json_builder etcd = json_build_object(json->arena);
-    etcd_gateway_describe(ops->gateway, &etcd);
+    json_add_bool(&etcd, "has_placement", is_external || ops->members.is_in_use);
+    etcd_gateway_describe(etcd_store_gateway(is_external ? ops->own : ops->shared), &etcd);
     json_add(json, "etcd", &etcd.value);
 }
 
@@ -126,5 +180,5 @@ void config_store_jobs_submit(struct config_store_jobs *ops, const struct config
         job->job.pairs[i].revision = op->pairs[i].revision;
     }
     list_push_last(&ops->jobs, &job->link);
-    config_store_submit(ops->store, &job->job);
+    config_store_submit(op->store == STORE_SHARED ? ops->shared : ops->own, &job->job);
 }

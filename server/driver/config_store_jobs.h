@@ -4,14 +4,21 @@
 #define SERVER_DRIVER_CONFIG_STORE_JOBS_H
 
 #include "server/driver/etcd_store.h"
+#include "wire/configuration.h"
 #include "wire/step.h"
 
 struct config_store_jobs;
 
 struct config_store_jobs_options {
     struct loop *loop;
-    const char *path;                      /* The path of the SQLite database. */
-    const struct etcd_store_options *etcd; /* The etcd to use instead, or NULL. */
+    struct chunk_source *source;
+    /* STORE_OWN is the SQLite database at this path, unless `etcd` is not NULL. */
+    const char *path;
+    const struct etcd_store_options *etcd;
+    /* STORE_SHARED is the cluster's own etcd, whose members are kept beside `path`. It needs the
+     * folder with the host's certificates, and is unavailable if that is NULL. */
+    const char *certificates;
+    uint16_t node; /* The controller's number. */
     /* Called when an operation has finished. The bytes of `done` are valid only during the call. */
     void (*done)(void *context, const struct config_store_done *done);
     void *context;
@@ -23,6 +30,9 @@ MUST_USE enum status config_store_jobs_open(const struct config_store_jobs_optio
 void config_store_jobs_close(struct config_store_jobs *ops);
 /* Starts an operation. Its keys and values are copied. */
 void config_store_jobs_submit(struct config_store_jobs *ops, const struct config_store_op *op);
+/* Takes the members of the cluster's own etcd from a configuration. */
+void config_store_jobs_learn(struct config_store_jobs *ops,
+                             const struct cluster_configuration *configuration);
 /* Adds "etcd" with the health of its members to a JSON object, if an etcd is in use. */
 void config_store_jobs_describe(const struct config_store_jobs *ops, struct json_builder *json);
 

@@ -22,8 +22,8 @@
  *       only make it earlier.
  *   (DRIVER-5) Machines in one process see each other as peers that connected at the start.
  *   (DRIVER-6) The driver reads every CONFIGURATION message that passes through it, to learn the
- *       addresses of peers and the liveness pages to watch, and for status requests. CHECK_LEADER
- *       and RESTART are the only other messages that it reads.
+ *       addresses of peers and of etcd, the liveness pages to watch, and for status requests.
+ *       CHECK_LEADER and RESTART are the only other messages that it reads.
  *   (DRIVER-7) If fibers run more than once in a turn, a long statement has probably yielded. The
  *       driver then sends the messages for peers at once, so that they can work in parallel.
  */
@@ -121,6 +121,9 @@ static void driver_learn(struct driver *driver, const struct message *message) {
     driver->configuration = configuration;
     peers_learn(driver->peers, configuration);
     liveness_monitor_learn(driver->liveness_monitor, configuration);
+    for (uint32_t i = 0; i < driver->machine_count; i++)
+        if (driver->machines[i].ops != NULL)
+            config_store_jobs_learn(driver->machines[i].ops, configuration);
 }
 
 static void driver_answer_from_published_terms(struct driver *driver,
@@ -297,9 +300,15 @@ enum status driver_add(struct driver *driver, const struct machine_options *opti
     *driven = (struct driven){.driver = driver, .options = *options, .deadline_us = UINT64_MAX};
     effects_open(&driven->effects, &driver->turn_arena);
     if (options->store_path != NULL) {
-        const struct config_store_jobs_options store = {driver->options.loop, options->store_path,
-                                                        options->etcd, driven_on_config_store_done,
-                                                        driven};
+        const struct config_store_jobs_options store = {.loop = driver->options.loop,
+                                                        .source = driver->options.source,
+                                                        .path = options->store_path,
+                                                        .etcd = options->etcd,
+                                                        .certificates =
+                                                            driver->options.certificates,
+                                                        .node = options->node,
+                                                        .done = driven_on_config_store_done,
+                                                        .context = driven};
         enum status status = config_store_jobs_open(&store, &driven->ops);
         if (status != STATUS_OK) return status;
     }

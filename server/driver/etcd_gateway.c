@@ -43,7 +43,9 @@ struct endpoint {
 
 struct etcd_gateway {
     struct etcd_gateway_options options;
-    char urls[ETCD_URLS_BYTES_MAX]; /* The list, with a NUL in place of each comma. */
+    char urls[ETCD_URLS_BYTES_MAX];      /* The list, with a NUL in place of each comma. */
+    char next_urls[ETCD_URLS_BYTES_MAX]; /* The list that applies once urls_timer has fired. */
+    struct timer urls_timer;
     struct endpoint endpoints[ETCD_ENDPOINTS_MAX];
     uint32_t endpoint_count, preferred_index;
     uint64_t tick_us;
@@ -165,9 +167,16 @@ void etcd_gateway_describe(const struct etcd_gateway *gateway, struct json_build
 
 /* ---- calls ---- */
 
-static void call_free(struct call *call) {
-    for (uint32_t i = 0; i < call->attempt_count; i++)
+static void call_abandon_attempts(struct call *call) {
+    for (uint32_t i = 0; i < call->attempt_count; i++) {
         if (call->attempts[i].request != NULL) http_request_abandon(call->attempts[i].request);
+        call->attempts[i].request = NULL;
+    }
+    call->pending_count = 0;
+}
+
+static void call_free(struct call *call) {
+    call_abandon_attempts(call);
     list_remove(&call->link);
     timer_close(&call->timer);
     struct arena arena = call->call_arena;
@@ -180,7 +189,8 @@ static void call_finish(struct call *call, const struct json *json) {
                                        call->doubt_count > 0, &call->call_arena};
     /* Nothing depends on a call without done(), so its failure is no reason for alarm. */
     if (call->given.done != NULL) {
-        if (json == NULL && !gateway->has_logged_failure && !gateway->options.is_quiet)
+        if (json == NULL && !gateway->has_logged_failure && !gateway->options.is_quiet &&
+            call->attempt_count > 0)
             log_warning("no member of etcd has answered %s: %s. The placement cannot change until "
                         "most members run and reach each other.",
                         call->given.path, call->failure);
@@ -191,7 +201,8 @@ static void call_finish(struct call *call, const struct json *json) {
 }
 
 static bool call_may_attempt(const struct call *call) {
-    return call->attempt_count < ATTEMPTS_MAX && (call->given.may_repeat || call->doubt_count == 0);
+    return call->gateway->endpoint_count > 0 && call->attempt_count < ATTEMPTS_MAX &&
+           (call->given.may_repeat || call->doubt_count == 0);
 }
 
 static void call_attempt(struct call *call);
@@ -256,7 +267,7 @@ void etcd_gateway_call(struct etcd_gateway *gateway, const struct etcd_call *giv
     list_push_last(&gateway->calls, &call->link);
     timer_open(&call->timer, gateway->options.loop, call_on_tick);
     timer_arm(&call->timer, gateway->tick_us);
-    call_attempt(call);
+    if (call_may_attempt(call)) call_attempt(call);
 }
 
 /* ---- the gateway ---- */
@@ -269,31 +280,63 @@ bool etcd_urls_are_valid(const char *urls) {
     return rest == NULL;
 }
 
+static void endpoints_close(struct etcd_gateway *gateway) {
+    for (uint32_t i = 0; i < gateway->endpoint_count; i++) {
+        timer_close(&gateway->endpoints[i].probe_timer);
+        http_client_close(gateway->endpoints[i].client);
+    }
+    gateway->endpoint_count = gateway->preferred_index = 0;
+}
+
+/* Replaces the endpoints by those of next_urls. The calls in progress continue with the new ones.
+ */
+static void endpoints_replace(struct timer *timer) {
+    struct etcd_gateway *gateway = CONTAINER_OF(timer, struct etcd_gateway, urls_timer);
+    LIST_EACH(link, &gateway->calls) {
+        struct call *call = CONTAINER_OF(link, struct call, link);
+        call_abandon_attempts(call);
+        call->next_index = 0;
+    }
+    endpoints_close(gateway);
+    memcpy(gateway->urls, gateway->next_urls, sizeof gateway->urls);
+    for (char *rest = gateway->urls; rest != NULL && rest[0] != '\0';) {
+        struct endpoint *endpoint = &gateway->endpoints[gateway->endpoint_count++];
+        *endpoint = (struct endpoint){.gateway = gateway, .url = strsep(&rest, ",")};
+        endpoint->client =
+            http_client_open(gateway->options.loop, endpoint->url, &gateway->options.credentials);
+        timer_open(&endpoint->probe_timer, gateway->options.loop, endpoint_probe);
+        timer_arm(&endpoint->probe_timer, 0);
+    }
+}
+
+static void gateway_take_urls(struct etcd_gateway *gateway, const char *urls) {
+    CHECK(urls[0] == '\0' || etcd_urls_are_valid(urls));
+    snprintf(gateway->next_urls, sizeof gateway->next_urls, "%s", urls);
+}
+
+/* The caller may be inside the done() of a call, where the HTTP client must not be closed. */
+void etcd_gateway_set_urls(struct etcd_gateway *gateway, const char *urls) {
+    if (strcmp(urls, gateway->next_urls) == 0) return;
+    gateway_take_urls(gateway, urls);
+    timer_arm(&gateway->urls_timer, 0);
+}
+
 struct etcd_gateway *etcd_gateway_open(const struct etcd_gateway_options *options) {
-    CHECK(etcd_urls_are_valid(options->urls));
     struct etcd_gateway *gateway = calloc(1, sizeof *gateway);
     if (gateway == NULL) die_no_memory("a client of etcd");
     gateway->options = *options;
     gateway->tick_us =
         1000 * (uint64_t)(options->hedge_ms != 0 ? options->hedge_ms : HEDGE_MS_DEFAULT);
     list_open(&gateway->calls);
-    snprintf(gateway->urls, sizeof gateway->urls, "%s", options->urls);
-    for (char *rest = gateway->urls; rest != NULL;) {
-        struct endpoint *endpoint = &gateway->endpoints[gateway->endpoint_count++];
-        endpoint->gateway = gateway;
-        endpoint->url = strsep(&rest, ",");
-        endpoint->client = http_client_open(options->loop, endpoint->url, &options->credentials);
-        timer_open(&endpoint->probe_timer, options->loop, endpoint_probe);
-        timer_arm(&endpoint->probe_timer, 0);
-    }
+    timer_open(&gateway->urls_timer, options->loop, endpoints_replace);
+    gateway_take_urls(gateway, options->urls);
+    endpoints_replace(&gateway->urls_timer);
     return gateway;
 }
 
 void etcd_gateway_close(struct etcd_gateway *gateway) {
     LIST_EACH(link, &gateway->calls) call_free(CONTAINER_OF(link, struct call, link));
-    for (uint32_t i = 0; i < gateway->endpoint_count; i++) {
-        timer_close(&gateway->endpoints[i].probe_timer);
-        http_client_close(gateway->endpoints[i].client);
-    }
+    endpoints_close(gateway);
+    timer_close(&gateway->urls_timer);
     free(gateway);
 }

@@ -14,7 +14,7 @@ struct etcd_gateway;
 struct etcd_gateway_options {
     struct loop *loop;
     struct chunk_source *source;
-    const char *urls;                    /* A list that etcd_urls_are_valid accepts. */
+    const char *urls;                    /* A list that etcd_urls_are_valid accepts, or "". */
     struct http_credentials credentials; /* The paths must outlive the gateway. */
     /* The time after which an unanswered call is also sent to the next member. A call ends after 20
      * times as long. 0 selects the default of 100 ms. */
@@ -28,6 +28,8 @@ bool etcd_urls_are_valid(const char *urls);
 struct etcd_gateway *etcd_gateway_open(const struct etcd_gateway_options *options);
 /* Closes the gateway, without calling done() for the calls in progress. */
 void etcd_gateway_close(struct etcd_gateway *gateway);
+/* Replaces the members in the next turn of the loop. While the list is empty, all calls fail. */
+void etcd_gateway_set_urls(struct etcd_gateway *gateway, const char *urls);
 
 struct etcd_answer {
     const struct json *json; /* etcd's reply, or NULL if no member has given one in time. */

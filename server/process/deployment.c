@@ -4,6 +4,7 @@
  *     DIR/mysql.sock*                  the shared listener, if there are several SQL daemons
  *     DIR/NODE/                        pid, supervisor, tessera.log, peer.sock, and also:
  *     DIR/meta1/                       meta.sqlite
+ *     DIR/etcd1/                       data/, if the host has an address
  *     DIR/store1/                      redo/, checkpoint-*
  *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite and store/)
  */
@@ -81,10 +82,25 @@ uint32_t deployment_nodes(const struct deployment *deployment,
     return list.count;
 }
 
+bool deployment_etcd_node(const struct deployment *deployment, struct deployment_node *node_out) {
+    if (deployment->host.address[0] == '\0' || deployment->etcd.urls[0] != '\0' ||
+        !deployment_find_role(deployment, ROLE_META, node_out))
+        return false;
+    node_out->role = DEPLOYMENT_ROLE_ETCD;
+    snprintf(node_out->name, sizeof node_out->name, "etcd%u", node_out->node);
+    return true;
+}
+
+uint32_t deployment_nodes_with_etcd(const struct deployment *deployment,
+                                    struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]) {
+    uint32_t count = deployment_nodes(deployment, nodes_out);
+    return count + deployment_etcd_node(deployment, &nodes_out[count]);
+}
+
 bool deployment_find(const struct deployment *deployment, const char *name,
                      struct deployment_node *node_out) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
-    uint32_t count = deployment_nodes(deployment, nodes);
+    uint32_t count = deployment_nodes_with_etcd(deployment, nodes);
     for (uint32_t i = 0; i < count; i++)
         if (strcmp(nodes[i].name, name) == 0) {
             *node_out = nodes[i];
@@ -213,6 +229,8 @@ bool deployment_node_serves(const struct deployment *deployment,
     char path[DEPLOYMENT_PATH_BYTES_MAX], status_line[FILE_STATUS_BYTES_MAX];
     deployment_path(deployment, node, "pid", path);
     int pid = file_lock_inspect(path, status_line);
+    /* A member of etcd may have to wait for other hosts, so no command waits for it. */
+    if (node->role == DEPLOYMENT_ROLE_ETCD) return pid != 0 && status_line[0] != '\0';
     return pid != 0 && strcmp(status_line, DAEMON_SERVES) == 0 && !process_is_ending(pid);
 }
 
@@ -387,7 +405,7 @@ enum status deployment_set_directory(struct deployment *deployment, const char *
 static bool deployment_check_node_directories(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
-    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
+    for (uint32_t i = deployment_nodes_with_etcd(deployment, nodes); i-- > 0;) {
         deployment_path(deployment, NULL, nodes[i].name, path);
         if (!ownership_check_entry(path)) return false;
     }

@@ -65,6 +65,9 @@ enum { CLIENT_SETTING_COUNT = 5 };
 void deployment_client_settings(struct client_options *clients,
                                 struct setting rows_out[CLIENT_SETTING_COUNT]);
 
+/* The role of a member of the cluster's own etcd, which is not a daemon of Tessera. */
+#define DEPLOYMENT_ROLE_ETCD UINT8_MAX
+
 struct deployment_node {
     char name[16]; /* A name such as meta1, store1 or sql1. */
     uint16_t node;
@@ -79,7 +82,13 @@ void deployment_name_node(struct deployment_node *node);
 /* Lists all nodes of this host in the order in which they start, and returns their number. */
 uint32_t deployment_nodes(const struct deployment *deployment,
                           struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]);
-/* Looks up a node by name. Returns false if there is none. */
+/* Gets the node etcdN, which has the number of the controller metaN. Returns false if this host has
+ * no controller or no address, or if the cluster uses the operator's etcd. */
+bool deployment_etcd_node(const struct deployment *deployment, struct deployment_node *node_out);
+/* Works like deployment_nodes, but the list ends with the node etcdN if there is one. */
+uint32_t deployment_nodes_with_etcd(const struct deployment *deployment,
+                                    struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]);
+/* Looks up a node by name, which may also be etcdN. Returns false if there is none. */
 bool deployment_find(const struct deployment *deployment, const char *name,
                      struct deployment_node *node_out);
 

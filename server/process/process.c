@@ -231,11 +231,23 @@ static int child_start(const struct deployment *deployment, const struct deploym
     child_run(arguments, log_path, inherited);
 }
 
+static void arguments_of_etcd_member(const struct deployment *deployment,
+                                     struct arguments *arguments) {
+    char program[PATH_MAX];
+    program_path("tessera", program);
+    argument_add(arguments, "%.500s", program);
+    argument_add(arguments, "etcd-member");
+    argument_add(arguments, "--data=%s", deployment->directory);
+}
+
 int process_start(const struct deployment *deployment, const struct deployment_node *node,
                   const struct inherited_ports *ports) {
     struct arguments *arguments = calloc(1, sizeof *arguments);
     if (arguments == NULL) die_no_memory("the arguments of a process");
-    arguments_of(deployment, node, arguments);
+    if (node->role == DEPLOYMENT_ROLE_ETCD)
+        arguments_of_etcd_member(deployment, arguments);
+    else
+        arguments_of(deployment, node, arguments);
     arguments_of_ports(ports, arguments);
     const struct inherited inherited = {*ports, PROCESS_LOGS};
     int pid = child_start(deployment, node, arguments, &inherited);

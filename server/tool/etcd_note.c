@@ -31,6 +31,8 @@ static struct etcd_view view_of(const struct json *reply) {
     return view;
 }
 
+bool etcd_note_is_due(const struct json *reply) { return view_of(reply).failing != NULL; }
+
 const char *etcd_note_of(const struct json *reply, struct arena *arena) {
     struct etcd_view view = view_of(reply);
     if (view.failing == NULL) return NULL;
@@ -43,7 +45,10 @@ const char *etcd_note_of(const struct json *reply, struct arena *arena) {
 const char *etcd_note_summary(const struct json *reply, struct arena *arena) {
     struct etcd_view view = view_of(reply);
     if (view.member_count == 0) return NULL;
-    return arena_printf(arena, "etcd: %u of %u members are healthy%s%s", view.healthy_count,
+    return arena_printf(arena, "etcd: %u of %u members are healthy%s%s%s", view.healthy_count,
                         view.member_count, view.leader == NULL ? "" : ", and the leader is ",
-                        member_text(view.leader, "url", arena));
+                        member_text(view.leader, "url", arena),
+                        member_is(json_get(reply, "etcd"), "has_placement")
+                            ? ""
+                            : ". The placement has not moved there yet.");
 }

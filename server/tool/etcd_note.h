@@ -8,6 +8,8 @@
 /* Returns a note on the members that are not healthy, or NULL if there are none. The note continues
  * a sentence that begins with the controller's name. */
 const char *etcd_note_of(const struct json *reply, struct arena *arena);
+/* Returns whether there is such a note. */
+bool etcd_note_is_due(const struct json *reply);
 /* Returns a line that sums up the members, or NULL if the controller uses no etcd. */
 const char *etcd_note_summary(const struct json *reply, struct arena *arena);
 

@@ -58,7 +58,8 @@ static void foreground_serve_requests(const char *directory) {
     struct deployment deployment;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     if (deployment_read(directory, &deployment) != STATUS_OK) return;
-    for (uint32_t i = 0, count = deployment_nodes(&deployment, nodes); i < 2 * count; i++) {
+    for (uint32_t i = 0, count = deployment_nodes_with_etcd(&deployment, nodes); i < 2 * count;
+         i++) {
         deployment.is_safe_mode = i >= count;
         request_path(&deployment, &nodes[i % count], path);
         if (unlink(path) == 0)

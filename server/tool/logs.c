@@ -118,7 +118,7 @@ static struct logs *logs_open(const struct node_call *call) {
     if (logs == NULL || lines == NULL) die_no_memory("the command");
     logs->deployment = &call->deployment;
     logs->lines = lines;
-    logs->reader_count = call->has_node ? 1 : deployment_nodes(&call->deployment, nodes);
+    logs->reader_count = call->has_node ? 1 : deployment_nodes_with_etcd(&call->deployment, nodes);
     for (uint32_t i = 0; i < logs->reader_count; i++)
         logs->readers[i].node = call->has_node ? call->node : nodes[i];
     return logs;

@@ -89,7 +89,7 @@ bool tool_read_options(struct node_call *call, int argument_count, char **argume
 static bool call_refuse_node(struct node_call *call) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     struct suggestion suggestion = suggestion_open(slice_of_text(call->node_name));
-    uint32_t count = deployment_nodes(&call->deployment, nodes);
+    uint32_t count = deployment_nodes_with_etcd(&call->deployment, nodes);
     for (uint32_t i = 0; i < count; i++) suggestion_offer(&suggestion, nodes[i].name);
     log_error("there is no node %s in %s. %s%s%s`tessera status` lists the nodes.", call->node_name,
               call->deployment.directory, suggestion.best == NULL ? "" : "Did you mean ",
@@ -117,11 +117,10 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
 
 /* Stops the running nodes that have this role, the last one first. Returns whether all of them have
  * stopped. */
-static bool end_role(const struct deployment *deployment, enum node_role role,
-                     enum supervisor_end way) {
+static bool end_role(const struct deployment *deployment, uint8_t role, enum supervisor_end way) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     bool all_ended = true;
-    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
+    for (uint32_t i = deployment_nodes_with_etcd(deployment, nodes); i-- > 0;) {
         if (nodes[i].role != role) continue;
         struct supervisor_view supervisor;
         int pid = deployment_node_pid(deployment, &nodes[i]);
@@ -169,6 +168,7 @@ bool tool_end_all(const struct deployment *deployment) {
     if (way == SUPERVISOR_DRAIN_NODE) all_ended &= end_role(deployment, ROLE_STORAGE, way);
     all_ended &= end_role(deployment, ROLE_META, way);
     all_ended &= end_role(deployment, ROLE_STORAGE, way);
+    all_ended &= end_role(deployment, DEPLOYMENT_ROLE_ETCD, way);
     return all_ended;
 }
 

@@ -17,6 +17,7 @@
 #include "meta/meta.h"
 #include "row/json/json_build.h"
 #include "server/process/daemon.h"
+#include "server/tool/etcd_member.h"
 #include "server/tool/start.h"
 #include "server/tool/status_request.h"
 #include "server/tool/supervisor.h"
@@ -174,7 +175,7 @@ static bool recover_confirm(struct tool_recover *recover) {
 }
 
 struct recover_flags {
-    bool accepts_loss, is_dry_run;
+    bool accepts_loss, is_dry_run, is_for_etcd;
 };
 
 /* Returns the exit status, and in *result_out the last line to print. */
@@ -201,12 +202,21 @@ static int recover_run(struct tool_recover *recover, struct recover_flags flags,
     return 0;
 }
 
+static int recover_etcd(const struct deployment *deployment, struct recover_flags flags) {
+    printf("This host's member of etcd will continue without the other two. Go on only if their\n"
+           "data is lost for good. If they ever start with it again, the cluster has two\n"
+           "placements, and acknowledged commits may be lost.\n");
+    if (flags.is_dry_run) return 0;
+    if (!flags.accepts_loss && !recover_is_accepted()) return 1;
+    return etcd_member_continue_alone(deployment);
+}
+
 int tool_recover(int argument_count, char **arguments) {
     struct recover_flags flags = {0};
     struct node_call call = {
         .name = "tessera recover",
         .usage =
-            "tessera recover [--data DIR] [--dry-run] [--accept-loss]\n\n"
+            "tessera recover [--data DIR] [--dry-run] [--accept-loss] [--etcd]\n\n"
             "Repairs a cluster that cannot start, because the controller's meta.sqlite is lost\n"
             "or old, or because a replica that it needs is lost. The cluster must be down. The\n"
             "command prints its plan, and asks first if acknowledged commits may be lost.",
@@ -218,9 +228,15 @@ int tool_recover(int argument_count, char **arguments) {
                 {.name = "accept-loss",
                  .kind = SETTING_FLAG,
                  .value = &flags.accepts_loss,
-                 .help = "Go on without asking, even if acknowledged commits may be lost."}}};
+                 .help = "Go on without asking, even if acknowledged commits may be lost."},
+                {.name = "etcd",
+                 .kind = SETTING_FLAG,
+                 .value = &flags.is_for_etcd,
+                 .help = "Only let this host's member of etcd continue alone, because the other "
+                         "two are lost. The cluster may be running."}}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!deployment_check_for_start(&call.deployment)) return 1;
+    if (flags.is_for_etcd) return recover_etcd(&call.deployment, flags);
     struct tool_recover *recover = calloc(1, sizeof *recover);
     if (recover == NULL) die_no_memory("the command");
     recover->deployment = call.deployment;

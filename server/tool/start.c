@@ -204,7 +204,7 @@ static void await_supervisor(const struct deployment *deployment, const struct s
 }
 
 static void undo_role(const struct deployment *deployment, const struct start *starts,
-                      uint32_t count, enum node_role role) {
+                      uint32_t count, uint8_t role) {
     for (uint32_t i = count; i-- > 0;) {
         if (starts[i].node.role != role) continue;
         if (starts[i].supervisor_pid == 0 || starts[i].was_running) continue;
@@ -219,4 +219,5 @@ void starts_undo(const struct deployment *deployment, const struct start *starts
     undo_role(deployment, starts, count, ROLE_SQL);
     undo_role(deployment, starts, count, ROLE_META);
     undo_role(deployment, starts, count, ROLE_STORAGE);
+    undo_role(deployment, starts, count, DEPLOYMENT_ROLE_ETCD);
 }

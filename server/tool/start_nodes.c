@@ -80,7 +80,7 @@ static int start_nodes(const struct deployment *deployment, const struct deploym
     struct tool_start *all = calloc(1, sizeof *all);
     if (all == NULL) die_no_memory("the command");
     all->deployment = *deployment;
-    uint32_t count = node != NULL ? 1 : deployment_nodes(deployment, nodes);
+    uint32_t count = node != NULL ? 1 : deployment_nodes_with_etcd(deployment, nodes);
     if (node != NULL) nodes[0] = *node;
     starts_hold_signals();
     for (uint32_t i = 0; i < count; i++) start_add(all, &nodes[i]);

@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "server/tool/disk_note.h"
+#include "server/tool/etcd_member.h"
 #include "server/tool/etcd_note.h"
 #include "server/tool/status_report.h"
 #include "server/tool/tool.h"
@@ -162,6 +163,7 @@ static void report_note(struct status_report *report, struct node_state *node) {
 }
 
 static void report_interpret(struct status_report *report) {
+    report->etcd_problem = etcd_member_problem(&report->deployment, &report->arena);
     for (uint32_t i = 0; i < report->count; i++) {
         report->nodes[i].state = state_of(report, &report->nodes[i]);
         report_note(report, &report->nodes[i]);

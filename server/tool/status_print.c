@@ -208,6 +208,7 @@ const char *report_notes_text(struct status_report *report) {
     for (uint32_t i = 0; i < report->count; i++)
         if (report->nodes[i].note[0] != '\0')
             buffer_printf(&text, "%s %s\n", report->nodes[i].name, report->nodes[i].note);
+    if (report->etcd_problem != NULL) buffer_printf(&text, "%s\n", report->etcd_problem);
     if (!report->is_remote && file_disk_is_full(report->deployment.directory))
         buffer_printf(&text, "the disk of %s is full\n", report->deployment.directory);
     return arena_text(&report->arena, buffer_slice(&text));

@@ -9,6 +9,7 @@
  *       with the first problem in enum problem. A daemon that only waits for them is not named.
  */
 #include "server/tool/disk_note.h"
+#include "server/tool/etcd_note.h"
 #include "server/tool/foreground.h"
 #include "server/tool/status_report.h"
 
@@ -26,6 +27,7 @@ enum problem {
     PROBLEM_NOT_READY,
     PROBLEM_MEMORY_FULL,
     PROBLEM_UNSUPERVISED,
+    PROBLEM_ETCD,
     PROBLEM_NOTED, /* The daemon serves, and its note describes another problem. */
     PROBLEM_NONE,
 };
@@ -52,6 +54,8 @@ static const struct {
     [PROBLEM_MEMORY_FULL] = {"has no memory left for new rows", "have no memory left for new rows",
                              NULL, "delete rows, or raise --memory and restart"},
     [PROBLEM_UNSUPERVISED] = {"has no supervisor", "have no supervisor", "start", "supervise"},
+    [PROBLEM_ETCD] = {"misses a member of etcd", "miss a member of etcd", NULL,
+                      "check the member of etcd that is named in the note on"},
     [PROBLEM_NOTED] = {"needs attention", "need attention", "logs", "read the log of"},
 };
 
@@ -90,6 +94,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
         node_store_number(node, "memory_bytes") / 100 * MEMORY_FULL_PERCENT)
         return PROBLEM_MEMORY_FULL;
     if (!node->is_remote && node->supervisor.pid == 0) return PROBLEM_UNSUPERVISED;
+    if (etcd_note_is_due(node->reply)) return PROBLEM_ETCD;
     return node->note[0] != '\0' ? PROBLEM_NOTED : PROBLEM_NONE;
 }
 
@@ -205,6 +210,20 @@ static struct verdict verdict_of_rows(struct status_report *report) {
     return verdict;
 }
 
+/* Names this host's member of etcd as the cause. */
+static struct verdict verdict_of_etcd(struct status_report *report, struct verdict of_rows,
+                                      const char *data_option) {
+    struct arena *arena = &report->arena;
+    struct deployment_node node = {0};
+    (void)deployment_etcd_node(&report->deployment, &node);
+    bool is_down = deployment_node_pid(&report->deployment, &node) == 0;
+    return (struct verdict){
+        HEALTH_DEGRADED,
+        arena_printf(arena, "%s does not serve, %s %s", node.name,
+                     of_rows.health == HEALTH_HEALTHY ? "but" : "and", of_rows.reason),
+        arena_printf(arena, "tessera %s %s%s", is_down ? "start" : "logs", node.name, data_option)};
+}
+
 struct verdict verdict_of(struct status_report *report, const char *data_option) {
     struct arena *arena = &report->arena;
     struct cause cause = cause_of(report);
@@ -215,6 +234,9 @@ struct verdict verdict_of(struct status_report *report, const char *data_option)
         return (struct verdict){HEALTH_UNAVAILABLE, "no daemon is running",
                                 arena_printf(arena, "tessera %s%s", command, data_option)};
     }
+    if (report->etcd_problem != NULL && cause.problem >= PROBLEM_ETCD &&
+        verdict.health != HEALTH_UNAVAILABLE)
+        return verdict_of_etcd(report, verdict, data_option);
     if (cause.problem == PROBLEM_NONE) {
         bool is_healthy = verdict.health == HEALTH_HEALTHY;
         if (report->is_remote)

@@ -28,6 +28,7 @@
 
 #include "base/version.h"
 #include "server/process/setting.h"
+#include "server/tool/etcd_member.h"
 #include "server/tool/tool.h"
 
 #define LOCK_FILE "supervisor"
@@ -114,6 +115,7 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
     }
     if (exit_status == EXIT_REMOVED) {
         supervisor_tell(supervisor, LOG_LEVEL_INFO, "has left the cluster and is not restarted.");
+        if (supervisor->node.role == ROLE_META) (void)etcd_member_end(&supervisor->deployment);
         return SUPERVISOR_GIVES_UP;
     }
     if (exit_status == EXIT_UNSYNCED) {

@@ -62,8 +62,8 @@ struct up {
     int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     enum start_need needs[DEPLOYMENT_NODES_MAX];
-    struct start starts[DEPLOYMENT_NODES_MAX]; /* One entry for each node. */
-    uint32_t node_count;
+    struct start starts[DEPLOYMENT_NODES_MAX]; /* One entry for each node, and for etcd. */
+    uint32_t node_count, start_count;
     int lock_fd;
 };
 
@@ -410,8 +410,8 @@ static void up_release_ports(struct up *up) {
 
 /* ---- files in the directory ---- */
 
-static const char *const up_files[] = {"cluster.conf",     "secret",           "tls",
-                                       CERTIFICATE_FOLDER, ROOT_PASSWORD_FILE, UP_LOCK};
+static const char *const up_files[] = {
+    "cluster.conf", "etcd1", "secret", "tls", CERTIFICATE_FOLDER, ROOT_PASSWORD_FILE, UP_LOCK};
 
 /* Builds the path of the i-th entry that a first `up` creates. The entries are up_files, followed
  * by the nodes' directories. */
@@ -468,7 +468,21 @@ static enum status up_make_secret(const struct deployment *deployment) {
     return secret_make(path);
 }
 
+/* The member of etcd starts first, because the controller may need it. */
+static bool up_start_etcd(struct up *up) {
+    const struct inherited inherited = {
+        {-1, -1}, up->is_in_background ? PROCESS_SILENT : PROCESS_INHERITS_STDOUT};
+    struct start *start = &up->starts[up->node_count];
+    up->start_count = up->node_count;
+    if (!deployment_etcd_node(&up->deployment, &start->node)) return true;
+    up->start_count++;
+    enum start_need need = start_need(&up->deployment, &start->node);
+    if (need == START_NODE) printf("  starting %s\n", start->node.name);
+    return start_begin(&up->deployment, start, need, &inherited);
+}
+
 static bool up_start_all(struct up *up) {
+    if (!up_start_etcd(up)) return false;
     uint32_t first_sql = up->node_count - (uint32_t)up->deployment.sql;
     for (uint32_t i = 0; i < up->node_count; i++) {
         const struct inherited_ports none = {-1, -1};
@@ -490,7 +504,7 @@ static bool up_start_all(struct up *up) {
 /* Stops the nodes that this command has started, and removes the files of a new cluster
  * (TOOL-UP-2). */
 static void up_undo(struct up *up) {
-    starts_undo(&up->deployment, up->starts, up->node_count);
+    starts_undo(&up->deployment, up->starts, up->start_count);
     if (!up->is_new) {
         /* A new socket or HTTP port may be the cause, and must not fail the next start too. */
         up->deployment.clients = up->clients_before;
@@ -547,7 +561,7 @@ static int up_run(struct up *up) {
     }
     if (!up_provide_certificates(up) || !up_start_all(up))
         return up_fail(up, "nothing was started");
-    switch (starts_await(&up->deployment, up->starts, up->node_count, &failed)) {
+    switch (starts_await(&up->deployment, up->starts, up->start_count, &failed)) {
     case START_SERVES:
         if (!up->is_in_background && !foreground_claim(&up->deployment))
             return up_fail(up, "the start was undone");

@@ -3,6 +3,7 @@ server_tests = {
     'driver': ['config_store', 'disk_files', 'driver', 'peer_auth', 'peers'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
+    'tool': ['etcd_admission'],
 }
 
 # server/ is tested without the state machines that it runs.

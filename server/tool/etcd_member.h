@@ -1,0 +1,16 @@
+/* server/tool/etcd_member.h: this host's member of the cluster's own etcd, for other commands. */
+#ifndef SERVER_TOOL_ETCD_MEMBER_H
+#define SERVER_TOOL_ETCD_MEMBER_H
+
+#include "server/process/deployment.h"
+
+/* Stops the member and its supervisor, if they run. Returns false if that fails. */
+bool etcd_member_end(const struct deployment *deployment);
+/* Restarts the member as the only one of its etcd, for `tessera recover --etcd`. Returns the exit
+ * status of that command. */
+int etcd_member_continue_alone(const struct deployment *deployment);
+/* Returns a sentence that says why the member does not run although the cluster needs it, or NULL.
+ */
+const char *etcd_member_problem(const struct deployment *deployment, struct arena *arena);
+
+#endif

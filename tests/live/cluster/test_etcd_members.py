@@ -1,0 +1,120 @@
+"""Tests the cluster's own etcd with several hosts on the loopback interface."""
+import contextlib
+import os
+import pathlib
+import shutil
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from cluster.test_join import Machine
+from etcd import needs_etcd
+from live import wait_until
+
+pytestmark = needs_etcd
+
+
+def shows(machine, text):
+    assert wait_until(lambda: text in machine.tool("status"), 90), machine.tool("status")
+
+
+def has_whole_etcd(machine):
+    shows(machine, "etcd: 3 of 3 members are healthy, and the leader is")
+    assert wait_until(lambda: "not moved" not in machine.tool("status"), 60), machine.tool("status")
+
+
+def commits(machine, sql):
+    return wait_until(lambda: "ERROR" not in machine.mysql(sql, check=False), 60)
+
+
+def etcd_runs(machine, name):
+    return os.path.basename(os.readlink(f"/proc/{machine.pid(name)}/exe")) == "etcd"
+
+
+@pytest.fixture
+def machines():
+    """Yields a first host with all rows, two witnesses, and a machine that has not joined."""
+    with contextlib.ExitStack() as stack:
+        first, *others = [stack.enter_context(Machine(name)) for name in ("first", "second", "third", "fourth")]
+        first.found().mysql("CREATE DATABASE d; CREATE TABLE d.t (a INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
+        others[0].join(first.invite(), "--witness")
+        assert not etcd_runs(first, "etcd1") and "etcd:" not in first.tool("status")
+        others[1].join(first.invite(), "--witness")
+        has_whole_etcd(first)
+        yield first, *others
+
+
+def test_the_placement_moves_to_etcd_and_survives_a_restart_of_all_hosts(machines):
+    first, second, third, _ = machines
+    assert etcd_runs(second, "etcd2")
+    assert "etcd2: serving client traffic" in second.tool("logs", "--lines", "1000")
+    first.tool("kill", "meta1")
+    first.tool("kill", "etcd1")
+    assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+    first.tool("start", "meta1")
+    shows(first, "The cluster is degraded: etcd1 does not serve")
+    shows(second, "miss a member of etcd")
+
+    for machine in (first, second, third):
+        machine.tool("down")
+        assert "etcd" not in subprocess.run(["pgrep", "-af", machine.data + "( |/|$)"], capture_output=True, text=True, check=False).stdout
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(Machine.up, (first, third)))
+    assert commits(first, "REPLACE INTO d.u SELECT a FROM d.t")
+    second.up()
+    has_whole_etcd(second)
+
+
+def test_a_member_that_has_lost_its_data_is_added_again(machines):
+    first, second, third, _ = machines
+    second.tool("stop", "etcd2")
+    shutil.rmtree(f"{second.data}/etcd2/data")
+    shows(first, "etcd: 2 of 3 members")
+    second.tool("start")
+    has_whole_etcd(first)
+    assert "removed the former member" in second.tool("logs", "etcd2", "--lines", "1000")
+    third.tool("down")
+    first.tool("restart", "store1")
+
+
+def test_a_new_host_replaces_the_member_of_a_dead_one(machines):
+    first, second, third, fourth = machines
+    for name in ("meta2", "etcd2"):
+        second.tool("kill", name)
+    first.tool("leave", "second")
+    fourth.join(first.invite(), "--witness")
+    has_whole_etcd(first)
+    has_whole_etcd(fourth)
+    third.tool("down")
+    first.tool("kill", "meta1")
+    assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+
+
+def test_one_member_can_continue_after_the_others_have_lost_their_data(machines):
+    first, second, third, _ = machines
+    for machine, name in ((second, "etcd2"), (third, "etcd3")):
+        machine.tool("kill", name)
+        shutil.rmtree(f"{machine.data}/{name}/data")
+    second.tool("start")
+    third.tool("start")
+    shows(second, "etcd2 is waiting for the other members of etcd to admit it")
+    assert not pathlib.Path(second.data, "etcd2/data").exists()
+    assert "--accept-loss" in first.tool("recover", "--etcd", check=False)
+    first.tool("recover", "--etcd", "--accept-loss")
+    has_whole_etcd(first)
+    assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+
+
+def test_a_missing_program_is_reported_and_can_be_installed_later(tmp_path, monkeypatch):
+    program = shutil.which("etcd")
+    with Machine("first") as first, Machine("second") as second, Machine("third") as third:
+        second.join(first.found().invite(), "--witness")
+        invitation = first.invite()
+        with monkeypatch.context() as patch:
+            patch.setenv("PATH", str(tmp_path))
+            third.join(invitation, "--witness")
+        shows(third, "etcd3 cannot start, because the program etcd is not installed")
+        shows(first, "etcd: 2 of 3 members")
+        (tmp_path / "etcd").symlink_to(program)
+        has_whole_etcd(first)
