@@ -458,6 +458,7 @@ bool election_on_loaded(struct controller *controller) {
         return true;
     }
     state_clear_placement(&controller->state);
+    log_floors_forget(controller);
     return false;
 }
 
@@ -467,10 +468,13 @@ void election_on_fenced(struct controller *controller) {
 
 void election_on_stall(struct controller *controller) {
     struct election *election = &controller->election;
-    election->missed_since_us = MAX(election->missed_since_us, controller->now_us);
+    uint64_t now_us = controller->now_us, stall_us = now_us - controller->expected_us;
+    /* Only the stall is discounted, so that a standby on a busy host is still elected. */
+    if (election->missed_since_us < now_us)
+        election->missed_since_us = MIN(election->missed_since_us + stall_us, now_us);
     if (!election_is_standby(controller)) return;
     for (uint32_t i = 0; i < controller->member_count; i++)
-        controller->members[i].heard_us = controller->now_us;
+        controller->members[i].heard_us = MIN(controller->members[i].heard_us + stall_us, now_us);
 }
 
 void election_work(struct controller *controller) {

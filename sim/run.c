@@ -468,7 +468,6 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     result_out->resolved_changes = migrations->resolved_count;
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
-    result_out->elections = run->elections.counts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
     result_out->job_crashes = run->job_crashes;
@@ -519,5 +518,6 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     lose_power_after_change(&run);
     if (options->prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);
+    result_out->elections = run.elections.counts;
     sim_cluster_close(run.sim_cluster);
 }
