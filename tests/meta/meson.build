@@ -3,6 +3,7 @@
 meta_tests = [
     'claim',
     'decision',
+    'election',
     'hosts',
     'membership',
     'placement',

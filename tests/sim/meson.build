@@ -19,6 +19,7 @@ foreach seeds : [
     ['wide', 101, 300, ['extended']],
     ['partitions', 1, 100, ['extended']],
     ['restarts', 1, 20, []],
+    ['controllers', 1, 40, ['extended']],
     ['migrations', 1, 50, []],
     ['migrations', 51, 300, ['extended']],
 ]
@@ -67,6 +68,9 @@ foreach fault : [
     'refuse-held',
     'forget-carried-locks',
     'restore-voided',
+    'obey-old-epoch',
+    'skip-poll',
+    'skip-mark',
     'ignore-unreached',
     'balance-unreached',
     'trust-directory',

@@ -1,6 +1,7 @@
 # Each entry stands for test_<name>.c, which tests wire/<name>.c.
 wire_tests = [
     'configuration',
+    'leader',
     'message',
     'pack',
     'unreached',
