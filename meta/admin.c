@@ -84,6 +84,9 @@ void admin_decide(struct controller *controller, struct decision *decision,
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
     case ADMIN_RESTART: restart_decide(controller, pending_request); return;
+    case ADMIN_REPLICAS: moves_decide_replicas(controller, decision, pending_request); return;
+    case ADMIN_LEAVE: moves_decide_leave(controller, decision, pending_request); return;
+    case ADMIN_STAY: moves_decide_stay(decision, pending_request); return;
     case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
     case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;
     case ADMIN_JOIN: hosts_decide_join(controller, decision, pending_request); return;

@@ -351,6 +351,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     inbox_decide(controller, decision, MESSAGE_ADMIN);
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
+    moves_decide(controller, decision);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
     placement_store_decide(controller, decision);
@@ -477,6 +478,7 @@ static void on_beat(struct controller *controller, const struct message *message
     if (message->beat.answer) {
         members_on_answer(controller, message);
         log_floors_on_beat(controller, message);
+        moves_on_beat(controller, message);
         return;
     }
     struct message *beat = controller_message(controller, MESSAGE_BEAT, message->header.from_node);
@@ -521,6 +523,7 @@ static void on_deadline(struct controller *controller) {
     members_on_deadline(controller);
     if (placement_deadline(controller) <= controller->now_us) controller->is_decision_wanted = true;
     if (log_floors_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
+    if (moves_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
 }
 
 static void controller_set_deadline(struct controller *controller) {
@@ -533,6 +536,7 @@ static void controller_set_deadline(struct controller *controller) {
     if (controller->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
         at_us = MIN(at_us, log_floors_deadline(controller));
+        at_us = MIN(at_us, moves_deadline(controller));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
     if (election_is_standby(controller)) at_us = election_deadline(controller);
@@ -577,6 +581,8 @@ static void describe_node(const struct meta_node *node, struct json_builder *nod
     json_add_slice(&json, "name", node->name);
     json_add_slice(&json, "host", node->host);
     json_add_number(&json, "role", node->role);
+    json_add_number(&json, "group", node->group);
+    if (node->departure == DEPARTURE_EXITING) json_add_bool(&json, "removed", true);
     json_add_bool(&json, "live", node->is_live);
     json_add_number(&json, "incarnation", node->incarnation);
     json_add(nodes, NULL, &json.value);
@@ -602,7 +608,8 @@ void controller_describe(const struct controller *controller, struct json_builde
     struct json_builder nodes = json_build_array(json->arena);
     struct json_builder shards = json_build_array(json->arena);
     for (uint32_t i = 0; i < placement->node_count; i++)
-        describe_node(&placement->nodes[i], &nodes);
+        if (placement->nodes[i].departure != DEPARTURE_REMOVED)
+            describe_node(&placement->nodes[i], &nodes);
     for (uint32_t i = 0; i < placement->shard_count; i++)
         describe_shard(&placement->shards[i], &shards);
     json_add_text(json, "role", "meta");
@@ -619,4 +626,5 @@ void controller_describe(const struct controller *controller, struct json_builde
                   machine_state_name(&controller->dictionary_store.machine));
     dictionary_describe(controller, json);
     recover_describe(controller, json);
+    moves_describe(controller, json);
 }

@@ -12,6 +12,7 @@
 #include "meta/admin.h"
 #include "meta/dictionary_store.h"
 #include "meta/election.h"
+#include "meta/move.h"
 #include "meta/placement_store.h"
 #include "meta/reachability.h"
 #include "meta/recover.h"
@@ -37,6 +38,8 @@ struct member {
     /* The node has registered with this controller process, and its registration number
      * (incarnation) is the one that the configuration store has. */
     bool is_registered;
+    /* A notice of death has ended is_connected, but the connection has not closed since. */
+    bool is_closed_by_notice;
     bool is_back; /* The node has sent a message although it was declared dead. */
     /* The node's registration number (incarnation) whose process is known to have exited, or 0. */
     uint32_t dead_incarnation;
@@ -61,6 +64,7 @@ struct member {
     struct transfer transfer;
     struct member_reach reach;
     struct member_vote vote;
+    struct member_move move;
 };
 
 /* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
@@ -343,6 +347,7 @@ struct controller {
     uint64_t balance_tried_us; /* When balancing last looked for a primary to move. */
     uint32_t balance_place;    /* The index of the shard at which it looks first next time. */
     struct reachability reachability;
+    struct moves moves;
     struct changes changes;
 };
 

@@ -110,6 +110,10 @@ void decision_put_node(struct decision *decision, const struct meta_node *node) 
     pack_u32(&value, node->recorded_incarnation);
     pack_u64(&value, node->recorded_nonce);
     pack_u64(&value, node->revision_max);
+    if (node->departure != DEPARTURE_NONE || node->left_group != 0) {
+        put_u8(&value, (uint8_t)node->departure);
+        pack_u16(&value, node->left_group);
+    }
     decision_put(decision, key_numbered(decision, "node/%05" PRIu64, node->node),
                  buffer_slice(&value));
     decision->is_placement_changed = true;

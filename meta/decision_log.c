@@ -27,6 +27,7 @@ static void append_node(const struct report *report, uint16_t number, struct buf
 
 static void log_node(const struct report *report, const struct meta_node *node) {
     const struct meta_node *before = placement_node(report->before, node->node);
+    moves_log(report->controller, before, node);
     bool is_new = before == NULL || before->incarnation != node->incarnation;
     if (!is_new && before->is_live == node->is_live) return;
     struct buffer text = line_begin(report);
@@ -63,7 +64,9 @@ static void log_shard(const struct report *report, const struct configuration_sh
         append_node(report, shard->replicas[i].node, &text);
     }
     bool is_degraded =
-        before != NULL && (shard->primary == 0 || shard->replica_count < before->replica_count);
+        before != NULL &&
+        (shard->primary == 0 ||
+         shard->replica_count < MIN(before->replica_count, report->after->replicas_wanted));
     line_end(report, is_degraded ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, &text);
 }
 

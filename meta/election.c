@@ -291,7 +291,8 @@ static bool standby_should_claim(struct controller *controller) {
         election->quiet_since_us = controller->now_us;
     election->quiet_revision = revision;
     /* The nodes connect only to the controllers that the placement lists. */
-    if (placement_node(placement, controller->options.node) == NULL) return false;
+    const struct meta_node *own = placement_node(placement, controller->options.node);
+    if (own == NULL || own->departure == DEPARTURE_REMOVED) return false;
     enum support support = support_of(controller);
     bool is_quiet = controller->now_us >= election->quiet_since_us + QUIET_US; /* ELECTION-2 */
     return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet);
@@ -318,6 +319,7 @@ static bool leader_must_rewrite(struct controller *controller) {
     bool has_lost_standby = false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
+        if (node->departure == DEPARTURE_REMOVED) continue;
         store_count += node->role == ROLE_STORAGE;
         live_count += node->role == ROLE_STORAGE && node->is_live;
         if (!is_other_controller(controller, node->node)) continue;

@@ -256,6 +256,7 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     if (!host_number(proposed, pending_request, &request.host)) return;
     if (!host_is_distinct(decision, pending_request, &request.host)) return;
     decision_put_host(decision, &request.host);
+    moves_on_host_admitted(decision, &request.host);
     join_grant(controller, proposed, pending_request, &request.host);
 }
 

@@ -112,6 +112,13 @@ void log_floors_forget(struct controller *controller) {
     controller->log_floors.are_unstored = false;
 }
 
+void log_floors_forget_node(struct controller *controller, uint16_t node) {
+    struct member *member = member_of(controller, node);
+    if (member == NULL) return;
+    member->directory.floor_count = 0;
+    floors_mark_unstored(controller, member);
+}
+
 uint64_t log_floor_of(struct controller *controller, const struct configuration_shard *shard,
                       const struct configuration_replica *replica) {
     /* In `sync` mode, every in-sync replica has synced what any replica knows to be confirmed. */

@@ -76,6 +76,10 @@ void members_on_message(struct controller *controller, const struct message *mes
     member->heard_us = controller->now_us;
     member->suspect_since_us = NEVER_US;
     member->is_suspected_with_host = false;
+    /* The notice was about an earlier process, and came after its successor had connected. */
+    uint32_t incarnation = message->header.from_incarnation;
+    if (member->is_closed_by_notice && incarnation > member->dead_incarnation)
+        members_on_peer(controller, &(struct peer){member->node, incarnation, PEER_OPEN});
     const struct meta_node *node = node_of(controller, member->node);
     bool is_same = node != NULL && node->incarnation != 0 &&
                    node->incarnation == message->header.from_incarnation;
@@ -95,6 +99,7 @@ static void member_is_proved_dead(const struct controller *controller, struct me
 void members_on_peer(struct controller *controller, const struct peer *peer) {
     struct member *member = member_of(controller, peer->node);
     if (member == NULL) return;
+    member->is_closed_by_notice = peer->peer_state == PEER_DEAD && member->is_connected;
     switch ((enum peer_state)peer->peer_state) {
     case PEER_OPEN:
         member->is_connected = true;
@@ -321,7 +326,7 @@ void members_decide(struct controller *controller, struct decision *decision) {
         const struct meta_node *stored = node_of(controller, member->node);
         bool is_new = stored == NULL || stored->incarnation != node->incarnation;
         if (is_new) continue; /* The node has registered in this decision. */
-        if (member->is_back && !node->is_live) {
+        if (member->is_back && !node->is_live && node->departure != DEPARTURE_REMOVED) {
             node->is_live = true;
             decision_put_node(decision, node);
         }

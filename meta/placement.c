@@ -17,14 +17,14 @@
  *       admitted. They all start in sync.
  *   (PLACEMENT-4) The primary proposes changes to the in-sync set, and the controller checks the
  *       term and configuration version of the proposal (R2). The controller removes replicas on its
- *       own only when it replaces a primary that is dead or unreachable.
+ *       own only when it replaces a primary that is dead or unreachable, or releases a member (E1).
  *   (PLACEMENT-5) After BALANCE_US without a change, primaries move to nodes that lead fewer
  *       shards. One primary at a time is asked to hand over, and it proposes the new term itself
  *       when its successor is ready (E2).
- *   (PLACEMENT-6) Node groups are formed once, when all storage nodes have registered. The nodes of
+ *   (PLACEMENT-6) Node groups are formed once, when the first storage nodes have registered. The nodes of
  *       each host are assigned to the groups round-robin, which separates replicas as far as
  *       possible. All replicas of a shard are on different hosts if no host has more nodes than
- *       there are groups. Groups do not change when hosts are added later.
+ *       there are groups. Later nodes begin as spares, and move.h changes the groups from then on.
  *   (PLACEMENT-7) A live primary is replaced if more hosts can reach another in-sync replica
  *       (reachability.h). The same decision removes the replicas that the new primary cannot reach.
  */
@@ -67,8 +67,8 @@ static int compare_hosts(const void *left, const void *right) {
     return order != 0 ? order : (int)a->node - (int)b->node;
 }
 
-/* Lists all storage nodes, sorted by host, and returns their number. *grouped_out is the number
- * that already have a group. */
+/* Lists the first storage nodes, sorted by host, and returns their number. *grouped_out is the
+ * number that already have a group. */
 static uint32_t nodes_by_host(struct decision *decision, struct meta_node **nodes_out,
                               uint32_t *grouped_out) {
     struct placement *proposed = &decision->proposed;
@@ -76,7 +76,9 @@ static uint32_t nodes_by_host(struct decision *decision, struct meta_node **node
     *grouped_out = 0;
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
-        if (node->role != ROLE_STORAGE) continue;
+        if (node->role != ROLE_STORAGE ||
+            node->node >= NODE_STORAGE_FIRST + proposed->storage_nodes)
+            continue;
         nodes_out[count++] = node;
         *grouped_out += node->group != 0;
     }
@@ -293,6 +295,7 @@ static void placement_balance(struct controller *controller, const struct decisi
         const struct configuration_shard *shard = &proposed->shards[place];
         const struct configuration_replica *better = shard_better(decision, shard);
         if (better == NULL || reachability_avoids(controller, better)) continue;
+        if (moves_avoid(controller, placement_node(proposed, better->node))) continue;
         hand_over_request(controller, shard, better);
         controller->balance_place = place + 1;
         return;
@@ -311,7 +314,7 @@ void placement_decide(struct controller *controller, struct decision *decision) 
     struct placement *proposed = &decision->proposed;
     if (controller->now_us >= controller->reachability.settled_us)
         controller->reachability.is_decision_due = false;
-    groups_form(decision);
+    if (move_group_count(proposed) == 0) groups_form(decision);
     for (uint32_t i = 0; i < proposed->shard_count; i++)
         shard_decide(controller, decision, &proposed->shards[i]);
     bool is_quiet = controller->now_us >= controller->placement_changed_us + BALANCE_US;

@@ -227,7 +227,8 @@ static bool placement_may_move(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     uint32_t live_count = 0;
     for (uint32_t i = 0; i < placement->node_count; i++)
-        live_count += placement->nodes[i].role == ROLE_META && placement->nodes[i].is_live;
+        live_count += placement->nodes[i].role == ROLE_META && placement->nodes[i].is_live &&
+                      placement->nodes[i].departure == DEPARTURE_NONE;
     /* An old dictionary in the own store would be left behind. */
     return !placement_store_is_shared(controller) && placement->has_dictionary &&
            live_count >= VOTER_COUNT;

@@ -117,6 +117,8 @@ static void nodes_rebuild(struct decision *decision, const struct survey *survey
         node->role = ROLE_STORAGE;
         node->group = known->group;
         node->name = known->name;
+        const struct host_record *host = host_of_node(shape->hosts, shape->host_count, node->node);
+        if (host != NULL) node->host = host->name; /* `tessera leave` must find an absent node. */
         storage_rebuild(decision, survey, node);
         decision_put_node(decision, node);
     }
@@ -128,7 +130,10 @@ static void nodes_rebuild(struct decision *decision, const struct survey *survey
 
 static void shards_rebuild(struct decision *decision, const struct survey *survey, uint32_t term) {
     for (uint32_t i = 0; i < survey->shape->shard_count; i++) {
-        const struct meta_node *node = proposed_node(decision, survey->chosen[i]);
+        struct meta_node *node = proposed_node(decision, survey->chosen[i]);
+        /* The newest log may be on a node that has left the group and not erased its files (E1). */
+        node->group = survey->shape->shards[i].group;
+        decision_put_node(decision, node);
         const struct configuration_shard shard = {.shard = survey->shape->shards[i].shard,
                                                   .group = survey->shape->shards[i].group,
                                                   .term = term,

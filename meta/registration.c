@@ -22,8 +22,8 @@ bool incarnation_is_ended(const struct placement *placement, uint32_t incarnatio
     return false;
 }
 
-static bool node_is_expected(const struct placement *placement, const struct register_node *node) {
-    uint32_t storage_last = NODE_STORAGE_FIRST + placement->storage_nodes;
+static bool node_is_expected(const struct register_node *node) {
+    uint32_t storage_last = NODE_STORAGE_FIRST + NODES_MAX;
     switch ((enum node_role)node->role) {
     case ROLE_STORAGE: return node->node >= NODE_STORAGE_FIRST && node->node < storage_last;
     case ROLE_SQL: return node->node >= NODE_SQL_FIRST && node->node < NODE_TOOL_FIRST;
@@ -83,7 +83,7 @@ void registration_decide_own(struct controller *controller, struct decision *dec
                                           .name = options->node_name,
                                           .address = options->node_address,
                                           .host = options->node_host};
-    CHECK(node_is_expected(proposed, &request));
+    CHECK(node_is_expected(&request));
     if (incarnation_decide(decision, &request) != STATUS_OK) return;
     proposed->leader = options->node;
     proposed->epoch = proposed->incarnation_last;
@@ -150,12 +150,14 @@ void registration_decide(struct controller *controller, struct decision *decisio
         "the controller refuses to register this daemon. Check that --node is one of the cluster's "
         "nodes, and that --meta names the controller of this cluster.";
     pending_request->status = STATUS_DENIED;
-    if (!node_is_expected(&decision->proposed, request)) return;
+    if (!node_is_expected(request) || !moves_admit(decision, pending_request)) return;
     pending_request->status = STATUS_INVALID;
     if (is_storage && !verdict_check(controller, &decision->proposed, pending_request)) return;
     registration_note(controller, &decision->proposed, request);
     pending_request->status = incarnation_decide(decision, request);
-    if (is_storage && pending_request->status == STATUS_OK) storage_admit(decision, request);
+    if (!is_storage || pending_request->status != STATUS_OK) return;
+    moves_on_register(controller, decision, request);
+    storage_admit(decision, request);
 }
 
 /* Returns the dictionary version for a REGISTERED message. */
@@ -226,6 +228,7 @@ void registration_answer(struct controller *controller,
         .revision = placement->revision,
         .dictionary_version = registration_version(controller),
     };
+    if (pending_request->verdict == VERDICT_REMOVED) answer->registered.verdict = VERDICT_REMOVED;
     if (is_storage)
         storage_answer(controller, pending_request, is_ok ? node : NULL, &answer->registered);
     struct member *member = member_of(controller, request->node);

@@ -106,6 +106,8 @@ MUST_USE enum status log_floors_on_load(struct controller *controller,
 void log_floors_decide(struct controller *controller, struct decision *decision);
 uint64_t log_floors_deadline(const struct controller *controller);
 void log_floors_forget(struct controller *controller);
+/* Forgets the floors of a node that has erased its files. */
+void log_floors_forget_node(struct controller *controller, uint16_t node);
 /* Returns a position that the log of this in-sync replica must have reached. */
 uint64_t log_floor_of(struct controller *controller, const struct configuration_shard *shard,
                       const struct configuration_replica *replica);

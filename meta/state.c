@@ -176,10 +176,17 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     keep_text(state, &node->address, reader_slice(reader));
     keep_text(state, &node->host, reader_slice(reader));
     node->revision_max = REVISION_ANY;
+    node->departure = DEPARTURE_NONE;
+    node->left_group = 0;
     if (reader_left(reader) == 0) return read_end(reader); /* An older release wrote the value. */
     node->recorded_incarnation = reader_u32(reader);
     node->recorded_nonce = reader_u64(reader);
     node->revision_max = reader_u64(reader);
+    if (reader_left(reader) == 0) return read_end(reader);
+    uint8_t departure = reader_u8(reader);
+    if (departure > DEPARTURE_REMOVED) return STATUS_CORRUPT;
+    node->departure = (enum departure)departure;
+    node->left_group = reader_u16(reader);
     return read_end(reader);
 }
 
@@ -529,7 +536,6 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
         .durability = placement->durability,
         .replicas_wanted = placement->replicas_wanted,
         .is_placement_shared = placement->is_shared,
-        .node_count = placement->node_count,
         .shard_count = placement->shard_count,
         .map_count = META_MAPS,
         .ended_count = placement->ended_count,
@@ -542,7 +548,8 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
     };
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        configuration.nodes[i] =
+        if (node->departure == DEPARTURE_REMOVED) continue;
+        configuration.nodes[configuration.node_count++] =
             (struct configuration_node){node->node,  node->role, node->is_live, node->incarnation,
                                         node->group, node->name, node->address};
     }

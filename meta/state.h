@@ -10,7 +10,8 @@
  *                         and from format 3 on u64 timestamp floor, u32 table id floor
  *     node/00011          u8 role, u8 live, u32 incarnation, u16 group, u64 nonce, name,
  *                         address, host, and from format 3 on u32 recorded incarnation, u64 its
- *                         nonce, u64 highest revision that the node can have seen
+ *                         nonce, u64 highest revision that the node can have seen, and unless both
+ *                         are 0, u8 departure, u16 group that the node has left
  *     shard/00001         u16 group, u32 term, u32 version, u16 primary, u32 its incarnation,
  *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..
  *     map/00000           u32 version, u16 runs, (u16 buckets, u16 shard) ..
@@ -65,6 +66,9 @@
 #define REVISION_ANY          UINT64_MAX
 #define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
 
+/* How far a node's host has got in leaving the cluster (MOVE-3). The numbers are stored. */
+enum departure { DEPARTURE_NONE, DEPARTURE_LEAVING, DEPARTURE_EXITING, DEPARTURE_REMOVED };
+
 struct meta_node {
     uint16_t node;
     uint8_t role;
@@ -82,11 +86,18 @@ struct meta_node {
     /* The highest revision that the directory can have seen, or REVISION_ANY while the node is
      * admitted by the present controller process (REGISTRATION-2). */
     uint64_t revision_max;
+    enum departure departure;
+    /* The group whose rows a spare may still have in its directory, or 0 (MOVE-1). */
+    uint16_t left_group;
 };
 
 /* Returns whether a storage node's present incarnation may be an in-sync replica (N4a). */
 static inline bool meta_node_is_admitted(const struct meta_node *node) {
     return node->incarnation != 0 && node->recorded_incarnation == node->incarnation;
+}
+
+static inline bool meta_node_is_departing(const struct meta_node *node) {
+    return node->departure == DEPARTURE_LEAVING || node->departure == DEPARTURE_EXITING;
 }
 
 /* A token with which hosts may join the cluster (meta/hosts.h). */
@@ -100,7 +111,7 @@ struct join_token {
 struct placement {
     bool is_formed;
     uint8_t durability, replicas_wanted;
-    uint16_t storage_nodes;
+    uint16_t storage_nodes; /* The storage nodes from which the groups were first formed. */
     uint32_t incarnation_last;
     uint64_t revision;
     /* A random number that ties this placement to its dictionary in the system shard, or 0. */

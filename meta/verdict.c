@@ -3,6 +3,7 @@
  *     the directory                         the node
  *     is another cluster's                  is refused
  *     is ahead of the placement             waits, and the controller stops (R6)
+ *     has rows of a group that it has left  erases them while other replicas serve (MOVE-1)
  *     is a copy of a running node's         is refused
  *     is empty                              waits until it is in no in-sync set, and then joins
  *     is stale or damaged                   waits until other replicas serve, and is then rebuilt
@@ -240,12 +241,16 @@ static enum node_verdict verdict_without_data(struct controller *controller,
     if (awaited_shard == 0 && state == DIRECTORY_EMPTY) return VERDICT_RECORD;
     const char *next = "The daemon sets its files aside, and copies its rows from other replicas.";
     struct arena *arena = controller->out->arena;
-    if (!has_replicas) next = "The cluster has no other copy of it. Put back the right files.";
+    bool is_spare = node->group == 0 && move_group_count(placement) > 0;
+    if (is_spare)
+        next = "The daemon is a spare, and sets its files aside.";
+    else if (!has_replicas)
+        next = "The cluster has no other copy of it. Put back the right files.";
     if (awaited_shard != 0)
         next = arena_printf(arena, "The daemon is rebuilt once another replica serves shard %u.",
                             awaited_shard);
     *reason_out = arena_printf(arena, "the directory %s. %s", verdict_state_text(state), next);
-    if (!has_replicas) return VERDICT_REFUSE;
+    if (!has_replicas && !is_spare) return VERDICT_REFUSE;
     return awaited_shard != 0 ? VERDICT_WAIT : VERDICT_REBUILD;
 }
 
@@ -254,6 +259,7 @@ enum node_verdict verdict_of(struct controller *controller, const struct meta_no
     *reason_out = NULL;
     if (meta_node_is_admitted(node))
         return node->revision_max == REVISION_ANY ? VERDICT_SERVE : VERDICT_RECORD;
+    if (node->left_group != 0) return moves_verdict(controller, node, reason_out);
     enum directory_state state = verdict_state_of(controller, node);
     if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
     if (state == DIRECTORY_USABLE) return VERDICT_RECORD;

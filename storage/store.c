@@ -215,7 +215,7 @@ static bool store_has_in_sync(const struct store *store, uint16_t node) {
     return false;
 }
 
-/* Limits the rows to the memory of the smallest peer (ROWS-MEMORY-7). A learner that is too small
+/* Limits the rows to the memory of the smallest peer (ROWS-MEMORY-8). A learner that is too small
  * already cannot catch up anyway, so it must not stop the writes. */
 static void store_limit_rows(struct store *store) {
     struct memory *memory = &store->common.memory;

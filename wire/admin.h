@@ -16,7 +16,8 @@
  * placement have committed. Its status is WRONG_PRIMARY if this controller is not the leader, and
  * BUSY if it has too many requests. The tool then tries again. With any other status than OK,
  * `reason` tells the operator in whole sentences what has failed and what to do. */
-#define ADMIN_FIELDS(F)       F(u64, nonce) F(u8, command) F(u64, number) F(bytes, name) F(bytes, payload)
+#define ADMIN_FIELDS(F) F(u64, nonce) F(u8, command) F(u64, number) F(bytes, name) F(bytes, payload)
+/* The reply's payload depends on the command. */
 #define ADMIN_REPLY_FIELDS(F) F(u64, nonce) F(u8, status) F(bytes, reason) F(bytes, payload)
 
 MESSAGE_STRUCT(admin, ADMIN_FIELDS)

@@ -9,6 +9,12 @@
 enum admin_command {
     /* Changes nothing. The reply's payload is the leading controller's status as JSON. */
     ADMIN_DESCRIBE = 1,
+    /* Sets the wanted number of replicas to `number` (E1). */
+    ADMIN_REPLICAS = 2,
+    /* Makes the host with this name or address leave. The reply's payload is its name. */
+    ADMIN_LEAVE = 3,
+    /* Withdraws an ADMIN_LEAVE, unless the host's daemons have been told to exit. */
+    ADMIN_STAY = 4,
     /* Records the cluster's first host. The payload is its record (wire/host.h). */
     ADMIN_FOUND = 10,
     /* Adds a token. The payload is its SHA-256, and `number` its expiry in seconds since 1970. The

@@ -17,7 +17,7 @@
  *       may share the same replicas. A primary therefore refuses new rows as soon as its free
  *       memory could not also hold an equal amount of uncommitted data from each peer, with room
  *       left for deletes. Code that writes rows checks this with memory_has_share.
- *   (ROWS-MEMORY-7) The replicas of a shard hold the same rows. A primary therefore also refuses
+ *   (ROWS-MEMORY-8) The replicas of a shard hold the same rows. A primary therefore also refuses
  *       new rows that would not fit into the replica with the least memory (E1).
  *   - In AddressSanitizer builds, free slots and the bytes after the requested size are poisoned.
  */
@@ -69,7 +69,7 @@ struct memory {
      */
     uint64_t undecided_bytes;
     uint32_t peer_count; /* other nodes that replicate these shards and may be primaries */
-    /* The bytes that rows may use on the smallest peer, or 0 if none is smaller (ROWS-MEMORY-7). */
+    /* The bytes that rows may use on the smallest peer, or 0 if none is smaller (ROWS-MEMORY-8). */
     uint64_t peer_bytes_max;
 };
 
@@ -107,7 +107,7 @@ size_t memory_class_bytes(size_t size);
 bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need);
 /* Returns whether this node may accept more uncommitted rows. Each other node of its group may be a
  * primary with as much uncommitted data, and this node must keep room to replicate all of it
- * (ROWS-MEMORY-6). The rows must also fit into each of them (ROWS-MEMORY-7). */
+ * (ROWS-MEMORY-6). The rows must also fit into each of them (ROWS-MEMORY-8). */
 bool memory_has_share(const struct memory *memory);
 /* Returns whether more than `percent` of the memory outside the reserve is in use. */
 bool memory_is_filled(const struct memory *memory, uint32_t percent);

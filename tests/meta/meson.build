@@ -6,6 +6,7 @@ meta_tests = [
     'election',
     'hosts',
     'membership',
+    'move_plan',
     'placement',
     'reachability',
     'verdict',

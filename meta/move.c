@@ -1,0 +1,338 @@
+/* move.c: carries out the planner's steps, and takes leaving hosts through their stages. move.h has
+ * the invariants. */
+#include "meta/controller_private.h"
+#include "meta/hosts.h"
+
+#define TICK_US 100000
+/* How long a former primary stays in its group, to hand waiting requests back (E2). */
+#define LINGER_US 2000000
+/* A dead node that has been silent for this long is not just restarting. */
+#define GONE_US 3000000
+
+#define ERASE_REASON   "this daemon has left its node group, and deletes its rows"
+#define REMOVED_REASON "this daemon's host has left the cluster"
+
+/* ---- facts ---- */
+
+static void node_tell(struct controller *controller, const struct meta_node *node,
+                      enum node_verdict verdict) {
+    const char *reason = verdict == VERDICT_ERASE ? ERASE_REASON : REMOVED_REASON;
+    controller_message(controller, MESSAGE_REGISTERED, node->node)->registered =
+        (struct registered){.status = STATUS_DENIED,
+                            .nonce = node->nonce,
+                            .node = node->node,
+                            .verdict = (uint8_t)verdict,
+                            .reason = slice_of_text(reason)};
+}
+
+static void led_read(struct controller *controller, struct member_move *known, struct slice bytes) {
+    known->led_count = 0;
+    if (bytes.size == 0) return;
+    if (known->led == NULL)
+        known->led = arena_array(&controller->controller_arena, struct led_shard, SHARDS_MAX);
+    known->led_us = controller->now_us;
+    for (struct reader reader = reader_of(bytes); known->led_count < SHARDS_MAX;) {
+        struct led_shard led = {.shard = reader_u16(&reader)};
+        led.term = reader_u32(&reader);
+        led.version = reader_u32(&reader);
+        led.is_synced = reader_u8(&reader) != 0;
+        if (reader.failed) return;
+        known->led[known->led_count++] = led;
+    }
+}
+
+void moves_on_beat(struct controller *controller, const struct message *message) {
+    const struct beat *beat = &message->beat;
+    const struct meta_node *node =
+        placement_node(&controller->state.placement, message->header.from_node);
+    struct member *member = member_of(controller, message->header.from_node);
+    if (node == NULL || member == NULL || beat->memory_bytes == 0) return;
+    if (node->departure == DEPARTURE_REMOVED) node_tell(controller, node, VERDICT_REMOVED);
+    if (node->incarnation != message->header.from_incarnation) return;
+    struct member_move *known = &member->move;
+    if (known->incarnation != node->incarnation || beat->memory_used < known->copy_first_bytes)
+        known->copy_since_us = known->copy_first_bytes = 0;
+    known->incarnation = node->incarnation;
+    known->memory_bytes = beat->memory_bytes;
+    known->memory_used = beat->memory_used;
+    led_read(controller, known, beat->led_shards);
+}
+
+static struct move_node node_facts(struct controller *controller, const struct placement *placement,
+                                   const struct meta_node *node) {
+    struct move_node facts = {0};
+    const struct member *member = member_of(controller, node->node);
+    if (member == NULL || !node->is_live) return facts;
+    facts.is_present = member->is_registered && member->closed_since_us == UINT64_MAX &&
+                       member->suspect_since_us == UINT64_MAX &&
+                       reachability_isolation(controller, placement, SHARD_SYSTEM, node->node) == 0;
+    if (member->move.incarnation != node->incarnation) return facts;
+    facts.has_just_led =
+        member->move.led_us != 0 && controller->now_us < member->move.led_us + LINGER_US;
+    facts.memory_bytes = member->move.memory_bytes;
+    facts.memory_used = member->move.memory_used;
+    return facts;
+}
+
+static struct move_shard shard_facts(struct controller *controller,
+                                     const struct placement *placement,
+                                     const struct configuration_shard *shard) {
+    if (!replica_is_live(placement, shard->primary, shard->primary_incarnation))
+        return (struct move_shard){0};
+    const struct member *member = member_of(controller, shard->primary);
+    for (uint32_t i = 0; member != NULL && i < member->move.led_count; i++) {
+        const struct led_shard *led = &member->move.led[i];
+        if (led->shard == shard->shard && led->term == shard->term)
+            return (struct move_shard){true, led->version == shard->version && led->is_synced};
+    }
+    return (struct move_shard){0};
+}
+
+struct move_facts moves_gather(struct controller *controller, struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    struct move_node *nodes = arena_array(decision->arena, struct move_node, proposed->node_count);
+    struct move_shard *shards =
+        arena_array(decision->arena, struct move_shard, proposed->shard_count);
+    for (uint32_t i = 0; i < proposed->node_count; i++)
+        if (proposed->nodes[i].role == ROLE_STORAGE)
+            nodes[i] = node_facts(controller, proposed, &proposed->nodes[i]);
+    for (uint32_t i = 0; i < proposed->shard_count; i++)
+        shards[i] = shard_facts(controller, proposed, &proposed->shards[i]);
+    return (struct move_facts){proposed, nodes, shards, controller->options.fault};
+}
+
+/* ---- the steps of a group ---- */
+
+static void group_release(const struct controller *controller, struct decision *decision,
+                          struct meta_node *node) {
+    for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
+        struct configuration_shard *shard = &decision->proposed.shards[i];
+        const struct configuration_replica *replica = configuration_replica_find(shard, node->node);
+        if (replica == NULL) continue;
+        CHECK(shard->primary != node->node); /* MOVE-PLAN-3 */
+        shard->replicas[replica - shard->replicas] = shard->replicas[shard->replica_count - 1];
+        shard->replica_count--;
+        shard->version++;
+        decision_put_shard(decision, shard);
+    }
+    if (controller->options.fault != CONTROLLER_KEEPS_OLD_GROUP) node->left_group = node->group;
+    node->group = 0;
+    decision_put_node(decision, node);
+}
+
+static void group_switch_to_sync(struct decision *decision, uint16_t group) {
+    for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
+        struct configuration_shard *shard = &decision->proposed.shards[i];
+        if (shard->group != group || shard->durability == DURABILITY_SYNC) continue;
+        shard->durability = DURABILITY_SYNC;
+        shard->version++;
+        decision_put_shard(decision, shard);
+    }
+}
+
+static void group_hand_over(struct controller *controller, struct decision *decision,
+                            const struct move *move) {
+    struct configuration_shard *shard = proposed_shard(decision, move->shard);
+    const struct configuration_replica *successor =
+        configuration_replica_find(shard, move->successor);
+    bool is_due = controller->now_us >= controller->moves.tick_us;
+    if (successor != NULL && is_due) hand_over_request(controller, shard, successor);
+}
+
+static void copy_note(struct controller *controller, uint16_t node) {
+    struct member *member = member_of(controller, node);
+    if (member == NULL || member->move.copy_since_us != 0) return;
+    member->move.copy_since_us = controller->now_us;
+    member->move.copy_first_bytes = member->move.memory_used;
+}
+
+static void group_step(struct controller *controller, struct decision *decision, uint16_t group,
+                       const struct move *move) {
+    struct meta_node *node = proposed_node(decision, move->node);
+    switch (move->kind) {
+    case MOVE_ADD:
+        node->group = group;
+        decision_put_node(decision, node);
+        return;
+    case MOVE_HAND_OVER: group_hand_over(controller, decision, move); return;
+    case MOVE_SYNC: group_switch_to_sync(decision, group); return;
+    case MOVE_RELEASE: group_release(controller, decision, node); return;
+    case MOVE_AWAIT_COPY: copy_note(controller, move->node); return;
+    case MOVE_NONE:
+    case MOVE_AWAIT_NODE:
+    case MOVE_AWAIT_PRIMARY:
+    case MOVE_AWAIT_SPARE: return;
+    }
+}
+
+/* ---- old rows (MOVE-1, MOVE-2) ---- */
+
+/* Returns a shard of the group that has no live primary, or 0. */
+static uint16_t group_unserved_shard(const struct placement *placement, uint16_t group) {
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        if (shard->group == group &&
+            !replica_is_live(placement, shard->primary, shard->primary_incarnation))
+            return shard->shard;
+    }
+    return 0;
+}
+
+void moves_on_register(struct controller *controller, struct decision *decision,
+                       const struct register_node *request) {
+    struct meta_node *node = proposed_node(decision, request->node);
+    if (node->group != 0 || meta_node_is_admitted(node) || request->is_damaged) return;
+    if (move_group_count(&decision->proposed) == 0) return;
+    struct reader stores = reader_of(request->stores);
+    struct member_store first;
+    uint16_t left_group = 0;
+    if (registration_next_store(&stores, &first)) {
+        /* A spare has shards if it has started from an old copy, or after `tessera recover`. */
+        const struct configuration_shard *shard = proposed_shard(decision, first.shard);
+        left_group = shard != NULL ? shard->group : 1;
+    }
+    if (node->left_group == left_group) return;
+    node->left_group = left_group;
+    decision_put_node(decision, node);
+    if (left_group == 0) log_floors_forget_node(controller, node->node);
+}
+
+enum node_verdict moves_verdict(struct controller *controller, const struct meta_node *node,
+                                const char **reason_out) {
+    const struct member *member = member_of(controller, node->node);
+    enum directory_state state = verdict_state_of(controller, node);
+    if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
+    /* The next registration of an empty node clears its left_group. */
+    if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return VERDICT_WAIT;
+    uint16_t shard = group_unserved_shard(&controller->state.placement, node->left_group);
+    *reason_out = shard == 0 ? ERASE_REASON
+                             : arena_printf(controller->out->arena,
+                                            "this daemon has left its node group. It keeps its old "
+                                            "rows until another replica serves shard %u.",
+                                            shard);
+    return shard == 0 ? VERDICT_ERASE : VERDICT_WAIT;
+}
+
+/* ---- leaving hosts (MOVE-3) ---- */
+
+bool moves_admit(struct decision *decision, struct pending_request *pending_request) {
+    const struct register_node *request = &pending_request->message->register_node;
+    const struct meta_node *node = proposed_node(decision, request->node);
+    if (node != NULL && node->departure >= DEPARTURE_EXITING) {
+        pending_request->verdict = VERDICT_REMOVED;
+        pending_request->reason = REMOVED_REASON;
+        return false;
+    }
+    bool is_spare = (node == NULL || node->group == 0) && move_group_count(&decision->proposed) > 0;
+    if (!is_spare || request->stores.size == 0 || request->cluster_id != 0) return true;
+    pending_request->reason = "this directory holds rows of an unknown cluster, but a new storage "
+                              "daemon must start empty. Check --node and --data.";
+    return false;
+}
+
+void moves_on_host_admitted(struct decision *decision, const struct host_record *host) {
+    struct meta_node *node = proposed_node(decision, host->nodes.controller);
+    if (node == NULL || node->departure != DEPARTURE_REMOVED) return;
+    node->departure = DEPARTURE_NONE;
+    node->host = arena_copy(decision->arena, host->name);
+    decision_put_node(decision, node);
+}
+
+static bool node_is_gone(struct controller *controller, const struct meta_node *node) {
+    const struct member *member = member_of(controller, node->node);
+    return !node->is_live && (member == NULL || controller->now_us >= member->heard_us + GONE_US);
+}
+
+/* Returns the stage that all nodes of a leaving host may reach. */
+static enum departure host_next_stage(struct controller *controller,
+                                      const struct placement *placement, struct slice host) {
+    enum departure next = DEPARTURE_REMOVED;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->departure == DEPARTURE_REMOVED || !slice_equal(node->host, host)) continue;
+        bool is_gone = node_is_gone(controller, node);
+        if (node->group != 0) return DEPARTURE_LEAVING;
+        if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
+            return DEPARTURE_LEAVING;
+        if (!is_gone) next = DEPARTURE_EXITING;
+    }
+    return next;
+}
+
+/* This also covers the nodes that have first registered after their host began to leave. */
+static void host_advance(struct controller *controller, struct decision *decision,
+                         struct slice host) {
+    struct placement *proposed = &decision->proposed;
+    enum departure next = host_next_stage(controller, proposed, host);
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (node->departure >= next || !slice_equal(node->host, host)) continue;
+        node->departure = next;
+        decision_put_node(decision, node);
+    }
+    if (next == DEPARTURE_REMOVED) hosts_mark_removed(decision, host);
+}
+
+/* Tells the nodes what the committed placement requires of them. The controller's own process exits
+ * last, so that it can tell the others. */
+static void nodes_tell(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    bool must_exit = false, are_others_told = true;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (!node->is_live) continue;
+        if (node->departure >= DEPARTURE_EXITING && node->node == controller->options.node) {
+            must_exit = true;
+        } else if (node->departure >= DEPARTURE_EXITING) {
+            node_tell(controller, node, VERDICT_REMOVED);
+            are_others_told = false;
+        } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
+                   group_unserved_shard(placement, node->left_group) == 0) {
+            node_tell(controller, node, VERDICT_ERASE);
+        }
+    }
+    if (must_exit && are_others_told)
+        effects_stop_as(controller->out, STOP_REMOVED, REMOVED_REASON);
+}
+
+/* ---- all changes ---- */
+
+static bool placement_may_change(const struct placement *placement) {
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (meta_node_is_departing(node)) return true;
+        if (node->role == ROLE_STORAGE && node->group == 0 && node->is_live) return true;
+    }
+    return !move_groups_are_complete(placement);
+}
+
+void moves_decide(struct controller *controller, struct decision *decision) {
+    struct moves *moves = &controller->moves;
+    struct placement *proposed = &decision->proposed;
+    uint32_t group_count = move_group_count(proposed);
+    moves->count = 0;
+    moves->is_busy = group_count > 0 && placement_may_change(proposed);
+    if (!moves->is_busy) return;
+    for (uint32_t i = 0; i < proposed->node_count; i++)
+        if (meta_node_is_departing(&proposed->nodes[i]))
+            host_advance(controller, decision, proposed->nodes[i].host);
+    const struct move_facts facts = moves_gather(controller, decision);
+    move_plan(&facts, decision->arena, moves->list);
+    moves->count = group_count;
+    for (uint32_t i = 0; i < group_count; i++)
+        group_step(controller, decision, (uint16_t)(i + 1), &moves->list[i]);
+    if (controller->now_us < moves->tick_us) return;
+    moves->tick_us = controller->now_us + TICK_US;
+    nodes_tell(controller);
+}
+
+uint64_t moves_deadline(const struct controller *controller) {
+    return controller->moves.is_busy ? controller->moves.tick_us : UINT64_MAX;
+}
+
+bool moves_avoid(const struct controller *controller, const struct meta_node *node) {
+    if (node->departure != DEPARTURE_NONE) return true;
+    if (node->group == 0 || node->group > controller->moves.count) return false;
+    const struct move *move = &controller->moves.list[node->group - 1];
+    return move->node == node->node && move->kind != MOVE_AWAIT_COPY;
+}

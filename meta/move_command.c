@@ -1,0 +1,206 @@
+/* move_command.c: checks the commands `tessera replicas` and `tessera leave`, and records them in
+ * the placement as its wanted state. A refused command changes nothing. */
+#include "meta/controller_private.h"
+#include "meta/hosts.h"
+
+#define SLICE_ARGUMENTS(text) (int)(text).size, (const char *)(text).data
+
+static bool cluster_is_formed(const struct decision *decision,
+                              struct pending_request *pending_request) {
+    if (move_group_count(&decision->proposed) > 0) return true;
+    admin_refuse(pending_request, STATUS_UNAVAILABLE,
+                 "the cluster has not formed yet. Start all its storage daemons first.");
+    return false;
+}
+
+/* Returns whether the proposed placement has enough storage nodes for its wanted state. If not, it
+ * refuses the command. `remedy` names another way out. */
+static bool nodes_suffice(struct controller *controller, struct decision *decision,
+                          struct pending_request *pending_request, const char *remedy) {
+    const struct placement *proposed = &decision->proposed;
+    const struct move_facts facts = moves_gather(controller, decision);
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        const struct meta_node *node = &proposed->nodes[i];
+        if (node->role != ROLE_STORAGE || !node->is_live || facts.nodes[i].memory_bytes != 0)
+            continue;
+        /* The tool asks again, by when the node has reported its memory or is declared dead. */
+        admin_refuse(pending_request, STATUS_BUSY, "a storage daemon is just starting");
+        return false;
+    }
+    const struct move_shortage shortage = move_find_shortage(&facts, decision->arena);
+    if (shortage.node_count == 0) return true;
+    uint32_t needed = move_group_count(proposed) * proposed->replicas_wanted;
+    if (shortage.small_node != 0) {
+        admin_refuse(pending_request, STATUS_FULL,
+                     "the spare %.*s has too little memory for the rows. It needs %llu MiB. "
+                     "Restart it with a larger --memory, or add a host with `tessera join`%s.",
+                     SLICE_ARGUMENTS(placement_node(proposed, shortage.small_node)->name),
+                     (unsigned long long)(shortage.small_bytes / MIB + 1), remedy);
+        return false;
+    }
+    admin_refuse(pending_request, STATUS_FULL,
+                 "%u cop%s of each row take%s %u storage daemon%s, but the cluster would have only "
+                 "%u. Add a host with `tessera join`%s.",
+                 proposed->replicas_wanted, proposed->replicas_wanted == 1 ? "y" : "ies",
+                 proposed->replicas_wanted == 1 ? "s" : "", needed, needed == 1 ? "" : "s",
+                 needed - shortage.node_count, remedy);
+    return false;
+}
+
+void moves_decide_replicas(struct controller *controller, struct decision *decision,
+                           struct pending_request *pending_request) {
+    struct placement *proposed = &decision->proposed;
+    uint64_t wanted = pending_request->message->admin.number;
+    uint8_t before = proposed->replicas_wanted;
+    if (wanted < 1 || wanted > REPLICAS_MAX) {
+        admin_refuse(pending_request, STATUS_OUT_OF_RANGE,
+                     "the number of replicas must be from 1 to %d", REPLICAS_MAX);
+        return;
+    }
+    if (wanted == before || !cluster_is_formed(decision, pending_request)) return;
+    proposed->replicas_wanted = (uint8_t)wanted;
+    if (wanted < before || nodes_suffice(controller, decision, pending_request, ""))
+        decision->is_placement_changed = true;
+    else
+        proposed->replicas_wanted = before;
+}
+
+/* ---- leaving ---- */
+
+static bool node_stays_on(const struct meta_node *node, struct slice host) {
+    return node->departure == DEPARTURE_NONE && slice_equal(node->host, host);
+}
+
+static bool node_stays_elsewhere(const struct meta_node *node, struct slice host) {
+    return node->departure == DEPARTURE_NONE && !slice_equal(node->host, host);
+}
+
+/* Returns the name of the host that a command gives by its name or by its address. */
+static struct slice host_name_of(const struct placement *placement, struct slice given) {
+    const struct host_record *record = host_named(placement->hosts, placement->host_count, given);
+    return record != NULL ? record->name : given;
+}
+
+static bool host_has_node(const struct placement *placement, struct slice host) {
+    for (uint32_t i = 0; i < placement->node_count && host.size > 0; i++)
+        if (slice_equal(placement->nodes[i].host, host)) return true;
+    return false;
+}
+
+/* Returns a shard whose only in-sync replicas are down and are to be removed, or 0. */
+static uint16_t shard_at_risk(const struct placement *placement, struct slice host) {
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        bool is_safe = false;
+        for (uint32_t k = 0; k < shard->replica_count; k++) {
+            const struct meta_node *node = placement_node(placement, shard->replicas[k].node);
+            is_safe |= node != NULL && (node->is_live || node_stays_elsewhere(node, host));
+        }
+        if (!is_safe) return shard->shard;
+    }
+    return 0;
+}
+
+/* Returns why the cluster cannot do without the host's controller, or NULL. */
+static const char *controller_duty(const struct controller *controller,
+                                   const struct placement *placement, struct slice host) {
+    bool has_controller = false, has_first = false;
+    uint32_t other_count = 0;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->role != ROLE_META) continue;
+        has_controller |= node_stays_on(node, host);
+        has_first |= node_stays_on(node, host) && node->node == NODE_META_FIRST;
+        other_count += node_stays_elsewhere(node, host) && node->is_live;
+    }
+    if (!has_controller) return NULL;
+    if (controller->options.has_external_store)
+        return other_count > 0 ? NULL : "no other host runs a controller";
+    if (!placement->is_shared)
+        return has_first ? "its controller holds the only copy of the placement" : NULL;
+    return other_count >= 2 ? NULL
+                            : "etcd would lose its quorum. Two other hosts must run a controller, "
+                              "so start them, or add a host or a witness";
+}
+
+/* Returns why the cluster cannot do without the host's SQL daemons, or NULL. */
+static const char *sql_duty(const struct placement *placement, struct slice host) {
+    bool has_sql = false, has_other_sql = false;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        has_sql |= node->role == ROLE_SQL && node_stays_on(node, host);
+        has_other_sql |= node->role == ROLE_SQL && node_stays_elsewhere(node, host);
+    }
+    return has_sql && !has_other_sql ? "no other host has a SQL daemon" : NULL;
+}
+
+static bool host_may_leave(const struct controller *controller, const struct placement *placement,
+                           struct slice host, struct pending_request *pending_request) {
+    const char *duty = controller_duty(controller, placement, host);
+    if (duty == NULL) duty = sql_duty(placement, host);
+    uint16_t shard = shard_at_risk(placement, host);
+    if (duty != NULL)
+        admin_refuse(pending_request, STATUS_DENIED, "%.*s cannot leave, because %s.",
+                     SLICE_ARGUMENTS(host), duty);
+    else if (shard != 0)
+        admin_refuse(pending_request, STATUS_DENIED,
+                     "%.*s cannot leave, because the last copy of shard %u would be lost. Start "
+                     "the storage daemon that has it. If its files are gone, run `tessera down` "
+                     "and `tessera recover`, which shows what is left.",
+                     SLICE_ARGUMENTS(host), shard);
+    return duty == NULL && shard == 0;
+}
+
+void moves_decide_leave(struct controller *controller, struct decision *decision,
+                        struct pending_request *pending_request) {
+    struct placement *proposed = &decision->proposed;
+    struct slice host = host_name_of(proposed, pending_request->message->admin.name);
+    bool has_record = host_named(proposed->hosts, proposed->host_count, host) != NULL;
+    if (!has_record && !host_has_node(proposed, host)) {
+        admin_refuse(pending_request, STATUS_NOT_FOUND,
+                     "the cluster has no host %.*s. `tessera status` shows the hosts' names.",
+                     SLICE_ARGUMENTS(host));
+        return;
+    }
+    pending_request->payload = arena_copy(&pending_request->pending_request_arena, host);
+    bool *is_marked = arena_array(decision->arena, bool, proposed->node_count);
+    bool is_new = false, is_departing = false;
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        is_marked[i] = node_stays_on(&proposed->nodes[i], host);
+        is_new |= is_marked[i];
+        is_departing |= meta_node_is_departing(&proposed->nodes[i]) &&
+                        slice_equal(proposed->nodes[i].host, host);
+    }
+    /* No daemon of the host has ever registered, for example because `tessera join` has failed. */
+    if (has_record && !is_new && !is_departing) hosts_mark_removed(decision, host);
+    if (!is_new || !cluster_is_formed(decision, pending_request)) return;
+    if (!host_may_leave(controller, proposed, host, pending_request)) return;
+    for (uint32_t i = 0; i < proposed->node_count; i++)
+        if (is_marked[i]) proposed->nodes[i].departure = DEPARTURE_LEAVING;
+    const char *remedy =
+        proposed->replicas_wanted > 1 ? ", or keep fewer copies with `tessera replicas`" : "";
+    bool is_accepted = nodes_suffice(controller, decision, pending_request, remedy);
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        if (is_marked[i] && is_accepted) decision_put_node(decision, &proposed->nodes[i]);
+        if (is_marked[i] && !is_accepted) proposed->nodes[i].departure = DEPARTURE_NONE;
+    }
+}
+
+void moves_decide_stay(struct decision *decision, struct pending_request *pending_request) {
+    struct placement *proposed = &decision->proposed;
+    struct slice host = host_name_of(proposed, pending_request->message->admin.name);
+    bool stays = false;
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (node->departure >= DEPARTURE_EXITING || !slice_equal(node->host, host)) continue;
+        stays = true;
+        if (node->departure == DEPARTURE_NONE) continue;
+        node->departure = DEPARTURE_NONE;
+        decision_put_node(decision, node);
+    }
+    if (!stays)
+        admin_refuse(pending_request, STATUS_NOT_FOUND,
+                     "%.*s is no host of the cluster, or has already left it. Use `tessera join` "
+                     "to add it.",
+                     SLICE_ARGUMENTS(host));
+}
