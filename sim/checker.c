@@ -102,7 +102,7 @@ static void count_message(struct checker *checker, const struct message *sent) {
     checker->copy_parts++;
 }
 
-/* Returns whether the stop is part of a change of members, which sim/members.c checks. */
+/* Returns whether the stop is part of a change of members, which members_checker.c checks. */
 static bool is_planned(enum stop_kind kind) { return kind == STOP_ERASE || kind == STOP_REMOVED; }
 
 /* Reports a violation if a node stops although its files are its own and intact (CHECKER-3). */

@@ -81,8 +81,8 @@ static const struct {
     [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
     [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_LOST, SCENARIO_RESTARTS},
     [FAULT_RESTORE_VOIDED] = {"restore-voided", FOUND_PROGRESS, SCENARIO_RESTARTS},
-    [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_NARROW},
-    [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_NARROW},
+    [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_MEMBERS},
+    [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_MEMBERS},
 };
 
 struct totals {
@@ -151,6 +151,12 @@ struct totals {
     T(mix_ups.foreign, "foreign directories")                                                      \
     T(disasters.recovered, "placements rebuilt")                                                   \
     T(disasters.without, "of those without a replica")                                             \
+    T(members.added, "members added")                                                              \
+    T(members.released, "members released")                                                        \
+    T(members.erased, "directories erased")                                                        \
+    T(members.live_hosts_removed, "live hosts removed")                                            \
+    T(members.dead_hosts_removed, "dead hosts removed")                                            \
+    T(members.refusals, "commands refused")                                                        \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
     T(restarts.orderly, "orderly restarts")                                                        \
@@ -316,6 +322,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "restarts") == 0) return SCENARIO_RESTARTS;
     if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
     if (strcmp(name, "controllers") == 0) return SCENARIO_CONTROLLERS;
+    if (strcmp(name, "members") == 0) return SCENARIO_MEMBERS;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -338,6 +345,7 @@ static const char usage[] =
     "                  restarts: planned moves of primaries in every seed.\n"
     "                  disks: a full or stalled disk in every seed.\n"
     "                  controllers: three controllers in every seed.\n"
+    "                  members: hosts join and leave, and the number of replicas changes.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

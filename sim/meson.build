@@ -17,6 +17,8 @@ sim_sources = files(
     'job_crash.c',
     'link_cut.c',
     'lock_client.c',
+    'members.c',
+    'members_checker.c',
     'migration_checker.c',
     'migration_client.c',
     'mix_up.c',

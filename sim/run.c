@@ -31,6 +31,7 @@
 #include "sim/outage.h"
 
 #define BUSY_US          1500000
+#define MEMBERS_BUSY_US  8000000
 #define AUDIT_TIMEOUT_US 20000000
 #define REST_US          700000
 #define START_US         3000000
@@ -53,6 +54,7 @@ struct run {
     uint64_t hosts;
     struct link_cuts link_cuts;
     struct elections elections;
+    struct members members;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
     struct restart_counts restarts;
@@ -331,8 +333,10 @@ static void busy(struct run *run) {
     link_cuts_open(&run->link_cuts, run->sim_cluster);
     link_cuts_begin(&run->link_cuts);
     if (sim_cluster_options(run->sim_cluster)->has_order_clients) store_down_under_scan(run);
-    uint64_t end_us = sim_now(run->sim) + BUSY_US;
+    bool changes_members = sim_cluster_options(run->sim_cluster)->founder_count != 0;
+    uint64_t end_us = sim_now(run->sim) + (changes_members ? MEMBERS_BUSY_US : BUSY_US);
     while (sim_now(run->sim) < end_us) {
+        members_step(&run->members);
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
         link_cuts_step(&run->link_cuts);
         elections_step(&run->elections);
@@ -468,11 +472,29 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     result_out->resolved_changes = migrations->resolved_count;
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
+    result_out->members = run->members.counts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
     result_out->job_crashes = run->job_crashes;
     memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
+}
+
+/* These faults rely on groups whose members never change. */
+static void run_scripted_faults(struct run *run, const struct run_options *options,
+                                struct outage_counts *outages) {
+    elections_finish(&run->elections);
+    interrupt_jobs(run);
+    if (sim_cluster_options(run->sim_cluster)->has_ddl_clients)
+        run->daemon_pauses += daemon_pause_run(run->sim_cluster, &run->random);
+    disk_trouble_run(run->sim_cluster, options->seed, options->scenario);
+    outage_run(run->sim_cluster, options->seed, outages);
+    if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run->random, 0.15))
+        partition_run(run->sim_cluster, &run->partitions);
+    if (options->scenario == SCENARIO_RESTARTS || options->seed % 16 == 0)
+        restart_run(run->sim_cluster, &run->restarts);
+    mix_up_run(run->sim_cluster, options->seed, &run->mix_ups);
+    disaster_run(run->sim_cluster, options->seed, &run->disasters);
 }
 
 void run_seed(const struct run_options *options, struct seed_result *result_out) {
@@ -489,27 +511,20 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     sim_cluster_history(run.sim_cluster)->only = options->only;
     if (options->prints_events) sim_print_events(run.sim);
     elections_open(&run.elections, run.sim_cluster);
+    members_open(&run.members, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     elections_begin(&run.elections);
     busy(&run);
     sim_stop_faults(run.sim);
     all_up(&run);
-    elections_finish(&run.elections);
-    interrupt_jobs(&run);
-    if (cluster_options.has_ddl_clients)
-        run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);
-    disk_trouble_run(run.sim_cluster, options->seed, options->scenario);
     struct outage_counts outages = {0};
-    outage_run(run.sim_cluster, options->seed, &outages);
-    if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run.random, 0.15))
-        partition_run(run.sim_cluster, &run.partitions);
-    if (options->scenario == SCENARIO_RESTARTS || options->seed % 16 == 0)
-        restart_run(run.sim_cluster, &run.restarts);
-    mix_up_run(run.sim_cluster, options->seed, &run.mix_ups);
-    disaster_run(run.sim_cluster, options->seed, &run.disasters);
+    if (options->scenario == SCENARIO_MEMBERS)
+        members_finish(&run.members);
+    else
+        run_scripted_faults(&run, options, &outages);
     wait_for_audit(&run);
-    outage_check_resync(run.sim_cluster);
+    if (options->scenario != SCENARIO_MEMBERS) outage_check_resync(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);
     sim_cluster_check_idle(run.sim_cluster);
     if (job_count_running(run.sim_cluster) > 0)

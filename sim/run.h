@@ -5,6 +5,7 @@
 #include "sim/disaster.h"
 #include "sim/election.h"
 #include "sim/job_crash.h"
+#include "sim/members.h"
 #include "sim/mix_up.h"
 #include "sim/partition.h"
 #include "sim/restart.h"
@@ -52,6 +53,7 @@ struct seed_result {
     uint64_t migration_checks, resolved_changes;
     struct job_crashes job_crashes;
     struct election_counts elections;
+    struct members_counts members;
     struct mix_up_counts mix_ups;
     struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */

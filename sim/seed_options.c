@@ -168,6 +168,24 @@ static void add_rebuild_clients(struct random random, enum scenario scenario,
     sim_cluster->oltp_client_count = 0;
 }
 
+/* Draws the hosts of SCENARIO_MEMBERS. The first storage nodes are on one host or on several. Each
+ * later host has one node for each group. */
+static void draw_hosts(struct random *random, struct sim_cluster_options *sim_cluster) {
+    uint32_t groups = (uint32_t)random_range(random, 1, 2), host = 0;
+    sim_cluster->replica_count = (uint16_t)random_range(random, 1, REPLICAS_MAX / groups);
+    sim_cluster->shards_per_group = MIN(sim_cluster->shards_per_group, 3);
+    sim_cluster->founder_count = (uint16_t)(groups * sim_cluster->replica_count);
+    sim_cluster->store_count = (uint16_t)(sim_cluster->founder_count + (groups == 1 ? 4 : 6));
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = MIN(sim_cluster->oltp_client_count, 1);
+    bool are_founders_apart = random_chance(random, 0.5);
+    for (uint32_t i = 1; i < sim_cluster->store_count; i++) {
+        host += i % groups == 0 && (are_founders_apart || i >= sim_cluster->founder_count);
+        sim_cluster->store_hosts[i] = (uint8_t)host;
+    }
+    sim_cluster->host_count = (uint16_t)(host + 1);
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
@@ -214,6 +232,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     if (random_chance(&side_random, 0.25))
         sim_cluster.step_work = 256u << random_below(&side_random, 6);
     sim_cluster.faults.published_term_rate = 5000 * (uint32_t)random_below(&side_random, 3);
+    if (scenario == SCENARIO_MEMBERS) draw_hosts(&side_random, &sim_cluster);
     if (scenario == SCENARIO_NARROW) add_ddl_clients(*random, &sim_cluster);
     if (scenario == SCENARIO_WIDE)
         draw_wide_limits(random, &sim_cluster);

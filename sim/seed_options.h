@@ -21,6 +21,7 @@ enum scenario {
     SCENARIO_CONTROLLERS, /* Like SCENARIO_NARROW, but every seed has three controllers. */
     SCENARIO_DISKS,       /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */
     SCENARIO_RESTARTS,    /* Like SCENARIO_NARROW, but every seed runs sim/restart.c. */
+    SCENARIO_MEMBERS,     /* Hosts join and leave, and the number of replicas changes. */
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

@@ -55,6 +55,7 @@ struct sim {
     struct node nodes[SIM_NODES_MAX];
     uint32_t node_count;
     enum sim_state states[SIM_PROCESSES_MAX];
+    bool is_kept_down[SIM_PROCESSES_MAX];
     bool is_cut[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     bool is_severed[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     /* Each new connection between two processes has a new epoch. Frames that were sent in an
@@ -346,6 +347,7 @@ static void carry_out(struct sim *sim, struct node *node, const struct effect *e
     case EFFECT_LOG: print_note(sim, node, "logs", effect->log.text); return;
     case EFFECT_STOP:
         sim->counts.stops++;
+        if (effect->stop_kind == STOP_REMOVED) sim_keep_down(sim, node->process);
         print_note(sim, node, "stops", slice_of_text(effect->stop_reason));
         return;
     }
@@ -427,8 +429,17 @@ static void node_start(struct sim *sim, struct node *node) {
     node_carry_out(sim, node, NULL);
 }
 
+void sim_keep_down(struct sim *sim, uint32_t process) { sim->is_kept_down[process] = true; }
+void sim_allow_start(struct sim *sim, uint32_t process) { sim->is_kept_down[process] = false; }
+
+void sim_inject(struct sim *sim, const struct message *message) {
+    const struct node *to = node_find(sim, message->header.to_node);
+    if (to != NULL) sim_push(sim, frame_event(sim, message, to->process));
+}
+
 void sim_start(struct sim *sim, uint32_t process) {
     CHECK(sim->states[process] == SIM_DOWN);
+    if (sim->is_kept_down[process]) return;
     sim->states[process] = SIM_UP;
     sim->counts.restarts++;
     print_process(sim, process, "starts");
@@ -630,6 +641,10 @@ static void deliver_message(struct sim *sim, struct node *node, const struct sim
 static bool notification_is_current(const struct sim *sim, const struct node *node,
                                     const struct message *notification) {
     const struct node *peer = node_find(sim, notification->peer.node);
+    /* A real SQL daemon learns of a death only by a closed connection, so never after a new one. */
+    if (notification->peer.peer_state == PEER_DEAD && node->node >= NODE_SQL_FIRST &&
+        peer->state != NULL)
+        return false;
     if (notification->header.spare) return sim->is_severed[node->process][peer->process];
     return notification->peer.peer_state != PEER_OPEN ||
            notification->header.controller_epoch == sim->epochs[node->process][peer->process];

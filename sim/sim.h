@@ -94,6 +94,13 @@ void sim_add_node(struct sim *sim, uint16_t node_number, uint32_t process,
                   const struct sim_machine *machine, void *context);
 /* Starts a process that is down. Its nodes recover from their disks. */
 void sim_start(struct sim *sim, uint32_t process);
+/* Between these two calls, sim_start does nothing for the process. A process that ends with
+ * STOP_REMOVED is kept down in this way too. */
+void sim_keep_down(struct sim *sim, uint32_t process);
+void sim_allow_start(struct sim *sim, uint32_t process);
+/* Delivers a message from outside the simulation, such as a command of the tool. It is lost if the
+ * receiver does not exist or is down. */
+void sim_inject(struct sim *sim, const struct message *message);
 /* Simulates a power loss. The process ends, and its unsynced writes may be lost or torn. */
 void sim_crash(struct sim *sim, uint32_t process);
 /* Simulates kill -9. The process ends, but its unsynced writes survive in the page cache. */

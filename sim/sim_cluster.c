@@ -44,6 +44,7 @@ struct sim_cluster {
     struct rebuild_history rebuild_history;
     struct checker checker;
     struct dictionary_checker dictionary_checker;
+    struct members_checker members_checker;
     struct election_checker election_checker;
     struct sim_cluster_node metas[META_NODES_MAX], stores[SIM_CLUSTER_STORES_MAX],
         sql_nodes[SIM_CLUSTER_SQL_NODES_MAX];
@@ -86,6 +87,8 @@ static enum controller_fault controller_fault_of(enum planted_fault fault) {
         [FAULT_IGNORE_FLOORS] = CONTROLLER_IGNORES_FLOORS,
         [FAULT_ADMIT_FOREIGN] = CONTROLLER_ADMITS_FOREIGN,
         [FAULT_TRUST_PLACEMENT] = CONTROLLER_TRUSTS_PLACEMENT,
+        [FAULT_REMOVE_FIRST] = CONTROLLER_REMOVES_FIRST,
+        [FAULT_KEEP_OLD_GROUP] = CONTROLLER_KEEPS_OLD_GROUP,
         [FAULT_RECOVER_FIRST] = CONTROLLER_RECOVERS_FIRST,
         [FAULT_REUSE_NUMBERS] = CONTROLLER_REUSES_NUMBERS};
     return faults[fault];
@@ -105,7 +108,8 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .seed = sim_cluster->seed + 1,
         .is_joined = node->index > 0,
         .has_external_store = sim_cluster->has_external_store,
-        .storage_node_count = sim_cluster->store_count,
+        .storage_node_count =
+            sim_cluster->founder_count != 0 ? sim_cluster->founder_count : sim_cluster->store_count,
         .replica_count = sim_cluster->replica_count,
         .shards_per_group = sim_cluster->shards_per_group,
         .durability = sim_cluster->durability,
@@ -479,6 +483,8 @@ static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *
         sim_cluster->live_stores = live;
         sim_cluster->revision = configuration->revision;
         lock_history_on_configuration(&sim_cluster->lock_history, configuration);
+        members_checker_on_configuration(&sim_cluster->members_checker, &sim_cluster->history,
+                                         configuration);
         arena_close(&arena);
     }
 }
@@ -487,6 +493,7 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
                                 const struct effects *effects) {
     struct sim_cluster *sim_cluster = context;
     checker_observe(&sim_cluster->checker, node, message, effects);
+    members_checker_observe(&sim_cluster->members_checker, &sim_cluster->history, node, effects);
     election_checker_observe(&sim_cluster->election_checker, &sim_cluster->history, message,
                              effects);
     if (node < NODE_STORAGE_FIRST) count_deaths(sim_cluster, effects);
@@ -608,6 +615,10 @@ const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster
     return &sim_cluster->dictionary_checker;
 }
 
+const struct members_checker *sim_cluster_members(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->members_checker;
+}
+
 enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store) {
     const struct store *machine = sim_machine_of(sim_cluster->sim, sim_cluster->stores[store].node);
     return machine == NULL ? INSPECT_NONE : inspect_copy_of(machine);
@@ -679,6 +690,7 @@ uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t pro
     if (process > sql_last) return (process - sql_last) % options->host_count;
     if (process > options->store_count)
         return (process - 1 - options->store_count) % options->host_count;
+    if (options->founder_count != 0) return options->store_hosts[process - 1];
     if (options->has_host_blocks) return (process - 1) * options->host_count / options->store_count;
     return (process - 1) % options->host_count;
 }

@@ -19,6 +19,7 @@
 #include "sim/election_checker.h"
 #include "sim/history.h"
 #include "sim/lock_client.h"
+#include "sim/members_checker.h"
 #include "sim/migration_client.h"
 #include "sim/oltp_client.h"
 #include "sim/order_client.h"
@@ -28,7 +29,7 @@
 #include "storage/inspect.h"
 #include "storage/storage.h"
 
-#define SIM_CLUSTER_STORES_MAX    6
+#define SIM_CLUSTER_STORES_MAX    10
 #define SIM_CLUSTER_SQL_NODES_MAX 3
 #define SIM_CLUSTER_CLIENTS_MAX   8 /* The most clients of one workload in each SQL daemon. */
 
@@ -44,6 +45,10 @@ struct sim_cluster_options {
     /* If true, consecutive storage nodes share a host. Otherwise the nodes are assigned to hosts
      * round-robin. */
     bool has_host_blocks;
+    /* If this is not 0, only so many storage nodes form the cluster, and the others join it later
+     * (sim/members.h). store_hosts then gives the host of each. */
+    uint16_t founder_count;
+    uint8_t store_hosts[SIM_CLUSTER_STORES_MAX];
     /* The numbers of key-value clients (sim/workload.h), OLTP clients and bulk clients in each SQL
      * daemon. */
     uint16_t client_count, oltp_client_count, bulk_client_count;
@@ -94,6 +99,7 @@ sim_cluster_migration_history(const struct sim_cluster *sim_cluster);
  * nodes have done so far. */
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
 const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster);
+const struct members_checker *sim_cluster_members(const struct sim_cluster *sim_cluster);
 /* Returns the stage of the shard copy that a storage node is receiving, or INSPECT_NONE if it
  * receives none or is down. */
 enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store);

@@ -324,6 +324,12 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
     return true;
 }
 
+uint64_t inspect_shard_set(const struct store *store) {
+    uint64_t shards = 0;
+    for (uint32_t i = 0; i < store->shard_count; i++) shards |= BIT(store->shards[i]->id % 64);
+    return shards;
+}
+
 bool inspect_is_in_sync(const struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++)
         if (store->shards[i]->role.state < SHARD_BACKUP) return false;

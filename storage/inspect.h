@@ -87,6 +87,8 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out);
 
 /* Returns whether the store has shards, and knows itself to be in sync in each of them. */
 bool inspect_is_in_sync(const struct store *store);
+/* Returns the shards of which the store has a replica, with bit n % 64 set for shard n. */
+uint64_t inspect_shard_set(const struct store *store);
 /* Returns the sum of one kind of log position over all of the store's replicas. */
 enum inspect_position { INSPECT_APPENDED, INSPECT_APPLIED };
 uint64_t inspect_position_sum(const struct store *store, enum inspect_position which);

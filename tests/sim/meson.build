@@ -20,6 +20,7 @@ foreach seeds : [
     ['partitions', 1, 100, ['extended']],
     ['restarts', 1, 20, []],
     ['controllers', 1, 40, ['extended']],
+    ['members', 1, 12, []],
     ['migrations', 1, 50, []],
     ['migrations', 51, 300, ['extended']],
 ]
@@ -83,6 +84,8 @@ foreach fault : [
     'keep-stalled',
     'skip-probes',
     'diverge',
+    'remove-first',
+    'keep-old-group',
 ]
     test('fault/' + fault, sim_executable, args: ['--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)

@@ -1,0 +1,39 @@
+/* sim/members.h: an operator who adds hosts, changes the number of replicas, and removes live and
+ * dead hosts, while the clients work and faults strike (E1).
+ *
+ *   (MEMBERS-1) After the faults have stopped, the cluster reaches the wanted state. Each group has
+ *       the wanted number of members, all are in sync, and no spare would spread them better.
+ *   (MEMBERS-2) A node then holds the shards of its group and no others.
+ *   (MEMBERS-3) The nodes of a host that has left are in no configuration, and exit even if they
+ *       come back later.
+ */
+#ifndef SIM_MEMBERS_H
+#define SIM_MEMBERS_H
+
+#include "sim/sim_cluster.h"
+
+struct members_counts {
+    uint64_t added, released, erased, live_hosts_removed, dead_hosts_removed, refusals;
+};
+
+struct members {
+    struct sim_cluster *sim_cluster;
+    struct sim *sim;
+    struct random random;
+    /* Bit sets of hosts: those whose storage nodes are yet to start, those that are kept down, and
+     * those that were asked to leave. */
+    uint64_t unjoined, dead, asked;
+    uint64_t nonce;
+    uint32_t replicas; /* The last number of replicas that was asked for, or 0. */
+    struct members_counts counts;
+};
+
+/* Keeps the later storage nodes from starting. Call it before the cluster starts. */
+void members_open(struct members *members, struct sim_cluster *sim_cluster);
+/* Takes a random action, or none. It does nothing unless the seed has later storage nodes. */
+void members_step(struct members *members);
+/* Repeats the commands until they are answered, and checks the result. Call it after the faults
+ * have stopped. */
+void members_finish(struct members *members);
+
+#endif
