@@ -58,6 +58,7 @@ server_sources = files(
     'tool/join.c',
     'tool/join_client.c',
     'tool/logs.c',
+    'tool/members.c',
     'tool/node.c',
     'tool/rolling.c',
     'tool/root_password.c',

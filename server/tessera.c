@@ -16,6 +16,8 @@ static const char usage[] =
     "  join         Add this machine to a cluster, and start its daemons.\n"
     "  down         Stop all daemons.\n"
     "  status       Say whether the cluster is healthy, and show the state of each daemon.\n"
+    "  replicas     Change the number of copies of each row, while the cluster serves.\n"
+    "  leave        Move the rows of a running or dead host elsewhere, and remove the host.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
@@ -39,16 +41,28 @@ static const struct {
     const char *name;
     int (*run)(int argument_count, char **arguments);
 } commands[] = {
-    {"invite", tool_invite},   {"join", tool_join},
-    {"up", tool_up},           {"plan", tool_plan},
-    {"down", tool_down},       {"status", tool_status},
-    {"sql", tool_sql},         {"logs", tool_logs},
-    {"restart", tool_restart}, {"start", tool_start},
-    {"stop", tool_node},       {"kill", tool_node},
-    {"pause", tool_node},      {"resume", tool_node},
-    {"pid", tool_node},        {"reset-root", tool_reset_root},
-    {"recover", tool_recover}, {"supervise", tool_supervise},
-    {"demo", tool_demo},       {"etcd-member", tool_etcd_member},
+    {"invite", tool_invite},
+    {"join", tool_join},
+    {"up", tool_up},
+    {"plan", tool_plan},
+    {"down", tool_down},
+    {"status", tool_status},
+    {"sql", tool_sql},
+    {"logs", tool_logs},
+    {"restart", tool_restart},
+    {"start", tool_start},
+    {"stop", tool_node},
+    {"kill", tool_node},
+    {"pause", tool_node},
+    {"resume", tool_node},
+    {"pid", tool_node},
+    {"reset-root", tool_reset_root},
+    {"recover", tool_recover},
+    {"supervise", tool_supervise},
+    {"demo", tool_demo},
+    {"etcd-member", tool_etcd_member},
+    {"replicas", tool_replicas},
+    {"leave", tool_leave},
 };
 
 static int refuse_command(const char *name) {

@@ -80,7 +80,7 @@ struct driver {
     uint64_t published_count;
     const char *stop_reason;
     enum stop_kind stop_kind;
-    bool is_asked_to_restart;
+    bool is_asked_to_restart, is_removed;
 };
 
 static struct driven *driver_find(struct driver *driver, uint16_t node) {
@@ -96,10 +96,16 @@ static void driver_post(struct driver *driver, const struct message *message) {
     driver->local_messages_end = &local_message->next;
 }
 
-/* Returns whether the message is RESTART, which concerns the process and no state machine. */
+/* Returns whether the message asks the process to drain and exit, and so concerns no state machine.
+ * The removal of a SQL daemon is such a message, because a stopped machine could not drain. */
 static bool driver_takes_restart(struct driver *driver, const struct message *message) {
-    if (message->header.kind != MESSAGE_RESTART) return false;
-    if (message->header.from_node < NODE_STORAGE_FIRST) driver->is_asked_to_restart = true;
+    bool is_removal = message->header.kind == MESSAGE_REGISTERED &&
+                      message->registered.verdict == VERDICT_REMOVED &&
+                      message->header.to_node >= NODE_SQL_FIRST;
+    if (message->header.kind != MESSAGE_RESTART && !is_removal) return false;
+    if (message->header.from_node >= NODE_STORAGE_FIRST) return true;
+    driver->is_asked_to_restart = true;
+    driver->is_removed |= is_removal;
     return true;
 }
 
@@ -461,6 +467,7 @@ void driver_turn(struct driver *driver, uint64_t until_us) {
 const char *driver_stop_reason(const struct driver *driver) { return driver->stop_reason; }
 enum stop_kind driver_stop_kind(const struct driver *driver) { return driver->stop_kind; }
 bool driver_is_asked_to_restart(const struct driver *driver) { return driver->is_asked_to_restart; }
+bool driver_is_removed(const struct driver *driver) { return driver->is_removed; }
 
 const struct cluster_configuration *driver_configuration(const struct driver *driver) {
     return driver->configuration;

@@ -88,6 +88,8 @@ const char *driver_stop_reason(const struct driver *driver);
 enum stop_kind driver_stop_kind(const struct driver *driver);
 /* Returns whether the controller has sent RESTART to this process. */
 bool driver_is_asked_to_restart(const struct driver *driver);
+/* Returns whether that request is for good, because the SQL daemon's host has left (E1). */
+bool driver_is_removed(const struct driver *driver);
 /* Returns the newest cluster configuration that the driver has seen, or NULL if there is none yet.
  * It is valid until the next driver_turn. */
 const struct cluster_configuration *driver_configuration(const struct driver *driver);

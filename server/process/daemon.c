@@ -313,20 +313,22 @@ static void daemon_bind(const struct daemon *daemon) {
                     options->processors);
 }
 
+static int daemon_mark_removed(const struct daemon *daemon) {
+    char path[4096];
+    daemon_path(daemon, REMOVED_FILE, path);
+    if (file_write(path, SLICE_LITERAL(REMOVED_TEXT)) != STATUS_OK)
+        log_warning("cannot write %s", path);
+    return EXIT_REMOVED;
+}
+
 /* Logs why a state machine has stopped the daemon, and returns the exit status. */
 static int daemon_stop(const struct daemon *daemon, const char *reason) {
-    char path[4096];
     switch (driver_stop_kind(daemon->driver)) {
     case STOP_RESTART: log_print(LOG_LEVEL_FATAL, "%s", reason); return EXIT_STOPPED;
     case STOP_REFUSED: log_print(LOG_LEVEL_FATAL, "%s", reason); return EXIT_REFUSED;
     case STOP_REBUILD: log_warning("%s", reason); return EXIT_STOPPED;
     case STOP_ERASE: log_info("%s", reason); return EXIT_STOPPED;
-    case STOP_REMOVED:
-        log_info("%s", reason);
-        daemon_path(daemon, REMOVED_FILE, path);
-        if (file_write(path, SLICE_LITERAL(REMOVED_TEXT)) != STATUS_OK)
-            log_warning("cannot write %s", path);
-        return EXIT_REMOVED;
+    case STOP_REMOVED: log_info("%s", reason); return daemon_mark_removed(daemon);
     }
     UNREACHABLE();
 }
@@ -355,8 +357,10 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
         if (reason != NULL) return daemon_stop(daemon, reason);
     }
     log_info(loop_is_asked_to_stop(daemon->loop) ? "exiting, as requested by a signal"
+             : driver_is_removed(daemon->driver) ? "this daemon's host has left the cluster"
                                                  : "exiting for a rolling restart");
     daemon_drain(daemon, context);
+    if (driver_is_removed(daemon->driver)) return daemon_mark_removed(daemon);
     const char *reason = driver_stop_reason(daemon->driver);
     if (reason != NULL && !loop_is_asked_to_stop(daemon->loop)) return daemon_stop(daemon, reason);
     /* Nothing has to be flushed, because every acknowledged commit is in the redo log (DAEMON-2).

@@ -234,6 +234,31 @@ bool deployment_node_serves(const struct deployment *deployment,
     return pid != 0 && strcmp(status_line, DAEMON_SERVES) == 0 && !process_is_ending(pid);
 }
 
+bool deployment_node_is_removed(const struct deployment *deployment,
+                                const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, REMOVED_FILE, path);
+    return file_exists(path);
+}
+
+/* One removed node is enough, unless this machine simulates several hosts. */
+bool deployment_is_removed(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    if (deployment->hosts > 1) return false;
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        if (deployment_node_is_removed(deployment, &nodes[i])) return true;
+    return false;
+}
+
+void deployment_node_mark_removed(const struct deployment *deployment,
+                                  const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, REMOVED_FILE, path);
+    /* A daemon that is still running writes the file itself. */
+    if (deployment_node_pid(deployment, node) == 0 && !file_exists(path))
+        (void)!file_write(path, SLICE_LITERAL(REMOVED_TEXT));
+}
+
 const char *deployment_role_name(const struct deployment *deployment,
                                  const struct deployment_node *node) {
     if (deployment->is_embedded) return "embedded";
@@ -416,6 +441,12 @@ bool deployment_check_for_start(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     if (!ownership_check_entries(deployment->directory)) return false;
+    if (deployment_is_removed(deployment)) {
+        log_error("this host has left its cluster. Delete %s. `tessera join` can then add the "
+                  "machine again as a new host.",
+                  deployment->directory);
+        return false;
+    }
     deployment_path(deployment, NULL, "secret", path);
     if (file_exists(path)) secret_free(secret_read(path));
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)

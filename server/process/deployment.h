@@ -139,6 +139,12 @@ int deployment_node_pid(const struct deployment *deployment, const struct deploy
 /* Returns whether a node's daemon is running and has reported that it is ready. */
 bool deployment_node_serves(const struct deployment *deployment,
                             const struct deployment_node *node);
+/* Returns whether `tessera leave` has removed the node, or all nodes of the directory. */
+bool deployment_node_is_removed(const struct deployment *deployment,
+                                const struct deployment_node *node);
+bool deployment_is_removed(const struct deployment *deployment);
+void deployment_node_mark_removed(const struct deployment *deployment,
+                                  const struct deployment_node *node);
 /* Returns "meta", "storage", "sql" or "embedded". */
 const char *deployment_role_name(const struct deployment *deployment,
                                  const struct deployment_node *node);

@@ -49,6 +49,7 @@ static bool recover_list_nodes(struct tool_recover *recover) {
             log_error("%s is running. Run `tessera down` first.", nodes[i].name);
             return false;
         }
+        if (deployment_node_is_removed(&recover->deployment, &nodes[i])) continue;
         if (nodes[i].role != ROLE_SQL || recover->deployment.is_embedded)
             recover->starts[recover->count++].node = nodes[i];
     }

@@ -81,6 +81,7 @@ static void end_unless_in_safe_mode(const struct deployment *deployment,
 enum start_need start_need(const struct deployment *deployment,
                            const struct deployment_node *node) {
     struct supervisor_view supervisor;
+    if (deployment_node_is_removed(deployment, node)) return START_NOTHING;
     if (deployment->is_safe_mode && node->role == ROLE_SQL)
         end_unless_in_safe_mode(deployment, node);
     supervisor_inspect(deployment, node, &supervisor);
@@ -131,7 +132,7 @@ static enum start_outcome start_look(const struct deployment *deployment, struct
      * old. It then exits for good, and they would wait for it in vain. */
     if (start->serves && start->node.role == ROLE_META)
         start->serves = deployment_node_pid(deployment, &start->node) != 0;
-    if (start->serves) return START_SERVES;
+    if (start->serves || deployment_node_is_removed(deployment, &start->node)) return START_SERVES;
     bool is_ours = start_has_supervisor(start);
     /* This command's supervisor exits if another one already holds the node's lock. The wait then
      * continues for the other supervisor's daemon (START-1). */

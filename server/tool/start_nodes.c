@@ -31,6 +31,10 @@ static void start_drop(struct tool_start *all, const struct start *failed) {
 }
 
 static void start_add(struct tool_start *all, const struct deployment_node *node) {
+    if (deployment_node_is_removed(&all->deployment, node)) {
+        printf("%s has left the cluster\n", node->name);
+        return;
+    }
     struct start *start = &all->starts[all->count++];
     const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
     *start = (struct start){.node = *node};

@@ -29,6 +29,11 @@ static bool is_recovering(const struct node_state *node) {
     return json_is_text(json_get(json_get(node->reply, "store"), "state"), "recovering");
 }
 
+static bool is_spare(const struct node_state *node) {
+    const struct json *answer = json_get(json_get(node->reply, "store"), "is_spare");
+    return answer != NULL && answer->kind == JSON_TRUE;
+}
+
 static bool is_cut_off(const struct node_state *node) {
     const struct json *answer = json_get(json_get(node->reply, "cluster"), "cut_off");
     return node->serves && answer != NULL && answer->kind == JSON_TRUE;
@@ -40,6 +45,7 @@ static const char *state_of(const struct status_report *report, const struct nod
     if (node->reply == NULL && !node->is_out_of_reach) return "no-reply";
     if (is_recovering(node)) return "recovering";
     if (is_cut_off(node)) return "cut-off";
+    if (is_spare(node)) return "spare";
     if (node->node.role == ROLE_STORAGE)
         return node->serves && shards_in_sync(report, node->node.node) > 0 ? "serving" : "joining";
     if (node->node.role == ROLE_META || node->is_out_of_reach) return "serving";

@@ -221,6 +221,29 @@ static void etcd_print(struct status_report *report) {
     if (line != NULL) printf("\n%s\n", line);
 }
 
+static void departures_print(struct status_report *report, const struct json *hosts) {
+    for (uint32_t i = 0; i < json_array_length(hosts); i++)
+        printf("\n%s is leaving the cluster", report_text(report, &hosts->items[i]));
+}
+
+/* Prints the changes of members that the controller is making (E1). A member that is down is no
+ * news, unless a host is waiting to leave. */
+static void moves_print(struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *moves = json_get(json_get(report->nodes[i].reply, "meta"), "moves");
+        const struct json *steps = json_get(moves, "steps"), *leaving = json_get(moves, "leaving");
+        uint32_t line_count = json_array_length(leaving);
+        departures_print(report, leaving);
+        for (uint32_t k = 0; k < json_array_length(steps); k++) {
+            const struct json *step = &steps->items[k];
+            if (json_is_text(json_get(step, "step"), "await node") && line_count == 0) continue;
+            printf("\n%s", report_text(report, json_get(step, "text")));
+            line_count++;
+        }
+        if (line_count > 0) putchar('\n');
+    }
+}
+
 void report_print(struct status_report *report, const struct verdict *verdict) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     const char *notes = report_notes_text(report);
@@ -235,6 +258,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
         printf("\nshared port of all SQL daemons: %s\n", address);
     }
     if (notes[0] != '\0') printf("\n%s", notes);
+    moves_print(report);
     for (uint32_t i = 0; i < report->count; i++) {
         const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
         for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);

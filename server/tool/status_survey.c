@@ -311,11 +311,21 @@ static void other_controllers_ask(struct status_report *report, const char *list
     }
 }
 
+/* Lists the directory's nodes, without those of a simulated host that has left. */
+static uint32_t local_nodes(const struct deployment *deployment,
+                            struct deployment_node *nodes_out) {
+    uint32_t count = deployment_nodes(deployment, nodes_out), kept = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (deployment->hosts <= 1 || !deployment_node_is_removed(deployment, &nodes_out[i]))
+            nodes_out[kept++] = nodes_out[i];
+    return kept;
+}
+
 struct status_report *report_survey_directory(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], controllers[HOST_CONTROLLERS_BYTES];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     struct status_report *report = report_open();
-    uint32_t local_count = deployment_nodes(deployment, nodes);
+    uint32_t local_count = local_nodes(deployment, nodes);
     bool needs_secret = deployment_controllers(deployment, controllers);
     report->deployment = *deployment;
     for (uint32_t i = 0; i < local_count; i++) {

@@ -88,7 +88,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (node->is_paused) return PROBLEM_PAUSED;
     if (node->reply == NULL && node->serves && !node->is_out_of_reach) return PROBLEM_SILENT;
     if (strcmp(node->state, "cut-off") == 0) return PROBLEM_CUT_OFF;
-    if (!node_is_serving(node)) return PROBLEM_NOT_READY;
+    if (!node_is_serving(node) && strcmp(node->state, "spare") != 0) return PROBLEM_NOT_READY;
     /* Writes fail at 90%, so the memory in use stays just below that. */
     if (node_store_number(node, "memory_used") >
         node_store_number(node, "memory_bytes") / 100 * MEMORY_FULL_PERCENT)

@@ -360,7 +360,9 @@ static int port_bind(const struct deployment *deployment, uint64_t *port) {
 /* Returns whether no SQL daemon is running yet. A running one already holds the shared port. */
 static bool up_starts_all_sql(const struct up *up) {
     for (uint32_t i = up->node_count - (uint32_t)up->deployment.sql; i < up->node_count; i++)
-        if (up->needs[i] != START_NODE) return false;
+        if (up->needs[i] != START_NODE &&
+            !deployment_node_is_removed(&up->deployment, &up->nodes[i]))
+            return false;
     return true;
 }
 

@@ -17,6 +17,7 @@ live_tests = {
     'cluster/join': ['extended'],
     'cluster/load_balancer': ['extended'],
     'cluster/logs': [],
+    'cluster/members': [],
     'cluster/orderly_restart': [],
     'cluster/programs': [],
     'cluster/ready': [],

@@ -1,0 +1,244 @@
+/* tool/members.c: the commands `tessera replicas` and `tessera leave` (E1).
+ *
+ * Each command only records a wish in the placement, and then watches the controller's progress.
+ * The controller goes on if the command is interrupted, and the same command watches it again.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "row/json/json_build.h"
+#include "server/tool/admin_request.h"
+#include "server/tool/tool.h"
+
+#define LOOK_US   200000
+#define PRINT_US  2000000 /* The interval between two lines about the same step. */
+#define TIMEOUT_S 60
+
+struct watch {
+    struct node_call call;
+    bool is_detached, is_cancelled;
+    uint64_t timeout_s;
+    struct heap heap;
+    struct arena arena;
+    uint64_t replicas;                  /* The wanted number, for `tessera replicas`. */
+    char host[HOST_CHARS_MAX + 1];      /* The host that leaves, for `tessera leave`. */
+    uint64_t steps_hash, progress_hash; /* These identify the last report. */
+    uint64_t printed_us, advanced_us;
+};
+
+static bool texts_have(const struct json *list, const char *text) {
+    for (uint32_t i = 0; i < json_array_length(list); i++)
+        if (json_is_text(&list->items[i], text)) return true;
+    return false;
+}
+
+/* Prints the steps if they are new, or if they have advanced and were not printed just now. */
+static void watch_print(struct watch *watch, const struct json *moves) {
+    const struct json *steps = json_get(moves, "steps");
+    uint64_t now_us = clock_monotonic_us();
+    uint64_t steps_hash = json_array_length(json_get(moves, "exiting")), copied_bytes = 0;
+    for (uint32_t i = 0; i < json_array_length(steps); i++) {
+        const struct json *step = &steps->items[i], *name = json_get(step, "step");
+        steps_hash += json_as_number(json_get(step, "node")) << 16;
+        steps_hash += json_as_number(json_get(step, "shard")) << 32;
+        if (name != NULL && name->kind == JSON_STRING)
+            steps_hash = hash_bytes_seeded(name->text, steps_hash);
+        copied_bytes += json_as_number(json_get(step, "copied_bytes"));
+    }
+    bool has_advanced = steps_hash + copied_bytes != watch->progress_hash;
+    if (has_advanced) watch->advanced_us = now_us;
+    watch->progress_hash = steps_hash + copied_bytes;
+    if (steps_hash == watch->steps_hash && (!has_advanced || now_us < watch->printed_us + PRINT_US))
+        return;
+    watch->steps_hash = steps_hash;
+    watch->printed_us = now_us;
+    for (uint32_t i = 0; i < json_array_length(steps); i++) {
+        const struct json *text = json_get(&steps->items[i], "text");
+        if (text != NULL && text->kind == JSON_STRING)
+            printf("  %s\n", arena_text(&watch->arena, text->text));
+    }
+    fflush(stdout);
+}
+
+/* Notes which nodes of this directory are removed. Those that are down cannot do so themselves. */
+static void watch_mark_removed(const struct watch *watch, const struct json *moves) {
+    const struct json *removed = json_get(moves, "removed_nodes");
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    uint32_t count = deployment_nodes(&watch->call.deployment, nodes);
+    for (uint32_t i = 0; i < count; i++)
+        for (uint32_t k = 0; k < json_array_length(removed); k++)
+            if (json_as_number(&removed->items[k]) == nodes[i].node)
+                deployment_node_mark_removed(&watch->call.deployment, &nodes[i]);
+}
+
+enum watch_outcome { WATCH_GOES_ON, WATCH_DONE, WATCH_FAILED };
+
+static enum watch_outcome watch_judge(const struct watch *watch, const struct json *status) {
+    const struct json *moves = json_get(status, "moves"), *nodes = json_get(status, "nodes");
+    if (watch->host[0] == '\0') {
+        const struct json *is_complete = json_get(moves, "is_complete");
+        if (json_as_number(json_get(moves, "replicas")) == watch->replicas)
+            return is_complete != NULL && is_complete->kind == JSON_TRUE ? WATCH_DONE
+                                                                         : WATCH_GOES_ON;
+        log_error("another command has changed the number of replicas meanwhile");
+        return WATCH_FAILED;
+    }
+    if (texts_have(json_get(moves, "leaving"), watch->host)) return WATCH_GOES_ON;
+    /* The controller is about to refuse the key of a host whose daemons exit. */
+    if (texts_have(json_get(moves, "exiting"), watch->host))
+        return strcmp(watch->host, watch->call.deployment.host.name) == 0 ? WATCH_DONE
+                                                                          : WATCH_GOES_ON;
+    for (uint32_t i = 0; i < json_array_length(nodes); i++) {
+        if (!json_is_text(json_get(&nodes->items[i], "host"), watch->host)) continue;
+        log_error("%s stays, because `tessera leave --cancel` was run meanwhile", watch->host);
+        return WATCH_FAILED;
+    }
+    return WATCH_DONE;
+}
+
+/* Prints the progress until the wish is fulfilled. Returns false after a message if it is not. */
+static bool watch_run(struct watch *watch) {
+    watch->advanced_us = clock_monotonic_us();
+    for (;; usleep(LOOK_US)) {
+        arena_reset(&watch->arena);
+        const struct json *status = admin_describe(&watch->call.deployment, &watch->arena);
+        if (status != NULL) {
+            enum watch_outcome outcome = watch_judge(watch, status);
+            if (outcome == WATCH_DONE) watch_mark_removed(watch, json_get(status, "moves"));
+            if (outcome != WATCH_GOES_ON) return outcome == WATCH_DONE;
+            watch_print(watch, json_get(status, "moves"));
+        }
+        if (deployment_is_removed(&watch->call.deployment)) return watch->host[0] != '\0';
+        if (clock_monotonic_us() < watch->advanced_us + watch->timeout_s * 1000000) continue;
+        log_error("nothing has advanced for %lu s. The cluster goes on trying. `tessera status` "
+                  "shows what it waits for, and this command can be run again.",
+                  (unsigned long)watch->timeout_s);
+        return false;
+    }
+}
+
+/* Reads the arguments and cluster.conf. The positional argument is left in call.node_name. */
+static bool watch_read(struct watch *watch, int argument_count, char **arguments) {
+    struct node_call *call = &watch->call;
+    watch->timeout_s = TIMEOUT_S;
+    call->takes = CALL_WITH_ANY_NODE;
+    call->own[0] = tool_timeout_setting(&watch->timeout_s);
+    call->own[1] =
+        (struct setting){.name = "background",
+                         .kind = SETTING_FLAG,
+                         .value = &watch->is_detached,
+                         .help = "Return as soon as the cluster has accepted the change."};
+    if (!tool_read_options(call, argument_count, arguments)) return false;
+    const char *word = call->node_name;
+    call->node_name = NULL;
+    bool is_read = tool_read_cluster(call);
+    call->node_name = word;
+    return is_read;
+}
+
+/* Sends the command. Returns false after printing the controller's reason if it is refused. */
+static bool watch_ask(struct watch *watch, const struct admin *request) {
+    struct admin_result result = admin_request(&watch->call.deployment, request, &watch->arena);
+    if (result.status != STATUS_OK) log_error("%s", result.reason);
+    if (request->command == ADMIN_LEAVE)
+        snprintf(watch->host, sizeof watch->host, "%s", arena_text(&watch->arena, result.payload));
+    return result.status == STATUS_OK;
+}
+
+static int watch_command(struct watch *watch, int argument_count, char **arguments,
+                         bool (*run)(struct watch *watch)) {
+    if (!watch_read(watch, argument_count, arguments)) return watch->call.exit_status;
+    heap_open(&watch->heap);
+    arena_open(&watch->arena, &watch->heap.source, 0);
+    bool is_done = run(watch);
+    arena_close(&watch->arena);
+    heap_close(&watch->heap);
+    return is_done ? 0 : 1;
+}
+
+/* ---- tessera replicas ---- */
+
+static bool replicas_show(struct watch *watch) {
+    const struct json *status = admin_describe(&watch->call.deployment, &watch->arena);
+    if (status == NULL)
+        log_error("no leading controller answers. Run `tessera status` to see which are down.");
+    else
+        printf("%lu\n",
+               (unsigned long)json_as_number(json_get(json_get(status, "moves"), "replicas")));
+    return status != NULL;
+}
+
+static bool replicas_run(struct watch *watch) {
+    const char *word = watch->call.node_name;
+    if (word == NULL) return replicas_show(watch);
+    if (word[0] < '1' || word[0] > '0' + REPLICAS_MAX || word[1] != '\0') {
+        log_error("the number of replicas must be from 1 to %d, not %s", REPLICAS_MAX, word);
+        return false;
+    }
+    watch->replicas = (uint64_t)(word[0] - '0');
+    const char *copies = watch->replicas == 1 ? "copy" : "copies";
+    if (!watch_ask(watch, &(struct admin){.command = ADMIN_REPLICAS, .number = watch->replicas}))
+        return false;
+    printf("changing to %s %s of each row. The cluster goes on if this command ends.\n", word,
+           copies);
+    fflush(stdout);
+    if (watch->is_detached) return true;
+    if (!watch_run(watch)) return false;
+    printf("all rows have %s %s\n", word, copies);
+    return true;
+}
+
+int tool_replicas(int argument_count, char **arguments) {
+    struct watch watch = {
+        .call = {.name = "tessera replicas",
+                 .usage = "tessera replicas [N] [--data DIR] [options]\n\n"
+                          "Changes the number of copies of each row to N, from 1 to 4, while the\n"
+                          "cluster serves. More copies need spare storage daemons. Daemons that "
+                          "are no\nlonger needed delete their rows and become spares. Without N, "
+                          "it prints the\nwanted number."}};
+    return watch_command(&watch, argument_count, arguments, replicas_run);
+}
+
+/* ---- tessera leave ---- */
+
+static bool leave_run(struct watch *watch) {
+    const char *host = watch->call.node_name;
+    if (host == NULL || strlen(host) > HOST_CHARS_MAX) {
+        log_error("the name of a host is missing or too long. See `tessera leave --help`.");
+        return false;
+    }
+    const struct admin request = {.command = watch->is_cancelled ? ADMIN_STAY : ADMIN_LEAVE,
+                                  .name = slice_of_text(host)};
+    if (deployment_is_removed(&watch->call.deployment)) {
+        log_error("this host has already left its cluster");
+        return false;
+    }
+    if (!watch_ask(watch, &request)) return false;
+    if (watch->is_cancelled) {
+        printf("%s stays in the cluster\n", host);
+        return true;
+    }
+    printf("%s is leaving. The cluster goes on if this command ends.\n", watch->host);
+    fflush(stdout);
+    if (watch->is_detached) return true;
+    if (!watch_run(watch)) return false;
+    printf("%s has left the cluster, and its daemons stay down\n", watch->host);
+    return true;
+}
+
+int tool_leave(int argument_count, char **arguments) {
+    struct watch watch = {
+        .call = {.name = "tessera leave",
+                 .usage = "tessera leave HOST [--data DIR] [options]\n\n"
+                          "Removes a host, which may be running or dead, while the cluster serves. "
+                          "Spare\nstorage daemons first get a copy of its rows. Its own daemons "
+                          "then delete their\nrows and exit. HOST is a name that `tessera status` "
+                          "shows, or an address."}};
+    watch.call.own[2] = (struct setting){.name = "cancel",
+                                         .kind = SETTING_FLAG,
+                                         .value = &watch.is_cancelled,
+                                         .help = "Keep a host that has not finished leaving."};
+    return watch_command(&watch, argument_count, arguments, leave_run);
+}
