@@ -69,6 +69,7 @@ live_tests = {
     'schema/online_rebuild': [],
     'security/fuzz': ['extended'],
     'security/hardening': [],
+    'security/host_certificates': ['extended'],
     'security/hostile_clients': ['extended'],
     'security/hostile_ddl': ['extended'],
     'security/local_users': [],
