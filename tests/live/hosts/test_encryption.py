@@ -1,4 +1,4 @@
-"""Tests that the traffic between hosts is encrypted, for daemons that have only the secret."""
+"""Tests that the traffic between hosts is encrypted, and that changing or intercepting it fails."""
 import contextlib
 import select
 import socket
@@ -47,6 +47,22 @@ def test_a_capture_contains_no_row_name_or_secret():
         assert len(packets) > 55000 and b"the capture works" in packets
         for text in ("hidden", "store2", "meta1", "host2", secret[:16]):
             assert text.encode() not in packets
+
+
+def test_a_capture_of_joining_hosts_contains_no_token_key_or_row():
+    with Hosts(3) as hosts, capture(hosts[1]) as packets:
+        hosts[1].found()
+        for sql in ("CREATE DATABASE hidden", "CREATE TABLE hidden.t (a TEXT)", "INSERT INTO hidden.t VALUES (REPEAT('hidden row ', 5000))"):
+            hosts[1].query(sql)
+        invitation = hosts[1].invite()
+        for number in (2, 3):
+            hosts[number].join(invitation)
+        assert hosts.settle()
+        assert hosts[3].query("SELECT a FROM hidden.t")[0][0] == "hidden row " * 5000
+        secret = hosts[3].run("cat", f"{DISK}/data/secret")
+    assert len(packets) > 55000
+    for text in (b"hidden", b"store2", b"PRIVATE KEY", secret[:16].encode(), bytes.fromhex(invitation[2][:16])):
+        assert text not in packets
 
 
 @pytest.fixture(scope="module")

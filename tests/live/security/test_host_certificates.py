@@ -1,5 +1,5 @@
 """Tests the certificates of hosts, with several hosts on the loopback interface."""
-import shutil
+import contextlib
 import socket
 import ssl
 import subprocess
@@ -28,10 +28,8 @@ def knock(machine, folder):
     context = ssl.create_default_context(cafile=f"{machine.data}/certificates/ca.pem")
     context.load_cert_chain(f"{folder}/host-cert.pem", f"{folder}/host-key.pem")
     with socket.create_connection(("127.0.0.1", machine.cluster_port), 30) as plain, \
-            context.wrap_socket(plain, server_hostname="127.0.0.1") as secure, pytest.raises(OSError):
-        while secure.recv(1):
-            pass
-        raise OSError("closed")
+            context.wrap_socket(plain, server_hostname="127.0.0.1") as secure, contextlib.suppress(ConnectionResetError):
+        assert secure.recv(1) == b""
 
 
 def make_certificate(folder, *options):
@@ -59,13 +57,15 @@ def test_the_key_of_the_ca_admits_no_new_key(machines, tmp_path):
     assert wait_until(lambda: "its key belongs to no host that this daemon knows" in log_of(machines[0], "meta1"))
 
 
-def test_a_removed_host_is_locked_out_although_it_has_all_its_files(machines, tmp_path):
+def test_a_removed_host_is_locked_out_although_it_has_all_its_files(machines):
     first = machines[0]
     with Machine("stolen") as stolen:
         stolen.join(first.invite(), "--sql", "1")
-        shutil.copytree(f"{stolen.data}/certificates", tmp_path / "certificates")
-        shutil.copy(f"{stolen.data}/secret", tmp_path)
+        stolen.tool("down")
         first.tool("leave", "stolen", timeout=300)
-    status = [TOOL, "status", "--meta", f"127.0.0.1:{first.cluster_port}", "--secret-file", tmp_path / "secret"]
-    assert wait_until(lambda: "refuses this host" in subprocess.run(status, capture_output=True, text=True).stderr)
+        stolen.tool("up", "--background", "--timeout", "3", check=False)
+        assert wait_until(lambda: "This host may have been removed" in log_of(stolen, "sql3"))
+        assert "ready to serve" not in log_of(stolen, "sql3").rsplit("is starting", 1)[1]
+        status = [TOOL, "status", "--meta", f"127.0.0.1:{first.cluster_port}", "--secret-file", f"{stolen.data}/secret"]
+        assert "refuses this host's certificate" in subprocess.run(status, capture_output=True, text=True).stderr
     assert wait_until(lambda: "its host has been removed from the cluster" in log_of(first, "meta1"))
