@@ -23,7 +23,9 @@
 #define REWRITE_US    1000000
 #define YIELD_US      1000000
 #define REGISTER_US   1000000
-#define NEVER_US      UINT64_MAX
+/* This bridges the restart with which `tessera recover` confirms a plan. */
+#define RECOVERY_US 2000000
+#define NEVER_US    UINT64_MAX
 
 enum { CLAIMING, LEADING, STANDBY };
 static const struct machine_state states[] = {
@@ -375,6 +377,25 @@ void election_on_committed(struct controller *controller) {
     leader_beat(controller);
 }
 
+/* ---- a recovery (ELECTION-7) ---- */
+
+static void recovery_announce(struct controller *controller) {
+    controller->election.tick_us = controller->now_us + LEADER_BEAT_US;
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        if (controller->members[i].is_connected)
+            controller_message(controller, MESSAGE_POLL, controller->members[i].node)
+                ->leader_poll.epoch = LEADER_EPOCH_RECOVERY;
+}
+
+static void recovery_on_announced(struct controller *controller) {
+    struct election *election = &controller->election;
+    if (!election_is_standby(controller))
+        election_yield(controller, "`tessera recover` runs on another host");
+    election->missed_since_us = controller->now_us + RECOVERY_US;
+    election->quiet_since_us = NEVER_US;
+    controller->operation_tag = 0;
+}
+
 /* ---- entry points for controller.c ---- */
 
 bool election_on_message(struct controller *controller, const struct message *message) {
@@ -384,6 +405,10 @@ bool election_on_message(struct controller *controller, const struct message *me
     if (election->machine.state == LEADING) election->leader.heard_us = controller->now_us;
     enum leader_news news =
         leader_on_message(&election->leader, message, controller->now_us, controller->out);
+    if (header->kind == MESSAGE_POLL && message->leader_poll.epoch == LEADER_EPOCH_RECOVERY) {
+        recovery_on_announced(controller);
+        return false;
+    }
     if (header->kind == MESSAGE_POLLED) vote_note(controller, header->from_node, &message->polled);
     if (header->kind == MESSAGE_POLL)
         vote_note(controller, header->from_node,
@@ -434,7 +459,7 @@ bool election_on_loaded(struct controller *controller) {
         effects_stop_as(controller->out, STOP_REFUSED,
                         "the configuration store is older than the one that the other daemons have "
                         "seen. No rows were changed. Put back its newest files. If they are lost, "
-                        "run `tessera down` on every host, and then `tessera recover`.");
+                        "run `tessera down` and `tessera recover`.");
         return false;
     }
     election->last_read_us = controller->now_us;
@@ -481,7 +506,11 @@ void election_on_stall(struct controller *controller) {
 
 void election_work(struct controller *controller) {
     struct election *election = &controller->election;
-    if (controller->recover.is_active) return;
+    if (controller->recover.is_active) {
+        if (election->tick_us <= controller->now_us && has_other_controllers(controller))
+            recovery_announce(controller);
+        return;
+    }
     if (election->machine.state == LEADING && election->epoch_seen > election->epoch)
         election_yield(controller, "another one was elected");
     if (!election_is_standby(controller) && placement_store_is_shared(controller) &&
@@ -498,8 +527,7 @@ void election_work(struct controller *controller) {
 uint64_t election_deadline(const struct controller *controller) {
     const struct election *election = &controller->election;
     if (election_is_standby(controller)) return MIN(election->tick_us, election->register_at_us);
-    return !controller->recover.is_active && has_other_controllers(controller) ? election->tick_us
-                                                                               : NEVER_US;
+    return has_other_controllers(controller) ? election->tick_us : NEVER_US;
 }
 
 uint32_t controller_epoch(const struct controller *controller) {

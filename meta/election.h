@@ -24,6 +24,8 @@
  *       cut off lately.
  *   (ELECTION-6) A controller stops if the store has an earlier epoch than one that it had heard of
  *       before it began to read, because the store must then be an old copy (R6).
+ *   (ELECTION-7) While a controller rebuilds the placement, all others that hear it are standbys
+ *       and claim nothing, because no log may grow during its survey (RECOVER-1).
  */
 #ifndef META_ELECTION_H
 #define META_ELECTION_H

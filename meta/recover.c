@@ -66,8 +66,16 @@ void recover_on_load(struct controller *controller) {
     struct recover *recover = &controller->recover;
     const struct meta_node *own =
         placement_node(&controller->state.placement, controller->options.node);
-    if (!recover->is_active || own == NULL || own->nonce != controller->options.registration_nonce)
+    if (!recover->is_active) return;
+    if (own == NULL || own->nonce != controller->options.registration_nonce) {
+        /* Another controller may have let the nodes serve since they reported. They report again
+         * within a second (RECOVER-1). */
+        for (uint32_t i = 0; i < NODES_MAX && placement_store_is_shared(controller); i++) {
+            if (recover->reports[i] != NULL) pending_request_give(controller, recover->reports[i]);
+            recover->reports[i] = NULL;
+        }
         return;
+    }
     recover->is_active = false;
     recover->plan.state = RECOVER_DONE;
     log_floors_forget(controller);

@@ -33,6 +33,12 @@ static void leader_answer(const struct leader *leader, const struct message *mes
 
 static enum leader_news leader_on_poll(struct leader *leader, const struct message *message,
                                        uint64_t now_us, struct effects *out) {
+    if (message->leader_poll.epoch == LEADER_EPOCH_RECOVERY) { /* LEADER-4 */
+        bool is_known = leader->node == message->header.from_node && !leader->has_resigned;
+        leader->node = message->header.from_node;
+        leader->has_resigned = false;
+        return is_known ? LEADER_DROP : LEADER_CHANGED;
+    }
     bool resigns = message->header.from_node == leader->node && !leader->has_resigned &&
                    message->leader_poll.epoch >= leader->epoch;
     leader->has_resigned |= resigns;

@@ -11,6 +11,8 @@
  *       restart that has found an old placement must be able to say so. A configuration is the
  *       exception. A standby sends one without an epoch, which is meant only for the driver.
  *   (LEADER-3) A node that knows no epoch turns to controller 1, or to any that it can reach.
+ *   (LEADER-4) A controller that rebuilds the placement has no epoch, but needs the registrations
+ *       of the storage nodes (R9). It polls with LEADER_EPOCH_RECOVERY, and the nodes turn to it.
  */
 #ifndef WIRE_LEADER_H
 #define WIRE_LEADER_H
@@ -21,6 +23,8 @@
 #define LEADER_BEAT_US 100000
 /* A node that has not heard the leader for this long says in a poll that it misses the leader. */
 #define LEADER_MISSED_US 250000
+
+#define LEADER_EPOCH_RECOVERY UINT32_MAX
 
 struct leader {
     uint16_t node;  /* The controller to which requests go. */

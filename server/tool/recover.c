@@ -25,6 +25,8 @@
 
 #define LOOK_NS  20000000
 #define QUIET_US 5000000
+/* The storage daemons of other hosts need this long to restart and report. */
+#define SETTLE_US 3000000
 /* The longest wait for daemons that neither report nor read their files. */
 #define TIMEOUT_US 60000000
 
@@ -125,6 +127,9 @@ static bool recover_await_plan(struct tool_recover *recover, uint32_t confirmed_
     const struct timespec pause = {.tv_nsec = LOOK_NS};
     uint64_t end_us = clock_monotonic_us() + TIMEOUT_US,
              say_at_us = clock_monotonic_us() + QUIET_US;
+    uint64_t settle_us = recover->deployment.host.address[0] != '\0' ? SETTLE_US : 0,
+             settled_us = 0;
+    uint32_t last_id = 0;
     sigset_t signals;
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
@@ -138,7 +143,11 @@ static bool recover_await_plan(struct tool_recover *recover, uint32_t confirmed_
         if (recover_fetch_plan(recover)) {
             const struct recover_plan *plan = &recover->plan;
             if (plan->state == RECOVER_DONE) return true;
-            if (plan->report_count >= running && plan->id != confirmed_id) return true;
+            if (plan->id != last_id) settled_us = clock_monotonic_us() + settle_us;
+            last_id = plan->id;
+            if (plan->report_count >= running && plan->id != confirmed_id &&
+                clock_monotonic_us() >= settled_us)
+                return true;
         }
         if (clock_monotonic_us() >= say_at_us) {
             const struct start *reader = recover_find_reader(recover);
