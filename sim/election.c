@@ -243,6 +243,31 @@ static void lose_leading_host(struct elections *elections) {
     sim_rejoin_all(sim);
 }
 
+/* SIM-ELECTION-6. The plan is not confirmed, because sim/disaster.c checks the rest. */
+static void survey_beside_standbys(struct elections *elections) {
+    struct sim_cluster *sim_cluster = elections->sim_cluster;
+    uint32_t store_count = sim_cluster_options(sim_cluster)->store_count;
+    sim_kill(elections->sim, 0);
+    run_for(elections, random_below(&elections->random, FAILOVER_US));
+    sim_cluster_quiet(sim_cluster);
+    sim_cluster_start_recovery(sim_cluster, 0);
+    for (uint64_t waited_us = 0; waited_us < YIELD_US; waited_us += POLL_US) {
+        for (uint32_t i = 0; i < store_count; i++)
+            sim_cluster_allow_stop(sim_cluster, sim_cluster_process_of_store(sim_cluster, i));
+        run_for(elections, POLL_US);
+        outage_start_all(sim_cluster);
+    }
+    const struct controller *first = sim_machine_of(elections->sim, NODE_META_FIRST);
+    if (epoch_of_leader(elections) != 0 ||
+        controller_recover_plan(first)->report_count != store_count)
+        history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION,
+                          "a standby disturbs a recovery");
+    sim_kill(elections->sim, 0);
+    run_for(elections, random_below(&elections->random, 2 * CALM_US));
+    sim_start(elections->sim, 0);
+    (void)await_calm(elections);
+}
+
 static void check_move(struct elections *elections) {
     struct history *history = sim_cluster_history(elections->sim_cluster);
     if (sim_cluster_options(elections->sim_cluster)->has_external_store) return;
@@ -260,6 +285,8 @@ void elections_finish(struct elections *elections) {
         if (sim_cluster_options(sim_cluster)->host_count == CONTROLLER_COUNT &&
             random_chance(&elections->random, 0.5))
             lose_leading_host(elections);
+        else if (random_chance(&elections->random, 0.15))
+            survey_beside_standbys(elections);
         else if (random_chance(&elections->random, 0.6))
             replace_leader(elections);
         else

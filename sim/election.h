@@ -8,6 +8,8 @@
  *   (SIM-ELECTION-4) When the leader's host loses power, and the store pauses for its own election,
  *       every shard has a primary within a second.
  *   (SIM-ELECTION-5) A controller that is left alone with the store becomes the leader.
+ *   (SIM-ELECTION-6) A controller that starts a recovery gets the report of every storage node, and
+ *       no other one leads meanwhile.
  */
 #ifndef SIM_ELECTION_H
 #define SIM_ELECTION_H
