@@ -9,6 +9,7 @@ live_tests = {
     'clients/sysbench': ['extended', 'alone'],
     'clients/websites': ['extended'],
     'cluster/backup_reads': ['alone'],
+    'cluster/controllers': ['extended'],
     'cluster/demo': [],
     'cluster/deployment': [],
     'cluster/etcd': ['extended'],
