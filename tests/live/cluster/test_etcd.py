@@ -143,3 +143,20 @@ def test_a_cluster_fails_over_while_the_leader_of_etcd_is_silent(secure):
         cluster.tool("up", "--background", "--etcd", ",".join(secure.urls[1:]))
         assert cluster.mysql("SELECT COUNT(*) FROM d.t", "-N") == "7\n"
         assert wait_until(lambda: "etcd: 2 of 2 members" in cluster.tool("status"))
+
+
+def test_a_cluster_serves_without_etcd_and_recovers_a_lost_placement():
+    with Etcd() as etcd, Cluster(*etcd.options()) as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)")
+        etcd.kill(0)
+        cluster.mysql("INSERT INTO d.t VALUES (1), (2), (3)")
+        assert wait_until(lambda: "No member is healthy" in cluster.tool("status"))
+        cluster.mysql("INSERT INTO d.t VALUES (4)")
+        etcd.start(0)
+        cluster.tool("restart", "store1")
+        cluster.tool("down")
+        assert "deleted" in etcd.call("kv/deleterange", {"key": "AA==", "range_end": "AA=="})
+        assert "tessera recover" in cluster.tool("up", "--background", check=False)
+        cluster.tool("recover")
+        cluster.up()
+        assert cluster.mysql("SELECT COUNT(*) FROM d.t", "-N") == "4\n"
