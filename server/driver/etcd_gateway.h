@@ -51,7 +51,7 @@ struct etcd_call {
     void (*done)(void *context, const struct etcd_answer *answer);
     void *context;
 };
-void etcd_gateway_call(struct etcd_gateway *gateway, const struct etcd_call *call);
+void etcd_gateway_call(struct etcd_gateway *gateway, const struct etcd_call *given);
 
 /* Adds "members" to a JSON object, with the health of each member at its last probe. */
 void etcd_gateway_describe(const struct etcd_gateway *gateway, struct json_builder *json);

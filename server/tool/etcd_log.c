@@ -2,7 +2,7 @@
  *
  * `tessera logs` can then merge it with the other logs by time, and it is rotated like them. A
  * member that misses a peer repeats the same messages several times a second, so a message is
- * logged only once in REPEAT_US. Of the many lines at the level info, only the main events are kept.
+ * logged only once in REPEAT_US. Of the lines at the level info, only the main events are kept.
  */
 #include "server/tool/etcd_log.h"
 
