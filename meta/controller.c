@@ -18,6 +18,7 @@
  */
 
 #include "meta/controller_private.h"
+#include "meta/hosts.h"
 #include "row/json/json_build.h"
 
 #define RETRY_US           100000
@@ -181,6 +182,10 @@ static void on_loaded(struct controller *controller, const struct config_store_d
                         "the configuration store meta.sqlite is damaged, or a newer release wrote "
                         "it. Run that release, or move meta.sqlite and meta.sqlite-wal away and "
                         "run `tessera recover`.");
+        return;
+    }
+    if (hosts_own_is_removed(controller)) {
+        effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
         return;
     }
     if (placement_store_follow_mark(controller)) {

@@ -8,6 +8,9 @@
  *   (HOSTS-3) A new host gets storage and SQL node numbers above all that the placement knows, and
  *       the lowest controller number that no present host has.
  *   (HOSTS-4) Removing a host revokes all tokens, because that host may still know one.
+ *   (HOSTS-5) A controller stops when it reads that its own key is removed. Its host may have been
+ *       off at the removal, and etcd still admits it. Its node number proves nothing, because the
+ *       successor has the same one.
  */
 #include "meta/hosts.h"
 
@@ -268,6 +271,13 @@ struct slice hosts_list_controllers(struct controller *controller) {
         return SLICE_EMPTY;
     return host_controllers(known->hosts, known->host_count,
                             arena_alloc(arena, HOST_CONTROLLERS_BYTES));
+}
+
+bool hosts_own_is_removed(const struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    const struct host_record *own =
+        host_of_key(placement->hosts, placement->host_count, controller->options.host_key);
+    return own != NULL && own->is_removed;
 }
 
 void hosts_mark_removed(struct decision *decision, struct slice name) {

@@ -22,6 +22,9 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
  * empty. A joining host finds the leader with it. */
 struct slice hosts_list_controllers(struct controller *controller);
 
+/* Returns whether the placement in memory has removed the controller's own host (HOSTS-5). */
+bool hosts_own_is_removed(const struct controller *controller);
+
 /* Marks the host with this name as removed (HOST-1). It does nothing if there is none. */
 void hosts_mark_removed(struct decision *decision, struct slice name);
 

@@ -37,6 +37,7 @@ struct controller_options {
     /* The controller passes this on to each host that it admits. The bytes are not copied, so the
      * caller keeps them alive. */
     struct join_access join_access;
+    uint8_t host_key[HOST_FINGERPRINT_BYTES]; /* The key of the controller's host, or zeros. */
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;

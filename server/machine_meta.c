@@ -47,6 +47,15 @@ static struct join_access join_access_read(struct daemon *daemon, const struct e
     return *access;
 }
 
+static void host_key_read(const char *certificates, uint8_t key_out[HOST_FINGERPRINT_BYTES]) {
+    struct certificate_facts facts;
+    if (certificates == NULL) return;
+    enum status status = certificate_inspect(certificates, CERTIFICATE_HOST_FILE, &facts);
+    if (status != STATUS_OK)
+        die("cannot read the certificate in %s: %s", certificates, certificate_status_text(status));
+    memcpy(key_out, facts.key.bytes, HOST_FINGERPRINT_BYTES);
+}
+
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
                                       const struct meta_options *options,
                                       struct driven **driven_out) {
@@ -83,6 +92,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .shards_per_group = (uint16_t)options->shards_per_group,
         .durability = (enum durability)options->durability,
     };
+    host_key_read(daemon->options.certificates, controller_options.host_key);
     recover_request_take(directory, &controller_options);
     struct controller *controller =
         controller_open(&controller_options, clock_monotonic_us(), driven_effects(driven));

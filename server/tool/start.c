@@ -116,6 +116,12 @@ void starts_hold_signals(void) {
     sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
+void starts_release_signals(void) {
+    sigset_t set;
+    stop_signals(&set);
+    sigprocmask(SIG_UNBLOCK, &set, NULL);
+}
+
 /* Returns whether the supervisor that start_begin has started still runs. It is a child of either
  * this process or a `tessera up` in the foreground. */
 static bool start_has_supervisor(const struct start *start) {
@@ -132,7 +138,10 @@ static enum start_outcome start_look(const struct deployment *deployment, struct
      * old. It then exits for good, and they would wait for it in vain. */
     if (start->serves && start->node.role == ROLE_META)
         start->serves = deployment_node_pid(deployment, &start->node) != 0;
-    if (start->serves || deployment_node_is_removed(deployment, &start->node)) return START_SERVES;
+    if (start->serves) return START_SERVES;
+    /* The other nodes of a removed host are locked out, and would wait in vain. */
+    if (deployment_node_is_removed(deployment, &start->node))
+        return deployment_is_removed(deployment) ? START_ENDED : START_SERVES;
     bool is_ours = start_has_supervisor(start);
     /* This command's supervisor exits if another one already holds the node's lock. The wait then
      * continues for the other supervisor's daemon (START-1). */

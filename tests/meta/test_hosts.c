@@ -131,6 +131,46 @@ Test(hosts, names_ports_and_numbers_must_be_free) {
     cr_assert(is_refused(join(TOKEN, NOW_S, host), "numbers left"));
 }
 
+Test(hosts, the_first_three_hosts_vote) {
+    struct host_record witness = host_at("10.0.0.3", 3);
+    witness.is_witness = true;
+    cr_assert_eq(admitted(host_at("10.0.0.2", 2)).host.nodes.controller, 2);
+    const struct host_nodes nodes = admitted(witness).host.nodes;
+    cr_assert_eq(nodes.controller, 3);
+    cr_assert_eq(nodes.storage_count + nodes.sql_count, 0);
+    cr_assert_eq(admitted(host_at("10.0.0.4", 4)).host.nodes.controller, 0);
+    witness = host_at("10.0.0.5", 5);
+    witness.is_witness = true;
+    cr_assert(is_refused(join(TOKEN, NOW_S, witness), "Omit --witness"));
+}
+
+static void remove_second_host(void) {
+    struct message message = {.header = {.kind = MESSAGE_ADMIN, .from_node = NODE_TOOL_FIRST}};
+    message.admin = (struct admin){.command = ADMIN_LEAVE, .name = SLICE_LITERAL("10.0.0.2")};
+    meta_world_send(&world, &message);
+    cr_assert(world.configuration->hosts[1].is_removed);
+}
+
+Test(hosts, a_successor_gets_only_the_name_and_the_controller_of_a_removed_host) {
+    const struct host_nodes removed = admitted(host_at("10.0.0.2", 2)).host.nodes;
+    remove_second_host();
+    cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.2", 3)), "revoked"));
+    cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
+    cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.2", 2)), "locked out"));
+    const struct host_nodes successor = admitted(host_at("10.0.0.2", 3)).host.nodes;
+    cr_assert_eq(successor.controller, removed.controller);
+    cr_assert_eq(successor.storage_first, removed.storage_first + removed.storage_count);
+    cr_assert_eq(successor.sql_first, removed.sql_first + removed.sql_count);
+}
+
+Test(hosts, the_controller_of_a_removed_host_stops) {
+    admitted(host_at("10.0.0.2", 2));
+    remove_second_host();
+    world.options.host_key[0] = 2;
+    meta_world_restart(&world);
+    cr_assert_not_null(world.stopped);
+}
+
 Test(hosts, only_a_single_host_may_change_its_address) {
     cr_assert_eq(found("10.0.0.7"), STATUS_OK);
     admitted(host_at("10.0.0.2", 2));
