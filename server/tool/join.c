@@ -13,7 +13,9 @@
 #include <unistd.h>
 
 #include "server/driver/peer_keys.h"
+#include "server/tool/admin_request.h"
 #include "server/tool/join_client.h"
+#include "server/tool/start.h"
 #include "server/tool/tool.h"
 #include "server/tool/up.h"
 
@@ -25,13 +27,16 @@ static const char usage[] =
     "`tessera up` and `tessera down` start and stop them. If the command is interrupted, run it\n"
     "again.";
 
+#define ETCD_WAIT_US 20000000
+#define LOOK_US      200000
+
 enum { OWN_SETTING_COUNT = 8 };
 enum {
     JOIN_SETTING_COUNT =
         OWN_SETTING_COUNT + HOST_OPTION_COUNT + CLIENT_SETTING_COUNT + ETCD_SETTING_COUNT
 };
 
-struct join {
+struct join_call {
     struct up_call up;
     struct deployment deployment;
     struct deployment_host given;
@@ -44,7 +49,7 @@ struct join {
     struct arena arena;
 };
 
-static void join_settings(struct join *join, struct setting rows_out[JOIN_SETTING_COUNT]) {
+static void join_settings(struct join_call *join, struct setting rows_out[JOIN_SETTING_COUNT]) {
     const struct setting rows[OWN_SETTING_COUNT] = {
         tool_data_setting(&join->up.given_directory),
         {.name = "token",
@@ -86,7 +91,7 @@ static void join_settings(struct join *join, struct setting rows_out[JOIN_SETTIN
     etcd_options_settings(&join->up.etcd, rows_out + JOIN_SETTING_COUNT - ETCD_SETTING_COUNT);
 }
 
-static bool join_check(struct join *join) {
+static bool join_check(struct join_call *join) {
     if (join->contact == NULL || join->token_text == NULL || join->given.address[0] == '\0')
         log_error(
             "give a host of the cluster, --token and --address. `tessera invite` on a host of "
@@ -105,7 +110,7 @@ static bool join_check(struct join *join) {
 }
 
 /* Adds the default port to the argument HOST[:PORT], unless it has one. */
-static const char *join_endpoint(struct join *join) {
+static const char *join_endpoint(struct join_call *join) {
     const char *contact = join->contact, *colon = strchr(contact, ':');
     bool is_bracketed = contact[0] == '[';
     bool has_port = is_bracketed ? strstr(contact, "]:") != NULL
@@ -117,7 +122,7 @@ static const char *join_endpoint(struct join *join) {
 
 /* Returns false after printing a message if the directory has files of another cluster than the
  * token's (TOOL-JOIN-2). An interrupted join leaves the secret only together with the CA. */
-static bool join_check_directory(const struct join *join) {
+static bool join_check_directory(const struct join_call *join) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct certificate_facts authority;
     deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
@@ -135,7 +140,7 @@ static bool join_check_directory(const struct join *join) {
 }
 
 /* Sizes the host for this machine. The controller chooses the number of storage daemons. */
-static void join_choose_layout(struct join *join) {
+static void join_choose_layout(struct join_call *join) {
     struct deployment *deployment = &join->deployment;
     struct topology topology;
     struct layout layout;
@@ -149,7 +154,7 @@ static void join_choose_layout(struct join *join) {
     deployment->is_bound = layout.placement == LAYOUT_BOUND && !join->is_witness;
 }
 
-static void join_adopt_grant(struct join *join, const struct join_grant *grant) {
+static void join_adopt_grant(struct join_call *join, const struct join_grant *grant) {
     struct deployment *deployment = &join->deployment;
     struct deployment_host *host = &deployment->host;
     const struct host_nodes *nodes = &grant->host.nodes;
@@ -174,7 +179,7 @@ static void join_adopt_grant(struct join *join, const struct join_grant *grant) 
 }
 
 /* Takes the location of the operator's etcd from the cluster, and the files from the options. */
-static bool join_adopt_etcd(struct join *join, const struct join_access *access) {
+static bool join_adopt_etcd(struct join_call *join, const struct join_access *access) {
     struct etcd_options *etcd = &join->deployment.etcd;
     snprintf(etcd->urls, sizeof etcd->urls, "%s", arena_text(&join->arena, access->etcd_urls));
     snprintf(etcd->prefix, sizeof etcd->prefix, "%s",
@@ -182,7 +187,7 @@ static bool join_adopt_etcd(struct join *join, const struct join_access *access)
     return etcd_options_update(etcd, join->up.etcd);
 }
 
-static bool join_store(const struct join *join, const struct join_grant *grant) {
+static bool join_store(const struct join_call *join, const struct join_grant *grant) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
     enum status status = certificate_authority_import(path, grant->access.authority);
@@ -202,7 +207,7 @@ static bool join_store(const struct join *join, const struct join_grant *grant) 
 }
 
 /* Gets this host admitted, and writes its files. The caller holds the directory's lock. */
-static bool join_enter(struct join *join) {
+static bool join_enter(struct join_call *join) {
     char folder[DEPLOYMENT_PATH_BYTES_MAX];
     struct fingerprint key;
     struct join_grant grant;
@@ -226,7 +231,29 @@ static bool join_enter(struct join *join) {
     return true;
 }
 
-static int join_first(struct join *join, const char *directory) {
+/* Returns whether this host is the third that votes, and the placement has not reached etcd yet. */
+static bool join_awaits_etcd(const struct deployment *deployment, struct arena *arena) {
+    char list[HOST_CONTROLLERS_BYTES];
+    if (deployment->meta == 0 || !deployment_controllers(deployment, list)) return false;
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
+        if (host_controllers_entry(slice_of_text(list), node).size == 0) return false;
+    const struct json *is_shared = json_get(admin_describe(deployment, arena), "store_is_shared");
+    return deployment->etcd.urls[0] == '\0' && (is_shared == NULL || is_shared->kind != JSON_TRUE);
+}
+
+/* Starts the host, and then says whether the cluster still depends on a single one. */
+static int join_start(struct join_call *join) {
+    int exit_status = up_existing(&join->up);
+    if (exit_status != 0) return exit_status;
+    starts_release_signals();
+    uint64_t until_us = clock_monotonic_us() + ETCD_WAIT_US;
+    while (join_awaits_etcd(&join->deployment, &join->arena) && clock_monotonic_us() < until_us)
+        usleep(LOOK_US);
+    tool_print_hosts_warning(&join->deployment);
+    return 0;
+}
+
+static int join_first(struct join_call *join, const char *directory) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment *deployment = &join->deployment;
     int lock_fd = -1;
@@ -250,11 +277,11 @@ static int join_first(struct join *join, const char *directory) {
     if (!has_entered && is_directory_new) (void)unlink(path);
     if (!has_entered && is_directory_new) (void)rmdir(deployment->directory);
     file_unlock(lock_fd);
-    return has_entered ? up_existing(&join->up) : 1;
+    return has_entered ? join_start(join) : 1;
 }
 
 /* Continues in a directory that has a cluster.conf. */
-static int join_again(struct join *join) {
+static int join_again(struct join_call *join) {
     const struct deployment *kept = &join->deployment;
     const struct deployment_host wanted = host_options_apply(&join->given, &kept->host);
     if (!join_check_directory(join)) return 1;
@@ -268,10 +295,10 @@ static int join_again(struct join *join) {
         return 1;
     }
     printf("this machine is already the host %s of the cluster\n", kept->host.name);
-    return up_existing(&join->up);
+    return join_start(join);
 }
 
-static int join_run(struct join *join) {
+static int join_run(struct join_call *join) {
     const char *directory = tool_data_directory(join->up.given_directory);
     if (!ownership_adopt(directory)) return 1;
     switch ((int)deployment_read(directory, &join->deployment)) {
@@ -285,7 +312,7 @@ static int join_run(struct join *join) {
 
 int tool_join(int argument_count, char **arguments) {
     struct setting settings[JOIN_SETTING_COUNT];
-    struct join *join = calloc(1, sizeof *join);
+    struct join_call *join = calloc(1, sizeof *join);
     if (join == NULL) die_no_memory("the command");
     join->up.port = UP_PORT_DEFAULT;
     heap_open(&join->heap);

@@ -26,6 +26,7 @@ bool start_begin(const struct deployment *deployment, struct start *start, enum 
 
 /* Blocks SIGINT and SIGTERM, so that only starts_await receives them. */
 void starts_hold_signals(void);
+void starts_release_signals(void);
 enum start_outcome {
     START_SERVES,      /* All nodes serve. */
     START_ENDED,       /* The node *failed_out exited before it was ready. */

@@ -1,4 +1,6 @@
 /* tool/status_hosts.c: what `tessera status` says about the hosts of a cluster. */
+#include <stdio.h>
+
 #include "server/tool/status_report.h"
 #include "server/tool/tool.h"
 
@@ -32,9 +34,13 @@ const char *report_host_state(const struct status_report *report, const char *na
 
 const char *report_host_daemons(struct status_report *report, const char *name) {
     struct buffer text = buffer_of(&report->arena);
-    for (uint32_t i = 0; i < report->count; i++)
-        if (strcmp(report->nodes[i].host, name) == 0)
-            buffer_printf(&text, "%s%s", text.size == 0 ? "" : " ", report->nodes[i].name);
+    for (const struct node_state *node = report->nodes; node < report->nodes + report->count;
+         node++) {
+        bool leads =
+            json_as_number(json_get(json_get(node->reply, "meta"), "leader")) == node->node.node;
+        if (strcmp(node->host, name) == 0)
+            buffer_printf(&text, "%s%s%s", text.size == 0 ? "" : " ", node->name, leads ? "*" : "");
+    }
     return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
 }
 
@@ -84,4 +90,10 @@ const char *report_hosts_warning(struct status_report *report) {
                         "warning: the %s indispensable, because failover needs three hosts that "
                         "vote.\n%s",
                         subject, remedy);
+}
+
+void tool_print_hosts_warning(const struct deployment *deployment) {
+    struct status_report *report = report_survey_directory(deployment);
+    printf("%s", report_hosts_warning(report));
+    report_free(report);
 }

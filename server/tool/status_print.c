@@ -113,7 +113,9 @@ static const char *duration_text(struct arena *arena, unsigned long seconds) {
 /* The path of a Unix socket is long and of no use to the reader, so only --json has it. */
 static const char *address_text(struct arena *arena, const struct node_state *node) {
     const char *address = strncmp(node->address, "unix:", 5) == 0 ? "unix socket" : node->address;
-    return node->host[0] == '\0' ? address : arena_printf(arena, "%s on %s", address, node->host);
+    size_t size = strlen(node->host);
+    bool names_host = strncmp(address, node->host, size) == 0 && address[size] == ':';
+    return size == 0 || names_host ? address : arena_printf(arena, "%s on %s", address, node->host);
 }
 
 static void hosts_print(struct status_report *report) {

@@ -76,7 +76,8 @@ const struct json *node_replica(const struct node_state *node, const struct json
 struct host_record report_host(struct status_report *report, const struct json *host);
 /* Returns "up", "partly up", "down" or "unreachable". */
 const char *report_host_state(const struct status_report *report, const char *name);
-/* Returns the names of the host's daemons, such as "meta2 store3 sql2". */
+/* Returns the names of the host's daemons, such as "meta2* store3 sql2". A star marks the
+ * leading controller. */
 const char *report_host_daemons(struct status_report *report, const char *name);
 /* Returns whole lines about a controller or host whose loss would stop the cluster, or "". */
 const char *report_hosts_warning(struct status_report *report);

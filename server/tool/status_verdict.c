@@ -128,6 +128,23 @@ static const char *cause_names(struct arena *arena, const struct cause *cause) {
     return arena_printf(arena, "%s, %s and %s", nodes[0]->name, nodes[1]->name, last);
 }
 
+/* Returns a clause such as "store1 is down". It names a host in place of all of its daemons. */
+static const char *cause_text(struct status_report *report, const struct cause *cause) {
+    const struct node_state *first = cause->nodes[0];
+    uint32_t count_on_host = 0;
+    for (uint32_t i = 0; i < report->count; i++)
+        count_on_host += strcmp(report->nodes[i].host, first->host) == 0 &&
+                         problem_of(report, &report->nodes[i]) == cause->problem;
+    const char *state = report_host_state(report, first->host);
+    if (json_array_length(json_get(report->newest, "hosts")) > 1 &&
+        cause->problem == PROBLEM_DOWN && count_on_host == cause->count &&
+        (strcmp(state, "down") == 0 || strcmp(state, "unreachable") == 0))
+        return arena_printf(&report->arena, "the host %s is %s", first->host, state);
+    return arena_printf(&report->arena, "%s %s", cause_names(&report->arena, cause),
+                        cause->count == 1 ? problems[cause->problem].of_one
+                                          : problems[cause->problem].of_several);
+}
+
 static const char *next_of(struct status_report *report, const struct cause *cause,
                            const char *data_option) {
     struct arena *arena = &report->arena;
@@ -246,10 +263,8 @@ struct verdict verdict_of(struct status_report *report, const char *data_option)
                 arena_printf(arena, "tessera %s%s", is_healthy ? "sql" : "logs", data_option);
         return verdict;
     }
-    const char *predicate =
-        cause.count == 1 ? problems[cause.problem].of_one : problems[cause.problem].of_several;
     bool has_all_copies = verdict.health == HEALTH_HEALTHY;
-    verdict.reason = arena_printf(arena, "%s %s, %s %s", cause_names(arena, &cause), predicate,
+    verdict.reason = arena_printf(arena, "%s, %s %s", cause_text(report, &cause),
                                   has_all_copies ? "but" : "and", verdict.reason);
     if (has_all_copies) verdict.health = HEALTH_DEGRADED;
     verdict.next = next_of(report, &cause, data_option);

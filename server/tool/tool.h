@@ -77,6 +77,9 @@ void tool_print_safe_mode(const struct deployment *deployment);
  * stopped. */
 bool tool_end_all(const struct deployment *deployment);
 
+/* Prints the warning of `tessera status` about indispensable hosts, if there is one. */
+void tool_print_hosts_warning(const struct deployment *deployment);
+
 /* The progress of the nodes that do not serve yet. It must start zeroed. */
 struct tool_progress {
     /* Rises whenever a node has recovered or copied more than ever before. A node that crashes and

@@ -609,6 +609,7 @@ static bool up_check_secret(const struct up *up) {
 }
 
 static int up_again(struct up *up, struct deployment *kept) {
+    char controllers[HOST_CONTROLLERS_BYTES];
     int outcome = up_compare(up, kept);
     if (outcome != 0) return outcome;
     if (kept->is_embedded && up->gave_bind) return refuse(embedded_conflict);
@@ -633,7 +634,7 @@ static int up_again(struct up *up, struct deployment *kept) {
         if (up->gave_port && up->port != 0 && up->port != kept->port && up->port != kept->ports[0])
             printf("note: --port is ignored. To change the port, run `tessera down` first.\n");
         up->is_in_background = true;
-    } else if (kept->host.is_joined) {
+    } else if (deployment_controllers(kept, controllers)) {
         printf("starting the host %s in %s\n", kept->host.name, kept->directory);
     } else {
         printf("restarting the cluster in %s\n", kept->directory);

@@ -36,3 +36,25 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_its_first_host(
         hosts[1].power_on()
         hosts[1].tool("up", "--background")
         assert hosts.settle(), hosts[1].tool("status", check=False)
+
+
+def test_a_witness_votes_and_a_replaced_host_stays_out():
+    with Hosts(4) as hosts:
+        hosts[1].found()
+        assert "indispensable" in hosts[2].join(hosts[1].invite())
+        invitation = hosts[2].invite()  # It names a standby, which must refer the new host to the leader.
+        assert invitation[0] == hosts[2].address
+        assert "indispensable" not in hosts[3].join(invitation, "--witness")
+        assert hosts.settle(), hosts[1].tool("status", check=False)
+
+        hosts[1].power_off()
+        hosts[2].query("CREATE DATABASE d")
+        assert f"the host {hosts[1].address} is unreachable" in hosts[3].status()["reason"]
+        hosts[3].tool("replicas", "1")
+        hosts[3].tool("leave", hosts[1].address)
+        assert "meta1" in hosts[4].join(hosts[3].invite())
+
+        hosts[1].power_on()
+        assert "has left the cluster" in hosts[1].tool("up", "--background", check=False)
+        assert "this controller leads" not in hosts[1].log("data/meta1")
+        assert hosts.settle(4), hosts[4].tool("status", check=False)
