@@ -88,11 +88,11 @@ enum planted_fault {
     FAULT_REMOVE_FIRST,       /* an old member leaves before the new one is in sync (E1) */
     FAULT_KEEP_OLD_GROUP,     /* a node joins a group with the rows of its previous one (E1) */
     FAULT_REFUSE_HELD,        /* an old primary refuses requests instead of returning them (E2) */
-    FAULT_FORGET_CARRIED_LOCKS, /* a successor omits the locks of mere readers (E2) */
-    FAULT_RESTORE_VOIDED, /* a successor restores transactions after a voided hand-over (E2) */
-    FAULT_OBEY_OLD_EPOCH, /* a node follows a controller that has been deposed (N3) */
-    FAULT_SKIP_POLL,      /* a standby that misses the leader asks no other node (N3) */
-    FAULT_SKIP_MARK,      /* the placement moves without a mark in the old store (N1) */
+    FAULT_FORGET_CARRIED_LOCKS, /* a hand-over omits the locks of mere readers (E2) */
+    FAULT_FORGET_CARRIED_ROWS,  /* a hand-over omits the pending row versions (E2) */
+    FAULT_OBEY_OLD_EPOCH,       /* a node follows a controller that has been deposed (N3) */
+    FAULT_SKIP_POLL,            /* a standby that misses the leader asks no other node (N3) */
+    FAULT_SKIP_MARK,            /* the placement moves without a mark in the old store (N1) */
     FAULT_COUNT
 };
 

@@ -21,8 +21,9 @@
 #include "server/tool/tool.h"
 
 #define LOOK_US 50000
-/* The controller knows when a SQL daemon has registered, but not when it accepts clients. */
-#define SQL_READY_US 1000000
+/* The leader's status does not show when a SQL daemon accepts clients, or when the other nodes have
+ * found a new leader. The command allows this long for both. */
+#define SETTLE_US 1000000
 
 enum { WAIT_S_DEFAULT = 600 };
 
@@ -115,6 +116,16 @@ static bool rolling_restart_local(const struct rolling *rolling,
     return serves;
 }
 
+static bool rolling_restart_remote(struct rolling *rolling, const char *name,
+                                   uint64_t incarnation) {
+    const struct admin request = {
+        .command = ADMIN_RESTART, .number = incarnation, .name = slice_of_text(name)};
+    const struct admin_result result =
+        admin_request(rolling->deployment, &request, &rolling->arena);
+    if (result.status != STATUS_OK) log_error("%s", result.reason);
+    return result.status == STATUS_OK;
+}
+
 static bool rolling_restart_node(struct rolling *rolling, const struct json *node) {
     const char *name = text_of(&rolling->arena, node, "name");
     const char *host = text_of(&rolling->arena, node, "host");
@@ -122,18 +133,12 @@ static bool rolling_restart_node(struct rolling *rolling, const struct json *nod
     struct deployment_node local;
     printf("  restarting %s%s%s\n", name, host[0] == '\0' ? "" : " on ", host);
     fflush(stdout);
-    if (deployment_find(rolling->deployment, name, &local))
-        return rolling_restart_local(rolling, &local) && rolling_await(rolling, node, incarnation);
-    const struct admin request = {
-        .command = ADMIN_RESTART, .number = incarnation, .name = slice_of_text(name)};
-    const struct admin_result result =
-        admin_request(rolling->deployment, &request, &rolling->arena);
-    if (result.status != STATUS_OK) {
-        log_error("%s", result.reason);
-        return false;
-    }
-    if (!rolling_await(rolling, node, incarnation)) return false;
-    if (number_of(node, "role") == ROLE_SQL) usleep(SQL_READY_US);
+    bool is_local = deployment_find(rolling->deployment, name, &local);
+    bool has_begun = is_local ? rolling_restart_local(rolling, &local)
+                              : rolling_restart_remote(rolling, name, incarnation);
+    if (!has_begun || !rolling_await(rolling, node, incarnation)) return false;
+    uint64_t role = number_of(node, "role");
+    if (role == ROLE_META || (role == ROLE_SQL && !is_local)) usleep(SETTLE_US);
     return true;
 }
 

@@ -138,8 +138,10 @@ static void put_transaction(struct buffer *out, const struct shard *shard,
         pack_u32(out, txn->statements[i].first_request);
     }
     for (uint32_t i = 0; i < txn->table_count; i++) put_entry(out, ENTRY_TABLE, txn->tables[i]);
-    put_locks(out, shard, txn);
-    put_versions(out, shard, txn);
+    if (!store_has_fault(shard->store, FAULT_FORGET_CARRIED_LOCKS) ||
+        writer_at(shard->writers, txn->slot)->write_count > 0)
+        put_locks(out, shard, txn);
+    if (!store_has_fault(shard->store, FAULT_FORGET_CARRIED_ROWS)) put_versions(out, shard, txn);
 }
 
 /* CARRY-2 */
@@ -236,7 +238,6 @@ void carried_forget(struct shard *shard) {
 void carried_apply_record(struct shard *shard, const struct record_hand_over *record) {
     struct carried *carried = shard->carried;
     const struct store_common *store = shard->store;
-    if (record->state == PART_VOID && store_has_fault(store, FAULT_RESTORE_VOIDED)) return;
     if (record->offset == 0) carried_forget(shard);
     bool is_ours = record->node == store->options.node && store->incarnation != 0 &&
                    record->incarnation == store->incarnation;
@@ -343,9 +344,7 @@ static enum status restore_lock(struct shard *shard, const struct shard_txn *txn
     copy.history = reader_u16(in);
     if (lock_is_gate(&copy.name)) reader_fail(in);
     if (txn == NULL || in->failed) return STATUS_OK;
-    bool is_forgotten = store_has_fault(shard->store, FAULT_FORGET_CARRIED_LOCKS) &&
-                        txn->table_count == 0; /* It has written nothing. */
-    return is_forgotten ? STATUS_OK : lock_copy_restore(shard->locks, txn->slot, &copy);
+    return lock_copy_restore(shard->locks, txn->slot, &copy);
 }
 
 static enum status restore_version(struct shard *shard, const struct shard_txn *txn,

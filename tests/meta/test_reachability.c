@@ -52,9 +52,9 @@ Test(reachability, a_reported_primary_moves_and_returns_only_after_a_long_calm) 
     cr_assert_eq(meta_world_shard(&world, 2)->replica_count, 2);
     report(S, 0);
     pass(25000000);
-    cr_assert(primary_of(1) == A && primary_of(2) == A);
+    cr_assert_eq(world.sent_count[MESSAGE_HAND_OVER], 0);
     pass(10000000);
-    cr_assert_neq(primary_of(1), primary_of(2));
+    cr_assert_eq(world.last[MESSAGE_HAND_OVER].hand_over.node, B);
     meta_world_close(&world);
 }
 

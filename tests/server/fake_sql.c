@@ -264,6 +264,11 @@ enum status session_kill(struct session *killer, uint64_t connection_id, enum ki
 
 bool session_must_close(const struct session *session) { return session->must_close; }
 
+bool session_has_work_open(const struct session *session) {
+    (void)session;
+    return false;
+}
+
 bool session_is_in_doubt(const struct session *session) {
     (void)session;
     return false;

@@ -453,6 +453,12 @@ static void world_on_propose(struct shard_world *world, const struct message *me
                 shard->replicas[kept++] = shard->replicas[i];
         shard->replica_count = (uint8_t)kept;
         break;
+    case PROPOSAL_HAND_OVER:
+        shard->primary = propose->node;
+        shard->primary_incarnation = propose->node_incarnation;
+        shard->term++;
+        shard->version = 0;
+        break;
     case PROPOSAL_SYNC: shard->durability = DURABILITY_SYNC; break;
     case PROPOSAL_TAKE_OVER: UNREACHABLE(); /* the disks of this world never stall */
     }
