@@ -137,7 +137,7 @@ static enum status successor_status(const struct shard *shard, const struct mess
     if (store->is_draining) return STATUS_UNAVAILABLE;
     if (shard->role.state != SHARD_BACKUP || check->header.term != shard->term ||
         shard->log.applied < shard->log.confirmed || !participant_has_left(shard) ||
-        store->disks.own.waited_beats > 0)
+        store->disks.own.waited_beats > 1)
         return STATUS_BUSY;
     uint64_t free_bytes =
         store->options.memory_bytes - MIN(store->memory.used_bytes, store->options.memory_bytes);

@@ -5,7 +5,9 @@
 #include "storage/txn/carry.h"
 #include "tests/storage/txn/two_shards.h"
 
-enum { SMALL = 5, LARGE = 6, OTHER = 7, SECOND_US = 1000000 };
+#define SECOND_US ((uint64_t)1000000)
+
+enum { SMALL = 5, LARGE = 6, OTHER = 7 };
 
 static struct shard_world *world_with_open_transaction(void) {
     struct shard_world *world = world_open(2, 1);
@@ -61,31 +63,23 @@ Test(hand_over, the_primary_resumes_without_the_controller_and_voids_its_records
 
 Test(hand_over, a_transaction_that_is_too_large_delays_it_and_finally_aborts_alone) {
     struct shard_world *world = world_open(2, 1);
-    world->memory_bytes = 64 * MIB;
-    for (uint32_t i = 2; i-- > 0;) {
-        world_kill(world, i);
-        world_start(world, i);
-        world_run_for(world, SECOND_US);
-    }
-    cr_assert_eq(world_primary(world, 1), 1);
     world_create_table(world);
-    uint32_t count = CARRY_BYTES_MAX / WORLD_NOTE_MAX + 10;
+    uint32_t count = CARRY_ITEMS_MAX / 3 + 1; /* Each write adds a row, a lock and a statement. */
     for (uint32_t i = 1; i <= count; i++) {
         struct world_write write = {.shard = 1, .txn = LARGE, .request = i, .statement = i};
         write.kind = WRITE_PUT;
         write.id = 100 + i;
-        write.note_bytes = WORLD_NOTE_MAX;
         cr_assert_eq(world_write(world, &write), STATUS_OK);
     }
     cr_assert_eq(world_put(world, 1, SMALL, 1, 10), STATUS_OK);
     struct effects effects;
     effects_open(&effects, &world->arena);
-    store_drain(world->nodes[1].store, world->now_us, world->now_us + 8 * SECOND_US, &effects);
-    world->nodes[1].deadline_us = world->now_us;
+    store_drain(world->nodes[0].store, world->now_us, world->now_us + 8 * SECOND_US, &effects);
+    world->nodes[0].deadline_us = world->now_us;
     world_run_for(world, 5 * SECOND_US);
-    cr_assert_eq(world_primary(world, 1), 1);
-    world_run_for(world, 2 * SECOND_US);
     cr_assert_eq(world_primary(world, 1), 0);
+    world_run_for(world, 2 * SECOND_US);
+    cr_assert_eq(world_primary(world, 1), 1);
     cr_assert_eq(world_commit(world, 1, SMALL, 1), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, LARGE, count), STATUS_ABORTED);
     world_close(world);
