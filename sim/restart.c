@@ -147,7 +147,8 @@ void restart_run(struct sim_cluster *sim_cluster, struct restart_counts *counts)
     if (options->replica_count == 1) return;
     for (uint32_t i = 0; i < options->sql_node_count; i++) sim_cluster_work(sim_cluster, i);
     if (!await_calm(&restarts)) return;
-    for (; counts->orderly < ORDERLY_COUNT; counts->orderly++)
+    /* Bulk clients exceed the limits of memory and of the disks' speed, within which E2 holds. */
+    for (; options->bulk_client_count == 0 && counts->orderly < ORDERLY_COUNT; counts->orderly++)
         if (!restart_orderly(&restarts)) return;
     for (uint32_t i = 0; i < DISTURBED_COUNT && outage_await_in_sync(sim_cluster); i++)
         counts->disturbed += restart_disturbed(&restarts);
