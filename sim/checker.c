@@ -220,3 +220,47 @@ void checker_observe(void *context, uint16_t node, const struct message *message
         if (header->kind == MESSAGE_APPEND) check_leader(checker, header);
     }
 }
+
+/* An idle replica may keep at most this many bytes of old row versions, because no snapshot needs
+ * them (V1). */
+#define GARBAGE_BYTES_MAX ((uint64_t)16 << 10)
+
+void checker_check_idle(struct checker *checker, const struct inspect_shard *replica,
+                        struct inspect_shard *seen) {
+    if (!replica->is_whole) return;
+    bool holds = replica->transaction_count > 0 || replica->lock_count > 0;
+    if (replica->is_primary && holds) {
+        history_violation(checker->history, FOUND_REST,
+                          "idle shard %u still has %lu transactions and %lu locks", replica->shard,
+                          (unsigned long)replica->transaction_count,
+                          (unsigned long)replica->lock_count);
+    }
+    if (replica->garbage_bytes > GARBAGE_BYTES_MAX) {
+        history_violation(checker->history, FOUND_MEMORY,
+                          "idle shard %u keeps %lu bytes of old row versions", replica->shard,
+                          (unsigned long)replica->garbage_bytes);
+    }
+    if (replica->dropped_bytes > 0) {
+        history_violation(checker->history, FOUND_MEMORY,
+                          "idle shard %u keeps %lu bytes of dropped columns", replica->shard,
+                          (unsigned long)replica->dropped_bytes);
+    }
+    if (replica->schema_work_count > 0) {
+        history_violation(checker->history, FOUND_REST,
+                          "shard %u has %u dropped tables or backfills left", replica->shard,
+                          replica->schema_work_count);
+    }
+    uint64_t found = replica->found_part_count;
+    if (replica->part_count != found || replica->named_part_count != found) {
+        history_violation(checker->history, FOUND_REST,
+                          "shard %u stores %lu parts of long values; rows refer to %lu, %lu found",
+                          replica->shard, (unsigned long)replica->part_count,
+                          (unsigned long)replica->named_part_count, (unsigned long)found);
+    }
+    if (seen->shard == 0) *seen = *replica;
+    if (seen->applied == replica->applied && seen->digest != replica->digest) {
+        history_violation(checker->history, FOUND_REPLICAS,
+                          "replicas of shard %u differ at position %lu", replica->shard,
+                          (unsigned long)replica->applied);
+    }
+}

@@ -95,5 +95,10 @@ void checker_reset_garbage_timer(struct checker *checker, uint16_t node);
  * does not serve yet. */
 void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
                      const struct inspect_store *store);
+/* Checks one replica of an idle cluster for leftover transactions, locks and garbage. `seen` holds
+ * the first complete replica of the same shard. If both have applied the log up to the same
+ * position, their contents must be equal. */
+void checker_check_idle(struct checker *checker, const struct inspect_shard *replica,
+                        struct inspect_shard *seen);
 
 #endif

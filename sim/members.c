@@ -8,6 +8,7 @@
 
 #define POLL_US     50000
 #define FAILOVER_US 1500000
+#define REGISTER_US 1500000
 #define ANSWER_US   10000000
 #define LOAD_US     1000000 /* The clients then rest, which saves time. */
 #define SETTLE_US   60000000
@@ -202,9 +203,19 @@ static void members_settle(struct members *members) {
     }
 }
 
+/* Starts a host again. A storage node that has never registered stays down, because only the key of
+ * a real host could tell it from a new one. */
+static void host_return(struct members *members, uint32_t host) {
+    host_start(members, host);
+    for (uint32_t i = 0; i < options_of(members)->store_count; i++)
+        if (host_of(members, i) == host && (seen_by(members)->ever_listed & BIT(i)) == 0)
+            sim_kill(members->sim, process_of(members, i));
+}
+
 void members_finish(struct members *members) {
     const struct members_checker *seen = seen_by(members);
     uint32_t host_count = options_of(members)->host_count;
+    outage_wait(members->sim_cluster, REGISTER_US);
     for (uint32_t host = 1; host < host_count; host++)
         if ((members->asked & BIT(host)) != 0 && !command_run(members, ADMIN_LEAVE, host))
             members->asked &= ~BIT(host);
@@ -219,7 +230,7 @@ void members_finish(struct members *members) {
     members->counts.dead_hosts_removed = (uint64_t)__builtin_popcountll(members->dead);
     members->counts.live_hosts_removed =
         (uint64_t)__builtin_popcountll(members->asked & ~members->dead);
-    for (uint32_t host = 1; host < host_count; host++) host_start(members, host); /* MEMBERS-3 */
+    for (uint32_t host = 1; host < host_count; host++) host_return(members, host); /* MEMBERS-3 */
     members_settle(members);
     members->counts.added = seen->added_count;
     members->counts.released = seen->released_count;

@@ -1,6 +1,8 @@
 /* sim/members_checker.c: the checks of sim/members_checker.h. */
 #include "sim/members_checker.h"
 
+#include "base/machine.h"
+
 static void check_release(const struct members_checker *checker, struct history *history,
                           const struct cluster_configuration *configuration, uint16_t node) {
     for (uint32_t i = 0; i < checker->shard_count; i++) {
@@ -27,6 +29,7 @@ void members_checker_on_configuration(struct members_checker *checker, struct hi
             configuration_node_find(configuration, NODE_STORAGE_FIRST + i);
         struct members_store now = {0}, *before = &checker->stores[i];
         if (node != NULL) now = (struct members_store){true, node->is_live, node->group};
+        if (node != NULL) checker->ever_listed |= BIT(i);
         bool is_released = before->group != 0 && now.group == 0;
         if (is_released && is_next && now.is_live)
             check_release(checker, history, configuration, NODE_STORAGE_FIRST + i);

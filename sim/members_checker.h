@@ -23,6 +23,7 @@ struct members_checker {
         bool is_listed, is_live;
         uint16_t group;
     } stores[MEMBERS_STORES_MAX];
+    uint64_t ever_listed; /* A bit for each storage node that some configuration has had. */
     struct configuration_shard shards[MEMBERS_SHARDS_MAX];
     /* The last final answer to a command of the operator. */
     uint64_t reply_nonce;

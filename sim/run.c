@@ -408,6 +408,16 @@ static void lose_power_after_change(struct run *run) {
     run_until(run, sim_now(run->sim) + REST_US);
 }
 
+static void collect_faults(const struct run *run, struct seed_result *result_out) {
+    result_out->partitions = run->partitions;
+    result_out->restarts = run->restarts;
+    result_out->members = run->members.counts;
+    result_out->mix_ups = run->mix_ups;
+    result_out->disasters = run->disasters;
+    result_out->job_crashes = run->job_crashes;
+    memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
+}
+
 static void collect_result(const struct run *run, const struct outage_counts *outages,
                            struct seed_result *result_out) {
     const struct history *history = sim_cluster_history(run->sim_cluster);
@@ -470,13 +480,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     const struct migration_history *migrations = sim_cluster_migration_history(run->sim_cluster);
     result_out->migration_checks = migrations->check_count;
     result_out->resolved_changes = migrations->resolved_count;
-    result_out->partitions = run->partitions;
-    result_out->restarts = run->restarts;
-    result_out->members = run->members.counts;
-    result_out->mix_ups = run->mix_ups;
-    result_out->disasters = run->disasters;
-    result_out->job_crashes = run->job_crashes;
-    memcpy(result_out->copy_crashes, run->copy_crashes, sizeof run->copy_crashes);
+    collect_faults(run, result_out);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
 }
 

@@ -768,53 +768,6 @@ static void describe_node(const struct sim_cluster *sim_cluster,
     buffer_append_byte(text, '\n');
 }
 
-/* An idle replica may keep at most this many bytes of old row versions, because no snapshot needs
- * them (V1). */
-#define GARBAGE_BYTES_MAX ((uint64_t)16 << 10)
-
-/* Checks one replica of an idle cluster for leftover transactions, locks and garbage. `seen` holds
- * the first complete replica of the same shard. If both have applied the log up to the same
- * position, their contents must be equal. */
-static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_shard *replica,
-                          struct inspect_shard *seen) {
-    if (!replica->is_whole) return;
-    bool holds = replica->transaction_count > 0 || replica->lock_count > 0;
-    if (replica->is_primary && holds) {
-        history_violation(&sim_cluster->history, FOUND_REST,
-                          "idle shard %u still has %lu transactions and %lu locks", replica->shard,
-                          (unsigned long)replica->transaction_count,
-                          (unsigned long)replica->lock_count);
-    }
-    if (replica->garbage_bytes > GARBAGE_BYTES_MAX) {
-        history_violation(&sim_cluster->history, FOUND_MEMORY,
-                          "idle shard %u keeps %lu bytes of old row versions", replica->shard,
-                          (unsigned long)replica->garbage_bytes);
-    }
-    if (replica->dropped_bytes > 0) {
-        history_violation(&sim_cluster->history, FOUND_MEMORY,
-                          "idle shard %u keeps %lu bytes of dropped columns", replica->shard,
-                          (unsigned long)replica->dropped_bytes);
-    }
-    if (replica->schema_work_count > 0) {
-        history_violation(&sim_cluster->history, FOUND_REST,
-                          "shard %u has %u dropped tables or backfills left", replica->shard,
-                          replica->schema_work_count);
-    }
-    uint64_t found = replica->found_part_count;
-    if (replica->part_count != found || replica->named_part_count != found) {
-        history_violation(&sim_cluster->history, FOUND_REST,
-                          "shard %u stores %lu parts of long values; rows refer to %lu, %lu found",
-                          replica->shard, (unsigned long)replica->part_count,
-                          (unsigned long)replica->named_part_count, (unsigned long)found);
-    }
-    if (seen->shard == 0) *seen = *replica;
-    if (seen->applied == replica->applied && seen->digest != replica->digest) {
-        history_violation(&sim_cluster->history, FOUND_REPLICAS,
-                          "replicas of shard %u differ at position %lu", replica->shard,
-                          (unsigned long)replica->applied);
-    }
-}
-
 /* Two bit sets of shards. `held` has the shards with a replica on the inspected nodes. `led` has
  * those with a primary there whose commits do not wait for the replica on `without_node`. */
 struct shard_sets {
@@ -992,7 +945,7 @@ void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
         for (uint32_t place = 0; store != NULL && inspect_shard_at(store, place, &arena, &replica);
              place++) {
             CHECK(replica.shard <= SHARDS_MAX);
-            check_replica(sim_cluster, &replica, &seen[replica.shard]);
+            checker_check_idle(&sim_cluster->checker, &replica, &seen[replica.shard]);
         }
     }
     arena_close(&arena);
