@@ -16,6 +16,7 @@ live_tests = {
     'cluster/etcd_members': ['extended'],
     'cluster/idle_cost': ['extended', 'alone'],
     'cluster/join': ['extended'],
+    'cluster/leave': ['extended'],
     'cluster/load_balancer': ['extended'],
     'cluster/logs': [],
     'cluster/members': [],
