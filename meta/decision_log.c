@@ -25,6 +25,11 @@ static void append_node(const struct report *report, uint16_t number, struct buf
         buffer_append(text, node->name);
 }
 
+/* Returns whether the controller has told the node to erase its files or to exit (E1). */
+static bool node_was_told_to_end(const struct meta_node *node) {
+    return node->left_group != 0 || node->departure >= DEPARTURE_EXITING;
+}
+
 static void log_node(const struct report *report, const struct meta_node *node) {
     const struct meta_node *before = placement_node(report->before, node->node);
     moves_log(report->controller, before, node);
@@ -38,7 +43,8 @@ static void log_node(const struct report *report, const struct meta_node *node) 
         buffer_printf(&text, " is reachable again");
     else
         buffer_printf(&text, " is declared dead: %s", member_evidence(report->controller, node));
-    line_end(report, is_new || node->is_live ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, &text);
+    bool is_expected = is_new || node->is_live || node_was_told_to_end(node);
+    line_end(report, is_expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, &text);
 }
 
 static bool is_same_shard(const struct configuration_shard *a,
@@ -85,7 +91,7 @@ static uint32_t live_on_host(const struct placement *placement, struct slice hos
 static void log_host(const struct report *report, const struct meta_node *node) {
     const struct meta_node *before = placement_node(report->before, node->node);
     bool has_died = node->role == ROLE_STORAGE && !node->is_live && before != NULL &&
-                    before->is_live && node->host.size > 0;
+                    before->is_live && node->host.size > 0 && !node_was_told_to_end(node);
     if (!has_died || live_on_host(report->after, node->host) > 0) return;
     for (const struct meta_node *next = node + 1;
          next < report->after->nodes + report->after->node_count; next++)

@@ -161,6 +161,7 @@ static void group_step(struct controller *controller, struct decision *decision,
     case MOVE_NONE:
     case MOVE_AWAIT_NODE:
     case MOVE_AWAIT_PRIMARY:
+    case MOVE_AWAIT_SOURCE:
     case MOVE_AWAIT_SPARE: return;
     }
 }

@@ -286,7 +286,8 @@ static void group_plan(struct planner *planner, const struct group *group, struc
         }
     }
     group_plan_wait(group, move);
-    if (is_short && move->kind != MOVE_AWAIT_COPY) move->kind = MOVE_AWAIT_SPARE;
+    if (is_short && move->kind != MOVE_AWAIT_COPY && group->member_count < GROUP_NODES_MAX)
+        move->kind = group->memory_bytes == 0 ? MOVE_AWAIT_SOURCE : MOVE_AWAIT_SPARE;
 }
 
 void move_plan(const struct move_facts *facts, struct arena *arena, struct move *moves_out) {

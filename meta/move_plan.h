@@ -51,6 +51,7 @@ enum move_kind {
     MOVE_AWAIT_NODE,    /* The member `node` is down or cannot be reached. */
     MOVE_AWAIT_PRIMARY, /* `shard` is not ready for the member `node` to go. */
     MOVE_AWAIT_SPARE,   /* The group needs a member, and no spare is suitable. */
+    MOVE_AWAIT_SOURCE,  /* The group needs a member, and no replica could send it a copy. */
 };
 
 struct move {

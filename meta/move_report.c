@@ -59,6 +59,7 @@ static const char *move_text(const struct controller *controller, const struct m
         return arena_printf(arena, "%s %s", node, copy_describe(controller, move, json));
     case MOVE_AWAIT_NODE:
         return arena_printf(arena, "waiting for %s, which is down or cannot be reached", node);
+    case MOVE_AWAIT_SOURCE: return "waiting for a replica that serves, to copy from";
     case MOVE_AWAIT_SPARE:
         return arena_printf(arena,
                             "waiting for a running spare with at least %llu MiB of memory. Add a "
@@ -77,7 +78,8 @@ static void steps_describe(const struct controller *controller, struct json_buil
                                         [MOVE_AWAIT_COPY] = "copy",
                                         [MOVE_AWAIT_NODE] = "await node",
                                         [MOVE_AWAIT_PRIMARY] = "release",
-                                        [MOVE_AWAIT_SPARE] = "await spare"};
+                                        [MOVE_AWAIT_SPARE] = "await spare",
+                                        [MOVE_AWAIT_SOURCE] = "await node"};
     struct json_builder steps = json_build_array(json->arena);
     for (uint32_t i = 0; i < controller->moves.count; i++) {
         const struct move *move = &controller->moves.list[i];

@@ -21,9 +21,9 @@
  *   (PLACEMENT-5) After BALANCE_US without a change, primaries move to nodes that lead fewer
  *       shards. One primary at a time is asked to hand over, and it proposes the new term itself
  *       when its successor is ready (E2).
- *   (PLACEMENT-6) Node groups are formed once, when the first storage nodes have registered. The nodes of
- *       each host are assigned to the groups round-robin, which separates replicas as far as
- *       possible. All replicas of a shard are on different hosts if no host has more nodes than
+ *   (PLACEMENT-6) Node groups are formed once, when the first storage nodes have registered. The
+ *       nodes of each host are assigned to the groups round-robin, which separates replicas as far
+ *       as possible. All replicas of a shard are on different hosts if no host has more nodes than
  *       there are groups. Later nodes begin as spares, and move.h changes the groups from then on.
  *   (PLACEMENT-7) A live primary is replaced if more hosts can reach another in-sync replica
  *       (reachability.h). The same decision removes the replicas that the new primary cannot reach.

@@ -755,12 +755,24 @@ static void peers_aim(struct peers *peers, const struct cluster_configuration *c
     peers_add(peers, node, configuration_node_address(configuration, own, node, endpoint));
 }
 
+/* Stops connecting to the nodes that an earlier configuration had, and that are removed (E1). */
+static void peers_forget_removed(struct peers *peers,
+                                 const struct cluster_configuration *configuration) {
+    LIST_EACH(place, &peers->neighbours) {
+        struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
+        if (peer->node >= NODE_STORAGE_FIRST &&
+            configuration_node_find(configuration, peer->node) == NULL && peer->name[0] != '\0')
+            peer->is_connected_by_us = false;
+    }
+}
+
 void peers_learn(struct peers *peers, const struct cluster_configuration *configuration) {
     /* The links are reviewed a little later, so that a removed host is still sent this news. */
     if (peer_keys_learn(peers->keys, configuration)) {
         peers->review_us = MIN(peers->review_us, clock_monotonic_us() + LINK_TICK_US);
         peers->deadline_us = 0;
     }
+    peers_forget_removed(peers, configuration);
     /* The controller of a new host may not be among the nodes yet. */
     for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
         if (node < peers->options.node &&

@@ -47,6 +47,19 @@ Test(membership, after_the_last_incarnation_only_known_nonces_register) {
     meta_world_close(&world);
 }
 
+Test(membership, a_late_notice_of_death_does_not_disconnect_the_next_process) {
+    open_pair();
+    struct message notice = {.header.kind = MESSAGE_PEER,
+                             .peer = {B, meta_world_incarnation(&world, B), PEER_DEAD}};
+    struct message beat = {.header = {.kind = MESSAGE_BEAT, .from_node = B}, .beat.answer = 1};
+    beat.header.from_incarnation = meta_world_register(&world, B, 202, 0);
+    meta_world_send(&world, &notice);
+    meta_world_send(&world, &beat);
+    meta_world_pass(&world, 400000);
+    cr_assert(meta_world_is_live(&world, B));
+    meta_world_close(&world);
+}
+
 Test(membership, a_suspect_that_answers_lives_and_a_silent_one_does_not) {
     open_pair();
     meta_world_suspect(&world, B, A, 0);
