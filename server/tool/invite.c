@@ -29,7 +29,8 @@ static void invitation_print(const struct host_record *host, const struct token 
                  (const char *)host->address.data);
     token_format(token, text);
     if (localtime_r(&expires_at, &local) != NULL) strftime(when, sizeof when, "%F %T %Z", &local);
-    printf("tessera join %s --token %s --address ADDRESS\n", endpoint, text);
+    const char *quote = endpoint[0] == '[' ? "'" : ""; /* A shell takes brackets for a pattern. */
+    printf("tessera join %s%s%s --token %s --address ADDRESS\n", quote, endpoint, quote, text);
     fflush(stdout);
     fprintf(stderr,
             "Run this on each new host, with that host's own ADDRESS. The token expires at %s.\n",
