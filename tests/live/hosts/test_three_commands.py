@@ -42,6 +42,12 @@ def test_a_witness_votes_and_a_replaced_host_stays_out():
     with Hosts(4) as hosts:
         hosts[1].found()
         assert "indispensable" in hosts[2].join(hosts[1].invite())
+        assert hosts.settle(), hosts[1].tool("status", check=False)
+        hosts[2].power_off()
+        hosts[1].query("CREATE DATABASE without_the_second")
+        hosts[2].power_on()
+        hosts[2].tool("up", "--background")
+
         invitation = hosts[2].invite()  # It names a standby, which must refer the new host to the leader.
         assert invitation[0] == hosts[2].address
         assert "indispensable" not in hosts[3].join(invitation, "--witness")
