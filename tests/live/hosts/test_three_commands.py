@@ -1,5 +1,6 @@
 """Grows a cluster from one host to three with `tessera up`, `invite` and `join`, under load."""
-from hosts import HostLoad, Hosts, needs_hosts
+import ledger
+from hosts import SQL_PORT, HostLoad, Hosts, needs_hosts
 
 pytestmark = needs_hosts
 
@@ -14,12 +15,18 @@ def test_three_commands_make_a_cluster_that_survives_the_loss_of_its_first_host(
         invitation, expired = hosts[1].invite(), hosts[1].invite("--lifetime", "1")
         assert invitation[:2] == [hosts[1].address, "--token"]
         with HostLoad(hosts, [1], check) as load:
+            hosts[1].query("CREATE TABLE ledger.ballast AS WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) "
+                           "SELECT a.i * 200 + b.i AS id, REPEAT('x', 200) AS filler FROM n a, n b")
+            with hosts[1].network():
+                for number in range(11, 14):
+                    load.clients.append(ledger.Client(SQL_PORT, number, pause=0.005))
+                    load.clients[-1].start()
             hosts[2].join(invitation)
             assert "indispensable" in hosts[2].tool("status", check=False)
             hosts[3].join(invitation)
             assert hosts.settle(), hosts[1].tool("status", check=False)
             check("every client commits after the joins", load.have_all_committed())
-        check("no transaction is aborted", not load.clients[0].refused, len(load.clients[0].refused))
+        assert not any(client.refused for client in load.clients)
         assert len(hosts_with_rows(hosts[3])) == 2
         assert "indispensable" not in hosts[3].tool("status")
 
