@@ -119,16 +119,3 @@ def test_an_interrupted_join_continues_as_the_same_host():
         second.join(invitation)
         assert [host["name"] for host in first.report()["hosts"]] == ["first", "second"]
         assert "store3" in second.nodes()
-
-
-def test_a_rolling_restart_reaches_the_other_hosts():
-    with Machine("first") as first, Machine("second") as second, Machine("third") as third:
-        invitation = first.found().invite()
-        second.join(invitation, "--sql", "1")
-        third.join(invitation, "--sql", "1")
-        assert wait_until(lambda: first.report()["health"] == "healthy", 60), first.tool("status")
-        daemons = [(machine, name) for machine in (first, second, third) for name in machine.nodes()
-                   if not name.startswith("etcd")]
-        pids = [machine.pid(name) for machine, name in daemons]
-        assert "all daemons have restarted" in second.tool("restart", "--rolling", "--timeout", "60", check=False)
-        assert not [name for (machine, name), pid in zip(daemons, pids) if machine.pid(name) == pid]

@@ -1,16 +1,19 @@
 """Tests that SIGTERM and `tessera restart --rolling` abort no transaction (E2)."""
 import concurrent.futures
 import contextlib
+import json
 import os
 import random
 import signal
 import threading
+import time
 import urllib.error
 import urllib.request
 
 import pymysql
 import pytest
 
+from cluster.test_join import Machine
 from live import Cluster, free_port, wait_until
 from queries import error_of, run
 
@@ -24,7 +27,7 @@ def connect(port):
 
 
 def are_in_sync(cluster):
-    return "healthy" in cluster.tool("status").splitlines()[0]
+    return json.loads(cluster.tool("status", "--json"))["health"] == "healthy"
 
 
 def terminate_and_await(cluster, name):
@@ -52,6 +55,7 @@ class Mover(threading.Thread):
                 if error.args[0] not in CLOSED:
                     raise
                 connection = None
+                time.sleep(0.01)
 
     def run(self):
         connection = None
@@ -92,15 +96,19 @@ def load(cluster):
     assert run(connect(cluster.port), "SELECT SUM(n), SUM(moves) FROM account") == ((0, total),)
 
 
+def create_tables(cluster):
+    rows = ", ".join(f"({i}, 0, 0)" for i in range(ROWS))
+    cluster.mysql("CREATE DATABASE d; USE d; CREATE TABLE account (id INT PRIMARY KEY, n INT, moves INT);"
+                  f"INSERT INTO account VALUES {rows}; CREATE TABLE t (id INT PRIMARY KEY, n INT, KEY (n));"
+                  "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3), (100, 100), (200, 200)")
+
+
 @pytest.fixture
 def cluster():
     port = free_port()
     with Cluster("--sql", "2", "--shards", "4", "--memory", "512M", "--http-port", str(port)) as running:
         running.http = port
-        rows = ", ".join(f"({i}, 0, 0)" for i in range(ROWS))
-        running.mysql("CREATE DATABASE d; USE d; CREATE TABLE account (id INT PRIMARY KEY, n INT, moves INT);"
-                      f"INSERT INTO account VALUES {rows}; CREATE TABLE t (id INT PRIMARY KEY, n INT, KEY (n));"
-                      "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3), (100, 100), (200, 200)")
+        create_tables(running)
         yield running
 
 
@@ -117,6 +125,22 @@ def test_rolling_restart_aborts_nothing(cluster):
     with load(cluster):
         assert "all daemons have restarted" in cluster.tool("restart", "--rolling", timeout=300)
     assert all(cluster.pid(name) != pid for name, pid in before.items())
+
+
+def test_three_hosts_restart_and_one_goes_down_without_an_abort():
+    with Machine("first") as first, Machine("second") as second, Machine("third") as third:
+        invitation = first.found().invite()
+        create_tables(first)
+        second.join(invitation, "--sql", "1")
+        third.join(invitation, "--sql", "1")
+        first.tool("replicas", "3")
+        assert wait_until(lambda: are_in_sync(first), 60), first.tool("status")
+        daemons = [(host, name) for host in (first, second, third) for name in host.nodes() if "etcd" not in name]
+        pids = [host.pid(name) for host, name in daemons]
+        with load(third):
+            assert "all daemons have restarted" in second.tool("restart", "--rolling", timeout=300, check=False)
+            assert not [name for (host, name), pid in zip(daemons, pids) if host.pid(name) == pid]
+            first.tool("down")
 
 
 def test_rolling_restart_needs_all_daemons(cluster):
