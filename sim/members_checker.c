@@ -33,10 +33,14 @@ void members_checker_on_configuration(struct members_checker *checker, struct hi
         bool is_released = before->group != 0 && now.group == 0;
         if (is_released && is_next && now.is_live)
             check_release(checker, history, configuration, NODE_STORAGE_FIRST + i);
+        if (now.group != 0 && (checker->ended_early & BIT(i)) != 0)
+            history_violation(history, FOUND_COPIES, "node %u has given up its rows of group %u",
+                              NODE_STORAGE_FIRST + i, now.group);
         checker->released_count += is_released;
         checker->added_count += is_formed && before->group == 0 && now.group != 0;
         *before = now;
     }
+    checker->ended_early = 0;
     checker->revision = configuration->revision;
     checker->replicas_wanted = configuration->replicas_wanted;
     checker->shard_count = MIN(configuration->shard_count, (uint32_t)MEMBERS_SHARDS_MAX);
@@ -44,8 +48,8 @@ void members_checker_on_configuration(struct members_checker *checker, struct hi
         checker->shards[i] = configuration->shards[i];
 }
 
-void members_checker_observe(struct members_checker *checker, struct history *history,
-                             uint16_t node, const struct effects *effects) {
+void members_checker_observe(struct members_checker *checker, uint16_t node,
+                             const struct effects *effects) {
     for (uint32_t i = 0; i < effects->count; i++) {
         const struct effect *effect = &effects->list[i];
         if (effect->kind == EFFECT_SEND && effect->message->header.kind == MESSAGE_ADMIN_REPLY) {
@@ -58,8 +62,6 @@ void members_checker_observe(struct members_checker *checker, struct history *hi
         if (effect->kind != EFFECT_STOP || store >= MEMBERS_STORES_MAX) continue;
         if (effect->stop_kind != STOP_ERASE && effect->stop_kind != STOP_REMOVED) continue;
         checker->erased_count += effect->stop_kind == STOP_ERASE;
-        if (checker->stores[store].group != 0)
-            history_violation(history, FOUND_COPIES, "node %u gives up its rows of group %u", node,
-                              checker->stores[store].group);
+        if (checker->stores[store].group != 0) checker->ended_early |= BIT(store);
     }
 }

@@ -24,6 +24,9 @@ struct members_checker {
         uint16_t group;
     } stores[MEMBERS_STORES_MAX];
     uint64_t ever_listed; /* A bit for each storage node that some configuration has had. */
+    /* The storage nodes that have ended although that configuration has them in a group. The next
+     * one must not, because a controller may have died before it could send the release. */
+    uint64_t ended_early;
     struct configuration_shard shards[MEMBERS_SHARDS_MAX];
     /* The last final answer to a command of the operator. */
     uint64_t reply_nonce;
@@ -33,8 +36,8 @@ struct members_checker {
 
 void members_checker_on_configuration(struct members_checker *checker, struct history *history,
                                       const struct cluster_configuration *configuration);
-/* Checks the effects of one step of any node. */
-void members_checker_observe(struct members_checker *checker, struct history *history,
-                             uint16_t node, const struct effects *effects);
+/* Notes the effects of one step of any node. */
+void members_checker_observe(struct members_checker *checker, uint16_t node,
+                             const struct effects *effects);
 
 #endif

@@ -493,7 +493,7 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
                                 const struct effects *effects) {
     struct sim_cluster *sim_cluster = context;
     checker_observe(&sim_cluster->checker, node, message, effects);
-    members_checker_observe(&sim_cluster->members_checker, &sim_cluster->history, node, effects);
+    members_checker_observe(&sim_cluster->members_checker, node, effects);
     election_checker_observe(&sim_cluster->election_checker, &sim_cluster->history, message,
                              effects);
     if (node < NODE_STORAGE_FIRST) count_deaths(sim_cluster, effects);
