@@ -35,7 +35,7 @@ static bool nodes_suffice(struct controller *controller, struct decision *decisi
                      "the spare %.*s has too little memory for the rows. It needs %llu MiB. "
                      "Restart it with a larger --memory, or add a host with `tessera join`%s.",
                      SLICE_ARGUMENTS(placement_node(proposed, shortage.small_node)->name),
-                     (unsigned long long)(shortage.small_bytes / MIB + 1), remedy);
+                     (unsigned long long)shortage.small_bytes / MIB + 1, remedy);
         return false;
     }
     admin_refuse(pending_request, STATUS_FULL,

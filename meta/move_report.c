@@ -64,7 +64,7 @@ static const char *move_text(const struct controller *controller, const struct m
         return arena_printf(arena,
                             "waiting for a running spare with at least %llu MiB of memory. Add a "
                             "host with `tessera join`.",
-                            (unsigned long long)(move->row_bytes / 3 * 4 / MIB + 1));
+                            (unsigned long long)move->row_bytes / 3 * 4 / MIB + 1);
     }
     UNREACHABLE();
 }
