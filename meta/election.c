@@ -477,7 +477,8 @@ bool election_on_loaded(struct controller *controller) {
         return false;
     }
     if (!election_is_standby(controller)) {
-        if (!is_own) election_yield(controller, "another one leads");
+        bool has_led = election->machine.state == LEADING;
+        if (!is_own) election_yield(controller, has_led ? "another one was elected" : NULL);
         return is_own; /* ELECTION-3 */
     }
     if (is_own || standby_should_claim(controller)) {
