@@ -104,23 +104,28 @@ static uint16_t shard_at_risk(const struct placement *placement, struct slice ho
 /* Returns why the cluster cannot do without the host's controller, or NULL. */
 static const char *controller_duty(const struct controller *controller,
                                    const struct placement *placement, struct slice host) {
-    bool has_controller = false, has_first = false;
-    uint32_t other_count = 0;
+    bool has_controller = false, has_first = false, is_live = false;
+    uint32_t other_count = 0, other_live_count = 0;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->role != ROLE_META) continue;
         has_controller |= node_stays_on(node, host);
         has_first |= node_stays_on(node, host) && node->node == NODE_META_FIRST;
-        other_count += node_stays_elsewhere(node, host) && node->is_live;
+        is_live |= node_stays_on(node, host) && node->is_live;
+        other_count += node_stays_elsewhere(node, host);
+        other_live_count += node_stays_elsewhere(node, host) && node->is_live;
     }
     if (!has_controller) return NULL;
     if (controller->options.has_external_store)
-        return other_count > 0 ? NULL : "no other host runs a controller";
+        return other_live_count > 0 ? NULL : "no other host runs a controller";
     if (!placement->is_shared)
         return has_first ? "its controller holds the only copy of the placement" : NULL;
-    return other_count >= 2 ? NULL
-                            : "etcd would lose its quorum. Two other hosts must run a controller, "
-                              "so start them, or add a host or a witness";
+    /* A dead host adds nothing to the quorum. It has to leave before a successor can get its number,
+     * even if another one is dead too. */
+    return (is_live ? other_live_count : other_count) >= 2
+               ? NULL
+               : "etcd would lose its quorum. Two other hosts must run a controller, "
+                 "so start them, or add a host or a witness";
 }
 
 /* Returns why the cluster cannot do without the host's SQL daemons, or NULL. */

@@ -3,7 +3,6 @@ import contextlib
 import os
 import pathlib
 import shutil
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -32,6 +31,15 @@ def etcd_runs(machine, name):
     return os.path.basename(os.readlink(f"/proc/{machine.pid(name)}/exe")) == "etcd"
 
 
+def etcd_processes(machine):
+    """Returns the command lines of the machine's member, its log's process and its supervisor."""
+    found = []
+    for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):
+            found.append(path.read_bytes().decode(errors="replace"))
+    return [line for line in found if machine.data in line and "etcd" in line]
+
+
 @pytest.fixture
 def machines():
     """Yields a first host with all rows, two witnesses, and a machine that has not joined."""
@@ -58,7 +66,7 @@ def test_the_placement_moves_to_etcd_and_survives_a_restart_of_all_hosts(machine
 
     for machine in (first, second, third):
         machine.tool("down")
-        assert "etcd" not in subprocess.run(["pgrep", "-af", machine.data + "( |/|$)"], capture_output=True, text=True, check=False).stdout
+        assert wait_until(lambda: not etcd_processes(machine))
     with ThreadPoolExecutor() as pool:
         list(pool.map(Machine.up, (first, third)))
     assert commits(first, "REPLACE INTO d.u SELECT a FROM d.t")
@@ -106,6 +114,31 @@ def test_one_member_can_continue_after_the_others_have_lost_their_data(machines)
     first.tool("recover", "--etcd", "--accept-loss")
     has_whole_etcd(first)
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+
+
+def test_two_lost_hosts_are_replaced_one_at_a_time(machines):
+    first, second, third, fourth = machines
+    for machine, name in ((second, "meta2"), (second, "etcd2"), (third, "meta3"), (third, "etcd3")):
+        machine.tool("kill", name)
+    first.tool("recover", "--etcd", "--accept-loss")
+    assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+    assert wait_until(lambda: "cannot leave" not in first.tool("leave", "second", check=False))
+    fourth.join(first.invite(), "--witness")
+    shows(first, "etcd: 2 of 3 members")
+    first.tool("leave", "third")
+    with Machine("fifth") as fifth:
+        fifth.join(first.invite(), "--witness")
+        has_whole_etcd(first)
+
+
+def test_a_host_that_leaves_stops_its_member(machines):
+    first, second, third, fourth = machines
+    first.tool("leave", "third")
+    assert wait_until(lambda: not etcd_processes(third)), etcd_processes(third)
+    assert "etcd would lose its quorum" in first.tool("leave", "second", check=False)
+    assert wait_until(lambda: "etcd: 2 of 2 members" in second.tool("status"))
+    fourth.join(first.invite(), "--witness")
+    has_whole_etcd(first)
 
 
 def test_a_missing_program_is_reported_and_can_be_installed_later(tmp_path, monkeypatch):
