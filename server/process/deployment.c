@@ -237,7 +237,11 @@ bool deployment_node_serves(const struct deployment *deployment,
 bool deployment_node_is_removed(const struct deployment *deployment,
                                 const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, node, REMOVED_FILE, path);
+    struct deployment_node marked = *node;
+    /* A member of etcd leaves together with the controller of its host. */
+    if (node->role == DEPLOYMENT_ROLE_ETCD)
+        (void)deployment_find_role(deployment, ROLE_META, &marked);
+    deployment_path(deployment, &marked, REMOVED_FILE, path);
     return file_exists(path);
 }
 

@@ -368,7 +368,8 @@ const char *etcd_member_problem(const struct deployment *deployment, struct aren
     struct deployment_node node;
     struct etcd_members members;
     struct supervisor_view supervisor;
-    if (!deployment_etcd_node(deployment, &node)) return NULL;
+    if (!deployment_etcd_node(deployment, &node) || deployment_node_is_removed(deployment, &node))
+        return NULL;
     if (members_read(deployment, &members) == STATUS_OK && !etcd_members_are_needed(&members))
         return NULL;
     deployment_path(deployment, &node, "pid", path);

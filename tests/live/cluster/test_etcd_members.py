@@ -131,10 +131,29 @@ def test_two_lost_hosts_are_replaced_one_at_a_time(machines):
         has_whole_etcd(first)
 
 
+def test_the_placement_is_rebuilt_after_all_members_have_lost_their_data(machines):
+    first, second, third, _ = machines
+    first.tool("restart", "store1")
+    for number, machine in enumerate((first, second, third), 1):
+        machine.tool("down")
+        shutil.rmtree(f"{machine.data}/etcd{number}")
+    third.tool("recover", "--etcd", "--accept-loss")
+    first.tool("up", "--background", "--timeout=2", check=False)
+    first.tool("start", "--timeout=2", check=False)
+    second.up()
+    assert "The cluster is recovered" in third.tool("recover", check=False)
+    third.up()
+    first.up()
+    assert first.mysql("SELECT a FROM d.t", "-N") == "1\n"
+    has_whole_etcd(first)
+
+
 def test_a_host_that_leaves_stops_its_member(machines):
     first, second, third, fourth = machines
     first.tool("leave", "third")
     assert wait_until(lambda: not etcd_processes(third)), etcd_processes(third)
+    third.tool("start", check=False)
+    assert not etcd_processes(third)
     assert "etcd would lose its quorum" in first.tool("leave", "second", check=False)
     assert wait_until(lambda: "etcd: 2 of 2 members" in second.tool("status"))
     fourth.join(first.invite(), "--witness")
