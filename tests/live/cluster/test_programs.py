@@ -71,7 +71,7 @@ def test_a_crash_is_a_warning_of_the_supervisor_and_of_the_controller(cluster):
 
 
 def test_a_daemon_that_is_refused_logs_the_cause_and_the_remedy(cluster, tmp_path):
-    run = attempt(f"{TOOL}-stored", "--data", tmp_path / "data", "--name", "extra", "--node", "99",
+    run = attempt(f"{TOOL}-stored", "--data", tmp_path / "data", "--name", "extra", "--node", "199",
                   "--meta", f"unix:{cluster.data}/meta1/peer.sock", "--secret-file", f"{cluster.data}/secret")
     _, level, name, message = parse_log(run.stdout)[-1]
     assert (run.returncode, level, name) == (7, "FATAL", "extra")
