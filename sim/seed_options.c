@@ -191,7 +191,8 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
                                               .log_segment_bytes = 256 << 10};
     bool has_one_shard = scenario == SCENARIO_DISKS && random_chance(random, 0.5);
     uint32_t kind = (uint32_t)random_below(random, 10);
-    if (scenario == SCENARIO_RESTARTS) kind = MAX(kind, 2u);
+    bool has_restarts = scenario == SCENARIO_RESTARTS;
+    if (has_restarts) kind = MAX(kind, 2u);
     if (scenario == SCENARIO_DISKS || scenario == SCENARIO_RESTARTS ||
         scenario == SCENARIO_CONTROLLERS)
         scenario = SCENARIO_NARROW;
@@ -243,6 +244,9 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_column_clients(side_random, scenario, &sim_cluster);
     add_migration_clients(side_random, scenario, &sim_cluster);
     add_rebuild_clients(side_random, scenario, &sim_cluster);
+    /* A hand-over should often meet transactions that wait for each other's locks. */
+    if (has_restarts && sim_cluster.client_count > 1)
+        sim_cluster.client_count = SIM_CLUSTER_CLIENTS_MAX;
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too
      * large for one message. */

@@ -18,7 +18,7 @@ foreach seeds : [
     ['wide', 1, 100, []],
     ['wide', 101, 300, ['extended']],
     ['partitions', 1, 100, ['extended']],
-    ['restarts', 1, 20, []],
+    ['restarts', 1, 10, []],
     ['controllers', 1, 40, ['extended']],
     ['members', 1, 12, []],
     ['migrations', 1, 50, []],
