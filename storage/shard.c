@@ -13,6 +13,7 @@
 #include "storage/compare.h"
 #include "storage/hand_over.h"
 #include "storage/replica/backup.h"
+#include "storage/replica/durable.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/backup_read.h"
@@ -69,6 +70,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->following = backup_open(shard);
     shard->backup_reads = backup_reads_open(shard);
     shard->leader_check = leader_check_open(shard);
+    shard->durable = durable_open(shard);
     shard->orphan_resolver = orphan_resolver_open(shard);
     shard->comparison = compare_open(shard);
     shard->hand_over = hand_over_open(shard);
@@ -87,6 +89,7 @@ void shard_close(struct shard *shard) {
     hand_over_close(shard);
     carried_forget(shard);
     orphan_resolver_close(shard->orphan_resolver);
+    durable_close(shard->durable);
     leader_check_close(shard->leader_check);
     backup_reads_close(shard->backup_reads);
     replication_close(shard);
@@ -132,6 +135,7 @@ void shard_settle(struct shard *shard, struct effects *out) {
         backup_read_on_applied(shard);
     }
     if (shard_leads(shard)) {
+        durable_send_covered(shard, out);
         leader_check_send_confirmed(shard, out);
         participant_on_round(shard, out);
     }

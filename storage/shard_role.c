@@ -17,6 +17,7 @@
 #include "storage/hand_over.h"
 #include "storage/log/record.h"
 #include "storage/replica/backup.h"
+#include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
@@ -68,6 +69,7 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
     /* Only unlink the requests that waited for the failover. participant_step_down, below, sends
      * their refusals. */
     LIST_EACH(link, &shard->failover->waiting) list_remove(link);
+    durable_step_down(shard, out);
     leader_check_step_down(shard, out);
     orphan_resolver_step_down(shard);
     system_step_down(shard, out);

@@ -13,14 +13,17 @@
  * may be empty. previous_term is the term of the record before them, which lets the replica check
  * that the logs match. Every replica that the primary waits for has the log up to
  * confirmed_position, so the receiver may apply that much (R3). The reply echoes `round`, which
- * proves to the primary that it had not been replaced when it sent this message (T10). */
+ * proves to the primary that it had not been replaced when it sent this message (T10). The replica
+ * syncs its log up to urgent_position at once, because a transaction waits for that (D5). */
 #define APPEND_FIELDS(F)                                                                           \
     F(u64, round)                                                                                  \
     F(u64, first_position)                                                                         \
-    F(u32, previous_term) F(u64, confirmed_position) F(u32, record_count) F(bytes, records)
+    F(u32, previous_term)                                                                          \
+    F(u64, confirmed_position) F(u64, urgent_position) F(u32, record_count) F(bytes, records)
 /* CONFIRM: replica -> primary, the reply to APPEND. With the status OK, the replica has stored the
  * log up to `position` and knew no higher term when it received `round`. Stored means synced in the
- * durability mode `sync`, and written in the mode `replicated`.
+ * durability mode `sync`, and written in the mode `replicated`. The log is synced up to
+ * synced_position, and the replica sends a further CONFIRM when only that has advanced (D5).
  *
  * OLD_TERM means that the replica knows a higher term. CORRUPT means that previous_term does not
  * match, and that the logs agree at most up to `position`.
@@ -29,7 +32,8 @@
  * differs from `position` for a learner with an incomplete copy of the rows, which cannot confirm
  * anything yet.
  */
-#define CONFIRM_FIELDS(F) F(u8, status) F(u64, round) F(u64, position) F(u64, held_position)
+#define CONFIRM_FIELDS(F)                                                                          \
+    F(u8, status) F(u64, round) F(u64, position) F(u64, held_position) F(u64, synced_position)
 
 /* JOIN: a new or returning replica -> primary. term_history lists the last position of each term in
  * the replica's log, as ascending pairs of u32 term and u64 position. The reply, JOINED, tells the

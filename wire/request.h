@@ -267,10 +267,12 @@ enum met_range {
     F(u64, txn_number)                                                                             \
     F(u32, request_count)                                                                          \
     F(u16, first_shard) F(bytes, participants) F(bytes, branch) F(bytes, branch_owner)
-#define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp)
+/* is_durable is 0 if a power failure could still lose the prepare record. The SQL daemon must then
+ * send QUERY_OUTCOME, whose reply waits for the sync, before it sends COMPLETE (D5). */
+#define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u8, is_durable)
 
 /* COMPLETE: tells a prepared participant the transaction's commit timestamp, or 0 for an abort. The
- * shard replies with DONE only after its replicas have confirmed the outcome's log record. Once all
+ * shard replies with DONE only after its replicas have synced the outcome's log record. Once all
  * participants have replied, the SQL daemon lets them forget the transaction, so the outcome must
  * be durable by then (X5). */
 #define COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)

@@ -8,6 +8,7 @@
  *     resolving   QUERY_OUTCOME, which lets an unprepared shard log an abort marker (X4)
  *     held        QUERY_OUTCOME to the first shard from time to time, without an abort marker,
  *                 because the XA branch may be decided through another SQL daemon
+ *     syncing     QUERY_OUTCOME, whose reply waits until the prepare record is synced (D5)
  *     completing  COMPLETE with the commit timestamp
  *     aborting    ABORT, or COMPLETE with timestamp 0 if the shard may be prepared
  *
@@ -29,16 +30,18 @@ enum committer_state {
     COMMITTER_PREPARING,
     COMMITTER_RESOLVING,
     COMMITTER_HELD,
+    COMMITTER_SYNCING,
     COMMITTER_COMPLETING,
     COMMITTER_ABORTING,
 };
 static const struct machine_state states[] = {
     [COMMITTER_COMMITTING] = {"committing", TO(COMMITTER_RESOLVING) | TO(COMMITTER_ABORTING)},
     [COMMITTER_PREPARING] = {"preparing", TO(COMMITTER_RESOLVING) | TO(COMMITTER_COMPLETING) |
-                                              TO(COMMITTER_HELD)},
+                                              TO(COMMITTER_HELD) | TO(COMMITTER_SYNCING)},
     [COMMITTER_RESOLVING] = {"resolving", TO(COMMITTER_COMPLETING) | TO(COMMITTER_ABORTING) |
                                               TO(COMMITTER_HELD)},
     [COMMITTER_HELD] = {"held", TO(COMMITTER_COMPLETING) | TO(COMMITTER_ABORTING)},
+    [COMMITTER_SYNCING] = {"syncing", TO(COMMITTER_COMPLETING) | TO(COMMITTER_ABORTING)},
     [COMMITTER_COMPLETING] = {"completing", 0},
     [COMMITTER_ABORTING] = {"aborting", 0},
 };
@@ -242,6 +245,10 @@ static void shard_send(struct committer_shard *shard) {
         shard_query_outcome(shard);
         break;
     case COMMITTER_HELD: shard_send_held(shard); break;
+    case COMMITTER_SYNCING:
+        if (shard->is_durable) return;
+        shard_query_outcome(shard);
+        break;
     case COMMITTER_COMPLETING: shard_send_end(shard, committer->timestamp); break;
     case COMMITTER_ABORTING: shard_send_end(shard, 0); break;
     }
@@ -299,12 +306,16 @@ static bool committer_all(const struct committer *committer, size_t flag_offset)
 #define COMMITTER_ALL(committer, flag)                                                             \
     committer_all(committer, offsetof(struct committer_shard, flag))
 
-static void committer_committed(struct committer *committer, uint64_t timestamp) {
+static void committer_complete(struct committer *committer, uint64_t timestamp) {
     CHECK(timestamp != 0);
     committer->timestamp = timestamp;
-    committer_report(committer, timestamp);
     committer_move(committer, COMMITTER_COMPLETING);
     if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
+}
+
+static void committer_committed(struct committer *committer, uint64_t timestamp) {
+    committer_report(committer, timestamp);
+    committer_complete(committer, timestamp);
 }
 
 static void committer_aborted(struct committer *committer) {
@@ -369,10 +380,14 @@ static void committer_held(struct committer *committer) {
 }
 
 static void committer_all_prepared(struct committer *committer) {
-    if (committer->branch.size > 0)
+    if (committer->branch.size > 0) {
         committer_held(committer);
-    else
+    } else if (COMMITTER_ALL(committer, is_durable)) {
         committer_committed(committer, committer_maximum(committer));
+    } else { /* The client does not wait for the disks, but the shards must (COMMITTER-2). */
+        committer_report(committer, committer_maximum(committer));
+        committer_move(committer, COMMITTER_SYNCING);
+    }
 }
 
 static void on_prepared(struct committer *committer, struct committer_shard *shard) {
@@ -382,6 +397,7 @@ static void on_prepared(struct committer *committer, struct committer_shard *sha
         return;
     }
     shard->is_prepared = true;
+    shard->is_durable = shard->rpc.answer.prepared.is_durable != 0;
     shard->timestamp = shard->rpc.answer.prepared.timestamp;
     if (COMMITTER_ALL(committer, is_prepared)) committer_all_prepared(committer);
 }
@@ -420,6 +436,28 @@ static void on_outcome(struct committer *committer, struct committer_shard *shar
     }
 }
 
+/* Handles a participant's report on the prepare record of an acknowledged commit. An abort means
+ * that a power failure has lost the record, so the commit is lost in all shards (D5). */
+static void on_synced(struct committer *committer, struct committer_shard *shard) {
+    const struct outcome *outcome = &shard->rpc.answer.outcome;
+    bool is_outcome =
+        shard->rpc.state == RPC_ANSWERED && shard->rpc.answer.header.kind == MESSAGE_OUTCOME;
+    if (is_outcome && outcome->state == OUTCOME_ABORTED) {
+        shard->is_acknowledged = true;
+        committer_aborted(committer);
+    } else if (is_outcome && outcome->state == OUTCOME_COMMITTED) {
+        shard->is_acknowledged = true;
+        committer_complete(committer, MAX(outcome->timestamp, (uint64_t)1));
+    } else if (is_outcome && outcome->state == OUTCOME_PREPARED) {
+        shard->is_durable = true;
+        shard->timestamp = outcome->timestamp;
+        if (COMMITTER_ALL(committer, is_durable))
+            committer_complete(committer, committer_maximum(committer));
+    } else {
+        committer_retry_later(committer);
+    }
+}
+
 static void on_end_answer(struct committer *committer, struct committer_shard *shard) {
     if (shard_said_ok(shard)) {
         shard->is_acknowledged = true;
@@ -439,6 +477,7 @@ void committer_on_answer(struct rpc *rpc) {
     case COMMITTER_PREPARING: on_prepared(committer, shard); return;
     case COMMITTER_RESOLVING:
     case COMMITTER_HELD: on_outcome(committer, shard); return;
+    case COMMITTER_SYNCING: on_synced(committer, shard); return;
     case COMMITTER_COMPLETING:
     case COMMITTER_ABORTING: on_end_answer(committer, shard); return;
     }

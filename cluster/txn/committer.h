@@ -7,6 +7,8 @@
  *
  *     committing --> (freed)                  one shard, or no writes: COMMIT succeeded
  *     preparing ---> completing --> (freed)   all replied PREPARED, then all acknowledged
+ *     preparing ---> syncing                  all replied PREPARED, but not all have synced (D5)
+ *     syncing -----> completing or aborting   all have synced, or one has lost its record
  *     committing, preparing --> resolving     a reply was lost or was a refusal (X7)
  *     resolving ---> completing or aborting   a participant has reported the outcome
  *     preparing, resolving --> held           an XA branch is prepared everywhere (X13)
@@ -21,6 +23,8 @@
  *   (COMMITTER-1) The waiting fiber is told the outcome once, as soon as it is certain, and may
  *       stop waiting earlier. A commit that is merely slow has no timeout. Only the time for which
  *       the outcome has been in doubt is limited.
+ *   (COMMITTER-2) COMPLETE with a commit timestamp is sent only when every prepare record is
+ *       durable. With `replicated` durability, the fiber is told of the commit before that (D5).
  */
 #ifndef CLUSTER_TXN_COMMITTER_H
 #define CLUSTER_TXN_COMMITTER_H
@@ -57,6 +61,7 @@ struct committer_shard {
     uint32_t request_count;
     uint32_t refusal_count;
     bool was_prepare_sent, is_prepared, is_acknowledged;
+    bool is_durable;    /* All replicas of the participant have synced its prepare record. */
     uint64_t timestamp; /* The commit timestamp that this participant has proposed. */
 };
 

@@ -32,7 +32,7 @@
 #define DAEMON_DURABILITY_HELP                                                                     \
     "sync (default): acknowledge a commit after fdatasync on every in-sync replica. replicated: "  \
     "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \
-    "be lost, some of them only in part."
+    "be lost, but each transaction survives whole or not at all."
 
 struct daemon_options {
     char *data;           /* This node's own directory. */

@@ -28,7 +28,7 @@
  *       table. The same holds for a COMMIT that changes the dictionary (V7).
  *   (REDO-6) At most REDO_SYNC_US worth of records are written but not synced (D5). A background
  *       sync begins shortly before that limit. If it has not completed at the limit, the next batch
- *       waits for it.
+ *       waits for it. A background sync begins earlier if redo_hasten has asked for one.
  *
  * redo_space.c preallocates the file space for batches.
  */
@@ -295,6 +295,8 @@ static void slot_limit(struct redo_slot *slot, uint32_t term, uint64_t position)
     slot->synced = MIN(slot->synced, position);
     slot->strict_first = MIN(slot->strict_first, position);
     slot->strict_last = MIN(slot->strict_last, position);
+    slot->urgent_first = MIN(slot->urgent_first, position);
+    slot->urgent_last = MIN(slot->urgent_last, position);
     CHECK(slot->synced <= slot->appended);
 }
 
@@ -532,6 +534,20 @@ void redo_want_sync(struct redo *redo) {
     redo->is_sync_wanted = true;
 }
 
+static bool slot_is_urgent(const struct redo_slot *slot) {
+    return slot->synced < MIN(slot->urgent_last, slot->written) &&
+           slot->written >= slot->urgent_first;
+}
+
+void redo_hasten(struct redo *redo, uint16_t shard, uint64_t position) {
+    struct redo_slot *slot = redo_slot_of(redo, shard);
+    CHECK(slot != NULL);
+    if (position <= slot->urgent_last) return;
+    if (MAX(slot->synced, slot->syncing) >= slot->urgent_last) slot->urgent_first = position;
+    slot->urgent_last = position;
+    redo->is_sync_urgent |= slot_is_urgent(slot);
+}
+
 void redo_want_probe(struct redo *redo) {
     redo_want_sync(redo);
     redo->is_batch_wanted = true;
@@ -632,6 +648,9 @@ static void redo_on_done(struct redo *redo, const struct disk_done *done, struct
     case REDO_TAG_READ: redo_reader_on_read(redo, (uint32_t)done->tag, done, out); return;
     }
     redo->done_count++;
+    redo->is_sync_urgent = false;
+    for (uint32_t i = 0; i < redo->slot_count; i++)
+        redo->is_sync_urgent |= slot_is_urgent(&redo->slots[i]);
 }
 
 /* ---- deadlines ---- */
@@ -640,6 +659,7 @@ static uint64_t redo_sync_due_us(const struct redo *redo) {
     bool can = redo->writer.state == REDO_IDLE || redo->writer.state == REDO_WRITING;
     if (!can || redo->syncing_lsn != 0 || !redo_is_unsynced(redo)) return UINT64_MAX;
     CHECK(redo->unsynced_us <= redo->now_us);
+    if (redo->is_sync_urgent) return redo->now_us;
     return redo->unsynced_us + REDO_SYNC_US - SYNC_LEAD_US;
 }
 

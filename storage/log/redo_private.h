@@ -35,6 +35,8 @@ struct redo_slot {
     /* The positions of the first and last SCHEMA record that may be unsynced. Such a record counts
      * as stored only once it is synced, in every durability mode (REDO-5). */
     uint64_t strict_first, strict_last;
+    /* The first and last position that was given to redo_hasten and may be unsynced. */
+    uint64_t urgent_first, urgent_last;
     uint64_t applied, noted; /* `noted` is the position in the last CONFIRMED record */
     uint64_t readable_from;  /* first position that the log still holds */
     /* Readers of this shard may not start below this LSN, because the map has forgotten a
@@ -105,6 +107,7 @@ struct redo {
     /* How many removals of log and checkpoint files have begun, and how many have completed. */
     uint64_t removals_begun, removals_done;
     bool is_sync_wanted;
+    bool is_sync_urgent;    /* a position given to redo_hasten is written and not synced */
     bool is_batch_wanted;   /* the next flush writes a batch even if it has no record */
     bool is_segment_wanted; /* the next batch begins a new segment */
     struct redo_reader readers[REDO_READERS_MAX];

@@ -9,6 +9,7 @@
 #include "storage/replica/backup.h"
 
 #include "storage/log/record.h"
+#include "storage/log/redo.h"
 #include "storage/state/message.h"
 
 struct following *backup_open(struct shard *shard) {
@@ -95,15 +96,21 @@ static void backup_confirm(struct shard *shard, uint64_t held, struct effects *o
      * not count this node as a replica (BACKUP-4). */
     confirm->position = backup_is_complete(shard) ? held : 0;
     confirm->held_position = held;
+    confirm->synced_position = following->synced_sent = MIN(shard->log.synced, confirm->position);
     following->confirm_sent = MAX(following->confirm_sent, held);
     following->is_confirm_owed = held < following->matched;
 }
 
 void backup_on_kept(struct shard *shard, struct effects *out) {
     CHECK(!shard_leads(shard));
-    if (!shard->following->is_confirm_owed || shard->following->node == 0) return;
+    const struct following *following = shard->following;
+    if (following->node == 0) return;
     uint64_t held = backup_held(shard);
-    if (held > shard->following->confirm_sent) backup_confirm(shard, held, out);
+    bool has_stored = following->is_confirm_owed && held > following->confirm_sent;
+    uint64_t synced = MIN(shard->log.synced, MIN(held, following->confirm_sent));
+    bool has_synced = synced > following->synced_sent && following->term == shard->term &&
+                      backup_is_complete(shard);
+    if (has_stored || has_synced) backup_confirm(shard, held, out);
 }
 
 /* Returns the last position at which the logs may still agree, given that they differ at
@@ -161,7 +168,7 @@ static void backup_follow(struct shard *shard, const struct message *message) {
     following->term = message->header.term;
     following->matched = 0;
     following->round = 0;
-    following->confirm_sent = 0;
+    following->confirm_sent = following->synced_sent = 0;
 }
 
 /* The rows of a full copy are read while commits continue. They are consistent once the log is
@@ -220,6 +227,9 @@ void backup_on_append(struct shard *shard, const struct message *message, struct
     if (!backup_take_records(shard, append)) return;
     uint64_t last = previous + append->record_count;
     following->matched = MIN(MAX(following->matched, last), shard->log.appended);
+    if (append->urgent_position > shard->log.synced)
+        redo_hasten(shard->store->redo, shard->id,
+                    MIN(append->urgent_position, following->matched));
     shard_log_confirm(shard, MIN(append->confirmed_position, following->matched));
     uint64_t held = backup_held(shard);
     following->is_confirm_owed = true;

@@ -40,6 +40,7 @@ struct following {
     uint16_t node; /* the primary's node, or 0 if no primary has contacted this replica */
     uint32_t incarnation, term;
     uint64_t confirm_sent; /* the highest log position that was reported to the primary as stored */
+    uint64_t synced_sent;  /* the position that was last reported to the primary as synced */
     uint64_t heard_us;
     uint64_t matched; /* the log is known to match this primary's log up to here */
     /* The number of the primary's latest leader check. This replica echoes it in its replies, to

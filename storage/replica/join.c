@@ -132,7 +132,10 @@ static bool replica_is_ready_alone(struct shard *shard, const struct replica_pee
  * (REPLICA-5). A removal may always be proposed. */
 bool replica_may_propose(const struct shard *shard, const struct replica_peer *peer) {
     if (peer->machine.state == REPLICA_LEAVING) return true;
-    return peer->machine.state == REPLICA_REQUIRED && peer->confirmed >= shard->log.confirmed;
+    /* An earlier primary may have reported any record before this term as durable (DURABLE-2). */
+    uint64_t durable = MAX(shard->replication->durable, shard->term_position);
+    return peer->machine.state == REPLICA_REQUIRED && peer->confirmed >= shard->log.confirmed &&
+           peer->synced >= durable;
 }
 
 void replica_propose(struct shard *shard, struct replica_peer *peer, struct effects *out) {

@@ -75,9 +75,8 @@ static void leader_check_want(struct shard *shard) {
     store_want_turn_end(shard->store);
 }
 
-/* Sends a refusal in place of the reply with this header. */
-static void leader_check_refuse(struct shard *shard, const struct message_header *answer,
-                                enum status status, struct effects *out) {
+void leader_check_refuse(struct shard *shard, const struct message_header *answer,
+                         enum status status, struct effects *out) {
     if (answer->kind == MESSAGE_INQUIRED) return; /* the other shard will repeat its inquiry */
     struct message request = {.header = *answer};
     request.header.from_node = answer->to_node;

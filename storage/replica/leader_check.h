@@ -31,6 +31,9 @@ bool leader_check_is_trivial(struct shard *shard);
 enum answer_check { ANSWER_NOW, ANSWER_AFTER_CHECK };
 void leader_check_answer(struct shard *shard, const struct message *answer,
                          enum answer_check leader_check, struct effects *out);
+/* Sends a refusal in place of the reply with this header. */
+void leader_check_refuse(struct shard *shard, const struct message_header *answer,
+                         enum status status, struct effects *out);
 /* On a backup, answers a SQL daemon that performs the leader check itself
  * (cluster/rpc/leader_check.h). */
 void leader_check_on_request(struct shard *shard, const struct message *message,

@@ -1,6 +1,7 @@
 sources = files(
     'backup.c',
     'disks.c',
+    'durable.c',
     'gap.c',
     'join.c',
     'pace.c',

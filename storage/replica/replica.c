@@ -156,17 +156,29 @@ uint64_t replica_append(struct shard *shard, struct record *record, struct effec
     return record->position;
 }
 
+static void replica_raise_durable(struct shard *shard, uint64_t position) {
+    struct replication *replication = shard->replication;
+    if (position <= replication->durable) return;
+    replication->durable = position;
+    /* A learner may now apply more of its log (DURABLE-4). */
+    if (replication->peer_count > 0 && replication->tell_us == 0)
+        replication->tell_us = shard->store->now_us + REPLICA_TELL_US;
+}
+
 void replica_advance(struct shard *shard) {
     CHECK(shard_leads(shard));
     struct replication *replication = shard->replication;
-    uint64_t position = shard->log.kept, round = UINT64_MAX;
+    uint64_t position = shard->log.kept, synced = shard->log.synced, round = UINT64_MAX;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
         if (!replica_is_required(peer)) continue;
-        if (!store_has_fault(shard->store, FAULT_ANSWER_EARLY))
+        if (!store_has_fault(shard->store, FAULT_ANSWER_EARLY)) {
             position = MIN(position, peer->confirmed);
+            synced = MIN(synced, peer->synced);
+        }
         round = MIN(round, peer->round_confirmed);
     }
+    replica_raise_durable(shard, synced);
     /* Records of an earlier term are confirmed only together with this term's TERM record (R4), as
      * in Raft's commit rule. */
     bool is_term_kept = shard->term_position != 0 && position >= shard->term_position;
@@ -210,11 +222,13 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
     peer->is_matched = true;
     peer->is_closed = false;
     peer->confirmed = MAX(peer->confirmed, confirm->position);
+    peer->synced = MAX(peer->synced, MIN(confirm->synced_position, confirm->position));
     peer->held = MAX(peer->held, confirm->held_position);
     peer->sent = MAX(peer->sent, peer->confirmed);
     peer->round_confirmed = MAX(peer->round_confirmed, confirm->round);
-    bool all_answered =
-        replica_has(peer) >= peer->sent && peer->round_confirmed >= peer->round_sent;
+    /* The report of a sync counts as an outstanding reply, so a lost one is asked for again. */
+    bool all_answered = replica_has(peer) >= peer->sent && peer->synced >= peer->confirmed &&
+                        peer->round_confirmed >= peer->round_sent;
     peer->asked_us = all_answered ? 0 : shard->store->now_us;
     if (peer->sent < shard->log.appended) store_want_turn_end(shard->store);
     replica_promote(shard, peer, out);
@@ -223,6 +237,14 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
 }
 
 /* ---- end of turn ---- */
+
+/* Returns the position up to which the peer may apply its log (DURABLE-4). */
+static uint64_t replica_may_apply(const struct shard *shard, const struct replica_peer *peer) {
+    bool is_learner =
+        peer->machine.state != REPLICA_IN_SYNC && peer->machine.state != REPLICA_LEAVING;
+    return is_learner ? MIN(shard->log.confirmed, shard->replication->durable)
+                      : shard->log.confirmed;
+}
 
 struct append *replica_begin_append(struct shard *shard, struct replica_peer *peer,
                                     struct effects *out) {
@@ -235,8 +257,9 @@ struct append *replica_begin_append(struct shard *shard, struct replica_peer *pe
     *append = (struct append){.round = replication->round,
                               .first_position = peer->sent + 1,
                               .previous_term = shard_log_term(shard, peer->sent),
-                              .confirmed_position = log->confirmed};
-    peer->told = log->confirmed;
+                              .confirmed_position = replica_may_apply(shard, peer),
+                              .urgent_position = replication->urgent};
+    peer->told = append->confirmed_position;
     peer->round_sent = replication->round;
     if (peer->asked_us == 0) peer->asked_us = shard->store->now_us;
     return append;
@@ -263,7 +286,8 @@ static bool replica_is_due(const struct shard *shard, const struct replica_peer 
     if (peer->is_closed) return false;
     if (replica_is_required(peer) && peer->round_sent < replication->round) return true;
     if (!peer->is_matched) return peer->asked_us == 0;
-    if (replica_is_required(peer) && peer->told < MIN(shard->log.confirmed, replication->awaited))
+    if (replica_is_required(peer) &&
+        peer->told < MIN(replica_may_apply(shard, peer), replication->awaited))
         return true;
     return peer->sent < shard->log.appended && replica_is_in_tail(shard, peer) &&
            replica_takes_records(peer);
@@ -337,7 +361,7 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         struct replica_peer *peer = &replication->peers[i];
         if (peer->machine.state == REPLICA_COPYING || peer->is_closed) continue;
-        if (peer->told < shard->log.confirmed) replica_send(shard, peer, out);
+        if (peer->told < replica_may_apply(shard, peer)) replica_send(shard, peer, out);
     }
 }
 

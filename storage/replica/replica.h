@@ -84,6 +84,7 @@ struct replica_peer {
     uint64_t sent;      /* the last position sent; the peer reports it if the logs differ there */
     uint64_t window;    /* a learner gets no more records until it has all up to this position */
     uint64_t confirmed; /* the last position that the peer has stored and confirmed */
+    uint64_t synced;    /* the last confirmed position that the peer has also synced */
     /* The last log position that the peer has reported as stored. Unlike `confirmed`, it also
      * advances while the peer's full copy of the shard is not durable yet (BACKUP-4). */
     uint64_t held;
@@ -110,6 +111,9 @@ struct replication {
     uint32_t peer_count;
     uint64_t round;         /* the last leader check round that has begun */
     uint64_t round_checked; /* the last leader check that all required replicas have confirmed */
+    /* The last position that all required replicas have synced, and the last one that they were
+     * asked to sync at once (durable.h). */
+    uint64_t durable, urgent;
     struct replica_pace pace;
     uint64_t gap_count, hold_count; /* statistics: disk reads for peers, and throttling delays */
     uint64_t tell_us;               /* when to announce the confirmed position to the peers, or 0 */
@@ -143,9 +147,9 @@ void replica_on_nodes(struct shard *shard, const struct cluster_configuration *c
 /* Sends the records of finished disk reads to the peers that wait for them. */
 void replica_on_log_read(struct shard *shard, struct effects *out);
 void replica_on_peer(struct shard *shard, const struct peer *peer, struct effects *out);
-/* Recomputes the confirmed position and the confirmed leader check round. Call it when the local
- * disk or a peer has progressed, or the required set has shrunk. shard_settle then acts on the
- * result. */
+/* Recomputes the confirmed and durable positions and the confirmed leader check round. Call it when
+ * the local disk or a peer has progressed, or the required set has shrunk. shard_settle then acts
+ * on the result. */
 void replica_advance(struct shard *shard);
 /* Iterates over the full copies of the shard that are being sent to learners. Returns the next one
  * after `copy` whose learner can accept another part, or NULL. Pass NULL to get the first. The

@@ -31,6 +31,7 @@
 struct replication;
 struct following;
 struct leader_check;
+struct durable;
 struct participants;
 struct failover;
 struct service;
@@ -84,6 +85,7 @@ struct shard {
     struct following *following;
     struct backup_reads *backup_reads;
     struct leader_check *leader_check;
+    struct durable *durable;
     struct orphan_resolver *orphan_resolver;
     struct comparison *comparison;
     struct hand_over_attempt *hand_over;

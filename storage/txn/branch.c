@@ -9,6 +9,7 @@
 #include "storage/txn/branch.h"
 
 #include "base/hash.h"
+#include "storage/replica/durable.h"
 #include "storage/txn/orphan_resolver.h"
 #include "wire/pack.h"
 
@@ -94,7 +95,7 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
     answer.branch_list = (struct branch_list){STATUS_OK, buffer_slice(&list)};
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+    durable_send(shard, &answer, shard->log.applied, ANSWER_AFTER_CHECK, out);
 }
 
 void branch_note_locked(struct shard *shard, struct shard_txn *txn, uint32_t table_id) {
@@ -125,7 +126,7 @@ void branch_on_tables(struct shard *shard, const struct message *message, struct
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
     answer.branch_list = (struct branch_list){STATUS_OK, buffer_slice(&list)};
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+    durable_send(shard, &answer, shard->log.applied, ANSWER_AFTER_CHECK, out);
 }
 
 /* ---- the decision ---- */
@@ -141,7 +142,7 @@ static void answer_ended(struct shard *shard, const struct message *message, str
     answer.done = (struct done){.status = is_known ? STATUS_OK : STATUS_NOT_FOUND,
                                 .txn_number = id.txn_number,
                                 .timestamp = is_known ? outcome->timestamp : 0};
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+    durable_send(shard, &answer, shard->log.applied, ANSWER_AFTER_CHECK, out);
 }
 
 static void branch_commit(struct shard *shard, struct shard_txn *txn, struct effects *out) {

@@ -12,6 +12,7 @@
 #include "storage/txn/orphan_resolver.h"
 
 #include "row/json/json_build.h"
+#include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/run.h"
@@ -142,8 +143,11 @@ static void tell_outcome(struct shard *shard, const struct shard_txn *txn, uint1
                          uint64_t timestamp, struct effects *out) {
     uint16_t node = store_primary_of(shard->store, participant);
     if (participant == shard->id || node == 0) return;
-    struct message *message = shard_message(shard, MESSAGE_COMPLETE, node, participant, out);
-    message->complete = (struct complete){txn->id.incarnation, txn->id.txn_number, timestamp};
+    struct message message = {.header = shard_header(shard, MESSAGE_COMPLETE, node, participant),
+                              .complete = {txn->id.incarnation, txn->id.txn_number, timestamp}};
+    /* The record of an XA decision is its only source, so it must be durable first (DURABLE-1). */
+    uint64_t position = txn->machine.state == TXN_COMPLETING ? shard->log.applied : 0;
+    durable_send(shard, &message, position, ANSWER_NOW, out);
 }
 
 void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
@@ -153,7 +157,7 @@ void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
 }
 
 /* Logs the outcome of a prepared transaction and sends it to the other participants
- * (ORPHAN-RESOLVER-2). The outcome follows from records that are already confirmed, so the
+ * (ORPHAN-RESOLVER-2). The outcome follows from records that are already durable, so the
  * participants may learn it before this shard's own record of it is confirmed. */
 static void orphan_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out) {
@@ -222,7 +226,10 @@ void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct e
         orphan_inquire(shard, txn, txn->first_shard, out);
         return;
     }
-    orphan_note_prepared(orphan, shard->id, txn->timestamp);
+    /* If its own PREPARE is not durable yet, the shard asks itself like any other participant, and
+     * the reply waits for the sync. */
+    if (durable_covers(shard, txn->position))
+        orphan_note_prepared(orphan, shard->id, txn->timestamp);
     for (uint32_t i = 0; i < orphan->shard_count; i++)
         if (!orphan->shards[i].is_prepared)
             orphan_inquire(shard, txn, orphan->shards[i].shard, out);
@@ -284,6 +291,7 @@ struct verdict {
      * that earlier snapshots may skip its rows (BRANCH-3). */
     bool is_promise;
     uint64_t timestamp;
+    uint64_t position; /* the reply waits until the log is durable up to here (DURABLE-1) */
     struct slice participants;
     uint32_t matched, changed; /* affected rows of an autocommit write */
 };
@@ -317,6 +325,7 @@ static struct verdict verdict_of_transaction(const struct shard *shard,
         verdict = (struct verdict){.state = OUTCOME_PREPARED,
                                    .is_promise = branch_is_decided_here(shard, txn),
                                    .timestamp = txn->timestamp,
+                                   .position = txn->position,
                                    .participants = txn->participant_list};
         return verdict;
     case TXN_STAMPING: return verdict; /* verdict_of finds a logged outcome before it gets here */
@@ -331,6 +340,7 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
         return (struct verdict){.state = outcome->kind == OUTCOME_KIND_COMMITTED ? OUTCOME_COMMITTED
                                                                                  : OUTCOME_ABORTED,
                                 .timestamp = outcome->timestamp,
+                                .position = shard->log.applied,
                                 .matched = outcome->matched,
                                 .changed = outcome->changed};
     if (abort_marker_is_placing(shard, id)) return (struct verdict){.must_wait = true};
@@ -362,11 +372,12 @@ static void verdict_send(struct shard *shard, const struct message *request,
                          .state = (uint8_t)verdict->state,
                          .timestamp = verdict->timestamp,
                          .participants = arena_copy(out->arena, verdict->participants)}};
-        leader_check_answer(shard, &answer, verdict_leader_check(shard, verdict), out);
+        durable_send(shard, &answer, verdict->position, verdict_leader_check(shard, verdict), out);
         return;
     }
-    struct message *answer = shard_answer(shard, request, MESSAGE_OUTCOME, out);
-    answer->outcome =
+    struct message answer;
+    shard_answer_open(shard, request, MESSAGE_OUTCOME, &answer);
+    answer.outcome =
         (struct outcome){.incarnation = request->query_outcome.incarnation,
                          .txn_number = request->query_outcome.txn_number,
                          .state = (uint8_t)verdict->state,
@@ -374,6 +385,7 @@ static void verdict_send(struct shard *shard, const struct message *request,
                          .matched = verdict->matched,
                          .changed = verdict->changed,
                          .participants = arena_copy(out->arena, verdict->participants)};
+    durable_send(shard, &answer, verdict->position, ANSWER_NOW, out);
 }
 
 static void requester_wait(struct shard *shard, const struct message *message,
@@ -406,6 +418,7 @@ static void abort_marker_place(struct shard *shard, struct writer_id id, struct 
     struct record record = {.kind = RECORD_ABORT_MARKER,
                             .abort_marker = {id.incarnation, id.txn_number}};
     replica_append(shard, &record, out);
+    durable_hasten(shard);
     abort_marker->id = id;
     list_push_last(&shard->orphan_resolver->placing, &abort_marker->link);
     shard_wait_for_log(shard, &abort_marker->waiter, WAITER_ABORT_MARKER);
@@ -436,6 +449,7 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
         /* The SQL daemon is dead and this shard has no commit for the transaction, so it is
          * presumed aborted (OUTCOME-2). */
         verdict.state = OUTCOME_ABORTED;
+        verdict.position = shard->log.applied;
     }
     if (verdict_is_missing(&verdict) && marker_policy == MARKER_IF_MISSING) {
         abort_marker_place(shard, id, out);

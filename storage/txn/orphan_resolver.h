@@ -17,8 +17,8 @@
  *   (ORPHAN-RESOLVER-2) If all participants are prepared, the transaction commits at the largest
  *       proposed timestamp. If one has an abort marker, it aborts. If one knows the outcome, the
  *       others adopt it.
- *   (ORPHAN-RESOLVER-3) A shard reports a PREPARE or an outcome only from a confirmed record. If
- *       the record is appended but not confirmed, the reply waits.
+ *   (ORPHAN-RESOLVER-3) A shard reports a PREPARE or an outcome only from a confirmed and
+ *       durable record (DURABLE-1). Until then, the reply waits.
  */
 #ifndef STORAGE_TXN_ORPHAN_RESOLVER_H
 #define STORAGE_TXN_ORPHAN_RESOLVER_H

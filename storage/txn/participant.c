@@ -8,6 +8,7 @@
  * A resumed request runs again from its start. participant_commit.c and participant_end.c end
  * transactions.
  */
+#include "storage/replica/durable.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -256,14 +257,26 @@ struct run_end participant_on_unlock(struct run *run) {
 
 /* ---- answers ---- */
 
-void participant_answer_done(struct run *run, struct writer_id id, enum status status,
-                             uint64_t timestamp) {
+static struct message done_of(const struct run *run, struct writer_id id, enum status status,
+                              uint64_t timestamp) {
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_DONE, &answer);
     answer.done = (struct done){
         .status = (uint8_t)status, .txn_number = id.txn_number, .timestamp = timestamp};
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, timestamp);
+    return answer;
+}
+
+void participant_answer_done(struct run *run, struct writer_id id, enum status status,
+                             uint64_t timestamp) {
+    struct message answer = done_of(run, id, status, timestamp);
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
+}
+
+void participant_answer_ended(struct run *run, struct writer_id id, uint64_t timestamp,
+                              uint64_t position) {
+    struct message answer = done_of(run, id, STATUS_OK, timestamp);
+    durable_send(run->shard, &answer, position, ANSWER_NOW, run->out);
 }
 
 /* ---- rolling back a statement ---- */

@@ -26,6 +26,7 @@
  *       for each part, because the parts in flight could otherwise use up the reserve (D6).
  */
 #include "base/hash.h"
+#include "storage/replica/durable.h"
 #include "storage/rows/range_lock.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/branch.h"
@@ -208,6 +209,7 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
     }
     txn->position = replica_append(shard, &record, out);
     if (!txn->is_for_prepare) return WAITER_COMMIT;
+    durable_hasten(shard); /* The locks stay until this record is synced (D5). */
     struct slice bytes = log_tail_record(&shard->log.tail, txn->position);
     txn->prepare_record = arena_copy(&txn->transaction_arena, bytes);
     return WAITER_PREPARE;
@@ -439,10 +441,12 @@ struct run_end participant_on_commit(struct run *run) {
 static void answer_prepared(struct run *run, enum status status, uint64_t timestamp) {
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_PREPARED, &answer);
-    answer.prepared =
-        (struct prepared){(uint8_t)status, run->message->prepare.txn_number, timestamp};
+    /* Only a repeated PREPARE succeeds here, which is rare enough to wait for the sync. */
+    uint64_t position = status == STATUS_OK ? run->shard->log.applied : 0;
+    answer.prepared = (struct prepared){(uint8_t)status, run->message->prepare.txn_number,
+                                        timestamp, status == STATUS_OK};
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, timestamp);
-    leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
+    durable_send(run->shard, &answer, position, ANSWER_NOW, run->out);
 }
 
 struct run_end participant_on_prepare(struct run *run) {
@@ -489,6 +493,7 @@ void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t t
     struct record record = {.kind = RECORD_COMPLETE};
     record.complete = (struct record_complete){txn->id.incarnation, txn->id.txn_number, timestamp};
     replica_append(shard, &record, out);
+    if (transaction_is_branch(txn)) durable_hasten(shard); /* XA COMMIT waits for the sync. */
     txn->timestamp = timestamp;
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);
     orphan_resolver_forget(shard, txn);
@@ -504,8 +509,8 @@ struct run_end participant_on_complete(struct run *run) {
     uint64_t timestamp;
     if (txn == NULL) {
         (void)txn_absent_status(run->shard, id, &timestamp);
-        participant_answer_done(run, id, STATUS_OK,
-                                timestamp); /* the outcome is recorded, or no longer needed */
+        /* The outcome is recorded, or no longer needed. */
+        participant_answer_ended(run, id, timestamp, run->shard->log.applied);
         return run_done();
     }
     bool is_prepared = txn->machine.state == TXN_PREPARED;

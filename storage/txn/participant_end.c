@@ -13,8 +13,17 @@
  *       A small transaction finishes at once, and a large one shares later steps with other
  *       requests.
  */
+#include "storage/replica/durable.h"
+#include "storage/txn/branch.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
+
+/* Returns the log position that must be durable before a successful reply is sent (DURABLE-1). The
+ * replies that acknowledge an ordinary commit wait for nothing. */
+static uint64_t txn_reply_position(const struct shard *shard, const struct shard_txn *txn) {
+    if (txn->machine.state == TXN_COMPLETING) return shard->log.applied;
+    return txn->reply_kind == MESSAGE_PREPARED && transaction_is_branch(txn) ? txn->position : 0;
+}
 
 /* Sends the reply that is pending in txn->reply, if there is one. */
 void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
@@ -31,15 +40,17 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
         answer.written.timestamp = txn->timestamp;
         break;
     case MESSAGE_PREPARED:
-        answer.prepared = (struct prepared){(uint8_t)status, txn->id.txn_number, txn->timestamp};
+        answer.prepared = (struct prepared){(uint8_t)status, txn->id.txn_number, txn->timestamp,
+                                            durable_covers(shard, txn->position)};
         break;
     default:
         answer.done = (struct done){.status = (uint8_t)status,
                                     .txn_number = txn->id.txn_number,
                                     .timestamp = txn->timestamp};
     }
+    uint64_t position = status == STATUS_OK ? txn_reply_position(shard, txn) : 0;
     txn->reply_kind = 0;
-    leader_check_answer(shard, &answer, ANSWER_NOW, out);
+    durable_send(shard, &answer, position, ANSWER_NOW, out);
 }
 
 /* ---- decided ---- */
@@ -156,11 +167,21 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
     store_want_turn_end(shard->store);
 }
 
+/* Returns the log position that must be durable before a transaction that is not open here counts
+ * as ended. Its PREPARE may have been completed by a record, or cut off by this term. */
+static uint64_t abort_position(const struct shard *shard, struct writer_id id) {
+    const struct outcome_entry *outcome = outcome_find(&shard->outcomes, id);
+    bool is_logged = outcome != NULL && outcome->kind != OUTCOME_KIND_ENDED;
+    return is_logged || outcome_is_over(&shard->outcomes, id) ? shard->log.applied
+                                                              : shard->term_position;
+}
+
 struct run_end participant_on_abort(struct run *run) {
     const struct abort *abort = &run->message->abort;
     struct writer_id id = {abort->incarnation, abort->txn_number};
     struct shard_txn *txn = participant_find(run->shard, id);
     enum status status = STATUS_OK;
+    uint64_t position = txn == NULL ? abort_position(run->shard, id) : 0;
     if (id.incarnation == 0) {
         status = STATUS_INVALID; /* no SQL daemon has incarnation 0 */
     } else if (txn == NULL) {
@@ -177,6 +198,9 @@ struct run_end participant_on_abort(struct run *run) {
          * no longer end it (X7). */
         status = STATUS_WRONG_ORDER;
     }
-    participant_answer_done(run, id, status, 0);
+    if (status == STATUS_OK)
+        participant_answer_ended(run, id, 0, position);
+    else
+        participant_answer_done(run, id, status, 0);
     return run_done();
 }

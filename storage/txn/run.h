@@ -189,5 +189,9 @@ void txn_leave_gate(struct shard *shard, struct shard_txn *txn);
 
 void participant_answer_done(struct run *run, struct writer_id id, enum status status,
                              uint64_t timestamp);
+/* Replies with a successful DONE when the log is durable up to `position`. The reply lets the SQL
+ * daemon's low watermark pass the transaction, so a power failure must not reopen it (D5). */
+void participant_answer_ended(struct run *run, struct writer_id id, uint64_t timestamp,
+                              uint64_t position);
 
 #endif

@@ -3,6 +3,7 @@
 cluster_tests = [
     'txn/absent',
     'txn/change',
+    'txn/durable',
     'cluster',
     'dictionary/constraint',
     'dictionary/ddl',

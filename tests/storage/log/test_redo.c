@@ -44,6 +44,25 @@ Test(redo, replicated_mode_acknowledges_on_write_and_syncs_within_ten_ms) {
     world_close(world);
 }
 
+Test(redo, a_hastened_record_is_stored_before_its_sync_which_begins_at_once) {
+    struct log_world *world = fresh(2);
+    redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
+    uint64_t now_us = world->now_us;
+    world_append(world, 1, 100);
+    redo_hasten(world->redo, WORLD_SHARD(1), 1);
+    world_flush(world);
+    while (redo_kept_position(world->redo, WORLD_SHARD(1)) == 0) cr_assert(world_disk_step(world));
+    cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(1)), 0);
+    while (world_disk_step(world)) {}
+    cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(1)), 1);
+    cr_assert_lt(world->now_us, now_us + REDO_SYNC_US / 2);
+    world_append(world, 1, 100); /* The next record waits for the usual sync. */
+    world_flush(world);
+    while (world_disk_step(world)) {}
+    cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(1)), 1);
+    world_close(world);
+}
+
 /* Batches are written beside a background sync until that sync is overdue (REDO-6). */
 Test(redo, batches_are_written_during_a_sync_until_it_is_overdue) {
     struct log_world *world = fresh(2);
