@@ -112,6 +112,11 @@ static void check_stop(struct checker *checker, uint16_t node, const char *reaso
     bool may_stop = (checker->may_stop >> process & 1) != 0;
     checker->may_stop &= ~((uint64_t)1 << process);
     if (is_corrupted || may_stop) return;
+    /* A replica that has just left the in-sync set may hold commits that the others have lost (D5).
+     * It then needs an operator, so only the wholeness of transactions is still checked. */
+    struct history *history = checker->history;
+    bool is_ahead = history->power_failures > 0 && strstr(reason, "holds acknowledged") != NULL;
+    if (is_ahead && history->only == FOUND_NOTHING) history->only = FOUND_SNAPSHOT;
     history_violation(checker->history, FOUND_ENDED, "node %u stopped by itself: %s", node, reason);
 }
 

@@ -95,9 +95,9 @@ static void change_rule(struct ddl_client *client) {
 
 static void check_tally(struct ddl_client *client, int64_t tally, uint64_t acknowledged) {
     if ((uint64_t)tally < acknowledged)
-        history_violation(history_of(client), FOUND_TABLE_LOCK,
-                          "ddl: the tally is %ld after %lu acknowledged increments", (long)tally,
-                          (unsigned long)acknowledged);
+        history_loss(history_of(client), FOUND_TABLE_LOCK,
+                     "ddl: the tally is %ld after %lu acknowledged increments", (long)tally,
+                     (unsigned long)acknowledged);
 }
 
 static bool read_tally(struct ddl_client *client, struct sql_client_answer *answer) {

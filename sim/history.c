@@ -10,13 +10,27 @@ static const char *const found_names[] = {[FOUND_NOTHING] = "nothing", FOUND_LIS
 
 const char *found_name(enum found found) { return found_names[found]; }
 
-void history_violation(struct history *history, enum found found, const char *format, ...) {
+PRINTF_LIKE(3, 0)
+static void history_record(struct history *history, enum found found, const char *format,
+                           va_list args) {
     bool is_looked_for = history->only == FOUND_NOTHING || history->only == found;
     if (history->found != FOUND_NOTHING || !is_looked_for) return;
     history->found = found;
+    vsnprintf(history->violation, sizeof history->violation, format, args);
+}
+
+void history_violation(struct history *history, enum found found, const char *format, ...) {
     va_list args;
     va_start(args, format);
-    vsnprintf(history->violation, sizeof history->violation, format, args);
+    history_record(history, found, format, args);
+    va_end(args);
+}
+
+void history_loss(struct history *history, enum found found, const char *format, ...) {
+    if (history->power_failures > 0) return;
+    va_list args;
+    va_start(args, format);
+    history_record(history, found, format, args);
     va_end(args);
 }
 

@@ -92,6 +92,8 @@ struct history_counter {
 struct history {
     /* The outcome (enum history_outcome) of the INSERT of each row of the table `ledger`, by id. */
     uint8_t ledger[HISTORY_LEDGER_MAX];
+    /* Whether a ledger row was inserted in the same transaction as the previous one. */
+    bool is_with_previous[HISTORY_LEDGER_MAX];
     uint32_t ledger_count;
     struct history_counter counters[HISTORY_COUNTERS];
     uint64_t commits, aborts, unknowns, reads, snapshots, refusals;
@@ -102,6 +104,8 @@ struct history {
     /* The errors that only a failure should cause, and a description of the last one. */
     uint64_t interruptions;
     char interruption[160];
+    bool expects_power_failures;
+    uint64_t power_failures; /* The failures that may have lost acknowledged commits (D5). */
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
     enum found found; /* The kind of the first violation, or FOUND_NOTHING. */
     char violation[256]; /* The message of the first violation. */
@@ -110,6 +114,10 @@ struct history {
 /* Records a violation with a printf-style message, unless one is recorded already or `only`
  * excludes its kind. The run continues. */
 void history_violation(struct history *history, enum found found, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+/* Like history_violation, for a violation that the loss of an acknowledged commit would explain. It
+ * records nothing after a power failure that may cause such a loss (sim/power.h). */
+void history_loss(struct history *history, enum found found, const char *format, ...)
     PRINTF_LIKE(3, 4);
 /* Counts an error that a planned move of a primary must not cause (E2). */
 void history_interruption(struct history *history, const char *format, ...) PRINTF_LIKE(2, 3);

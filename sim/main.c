@@ -77,6 +77,7 @@ static const struct {
     [FAULT_OBEY_OLD_EPOCH] = {"obey-old-epoch", FOUND_EPOCH, SCENARIO_CONTROLLERS},
     [FAULT_SKIP_POLL] = {"skip-poll", FOUND_ELECTION, SCENARIO_CONTROLLERS},
     [FAULT_SKIP_MARK] = {"skip-mark", FOUND_MOVE, SCENARIO_CONTROLLERS},
+    [FAULT_TRUST_UNSYNCED] = {"trust-unsynced", FOUND_SNAPSHOT, SCENARIO_POWER},
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
     [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
     [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_MEMBERS},
@@ -159,6 +160,7 @@ struct totals {
     T(members.refusals, "commands refused")                                                        \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
+    T(power_failures, "power failures that may lose commits")                                      \
     T(restarts.orderly, "orderly restarts")                                                        \
     T(restarts.disturbed, "faults during a hand-over")                                             \
     T(partitions.partial, "hosts isolated")                                                        \
@@ -323,6 +325,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
     if (strcmp(name, "controllers") == 0) return SCENARIO_CONTROLLERS;
     if (strcmp(name, "members") == 0) return SCENARIO_MEMBERS;
+    if (strcmp(name, "power") == 0) return SCENARIO_POWER;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -342,6 +345,7 @@ static const char usage[] =
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
     "                  limits. xa, named-locks, lock-order, columns, migrations, rebuild: that\n"
     "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
+    "                  power: all replicas lose power with `replicated` durability.\n"
     "                  restarts: planned moves of primaries in every seed.\n"
     "                  disks: a full or stalled disk in every seed.\n"
     "                  controllers: three controllers in every seed.\n"

@@ -34,6 +34,7 @@ sim_sources = files(
     'sim_cluster.c',
     'outage.c',
     'partition.c',
+    'power.c',
     'workload.c',
     'xa_client.c',
 )

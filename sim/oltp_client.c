@@ -107,8 +107,8 @@ static void insert_again(struct oltp_client *client) {
     if (!code_pick(client, &code) || code_at(client, code)->outcome != HISTORY_COMMITTED) return;
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     if (!insert_code(&answer, code)) return;
-    history_violation(client->sql_client.options.common.history, FOUND_GHOST,
-                      "oltp: unique code %u was inserted twice", code);
+    history_loss(client->sql_client.options.common.history, FOUND_GHOST,
+                 "oltp: unique code %u was inserted twice", code);
 }
 
 static void upsert(struct oltp_client *client) {
@@ -135,9 +135,9 @@ static void rename_code(struct oltp_client *client) {
     (void)sql_run(&answer, "UPDATE goods SET code = %u WHERE code = %u", other, code);
     enum history_outcome outcome = sql_outcome_of(&answer);
     if (outcome == HISTORY_COMMITTED && answer.affected != 1) {
-        history_violation(client->sql_client.options.common.history, FOUND_COUNT,
-                          "oltp: UPDATE of code %u affected %lu rows instead of 1", code,
-                          (unsigned long)answer.affected);
+        history_loss(client->sql_client.options.common.history, FOUND_COUNT,
+                     "oltp: UPDATE of code %u affected %lu rows instead of 1", code,
+                     (unsigned long)answer.affected);
     }
     from->outcome = outcome == HISTORY_COMMITTED ? HISTORY_ABSENT
                     : outcome == HISTORY_ABSENT  ? HISTORY_COMMITTED
@@ -163,9 +163,9 @@ static void delete_code(struct oltp_client *client) {
         (void)sql_run(&answer, "DELETE FROM goods WHERE id = %ld", (long)gone->id);
     enum history_outcome outcome = sql_outcome_of(&answer);
     if (outcome == HISTORY_COMMITTED && answer.affected != 1) {
-        history_violation(client->sql_client.options.common.history, FOUND_COUNT,
-                          "oltp: DELETE of code %u affected %lu rows instead of 1", code,
-                          (unsigned long)answer.affected);
+        history_loss(client->sql_client.options.common.history, FOUND_COUNT,
+                     "oltp: DELETE of code %u affected %lu rows instead of 1", code,
+                     (unsigned long)answer.affected);
     }
     gone->outcome = outcome == HISTORY_COMMITTED ? HISTORY_ABSENT
                     : outcome == HISTORY_ABSENT  ? HISTORY_COMMITTED
@@ -202,12 +202,11 @@ static void look_up(struct oltp_client *client) {
         history_violation(history, FOUND_GHOST, "oltp: unique code %u has %lu rows", code,
                           (unsigned long)answer.row_count);
     } else if (have->outcome == HISTORY_COMMITTED && (!is_there || answer.numbers[0] != have->id)) {
-        history_violation(history, FOUND_LOST,
-                          "oltp: code %u was acknowledged with id %ld but is missing", code,
-                          (long)have->id);
+        history_loss(history, FOUND_LOST,
+                     "oltp: code %u was acknowledged with id %ld but is missing", code,
+                     (long)have->id);
     } else if (have->outcome == HISTORY_ABSENT && is_there) {
-        history_violation(history, FOUND_GHOST, "oltp: code %u exists after an abort or a delete",
-                          code);
+        history_loss(history, FOUND_GHOST, "oltp: code %u exists after an abort or a delete", code);
     }
 }
 
@@ -494,15 +493,15 @@ static void audit_row(struct sql_client *sql_client, const int64_t *numbers) {
     }
     struct oltp_code *have = &history->codes[code];
     if (have->outcome == HISTORY_ABSENT) {
-        history_violation(run_history, FOUND_GHOST,
-                          "oltp audit: code %ld exists after an abort or a delete", (long)code);
+        history_loss(run_history, FOUND_GHOST,
+                     "oltp audit: code %ld exists after an abort or a delete", (long)code);
     } else if (have->is_seen) {
         history_violation(run_history, FOUND_GHOST, "oltp audit: code %ld exists twice",
                           (long)code);
     } else if (have->outcome == HISTORY_COMMITTED && have->id != id) {
-        history_violation(run_history, FOUND_LOST,
-                          "oltp audit: code %ld has id %ld, but its INSERT returned %ld",
-                          (long)code, (long)id, (long)have->id);
+        history_loss(run_history, FOUND_LOST,
+                     "oltp audit: code %ld has id %ld, but its INSERT returned %ld", (long)code,
+                     (long)id, (long)have->id);
     }
     have->is_seen = true;
 }
@@ -516,16 +515,16 @@ static void audit_codes(struct oltp_client *client) {
         const struct oltp_code *have = &history->codes[code];
         if (have->outcome != HISTORY_COMMITTED) continue;
         if (!have->is_seen) {
-            history_violation(run_history, FOUND_LOST,
-                              "oltp audit: code %u was acknowledged but is missing", code);
+            history_loss(run_history, FOUND_LOST,
+                         "oltp audit: code %u was acknowledged but is missing", code);
         }
         for (uint32_t other = 0; other < code; other++) {
             if (history->codes[other].outcome != HISTORY_COMMITTED ||
                 history->codes[other].id != have->id)
                 continue;
-            history_violation(run_history, FOUND_COUNT,
-                              "oltp audit: codes %u and %u were both given id %ld", other, code,
-                              (long)have->id);
+            history_loss(run_history, FOUND_COUNT,
+                         "oltp audit: codes %u and %u were both given id %ld", other, code,
+                         (long)have->id);
         }
     }
 }

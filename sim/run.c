@@ -16,8 +16,8 @@
  *   (RUN-1) The cluster must make progress again after the faults have stopped. A run that does not
  *       finish its audit in time is a violation.
  *   (RUN-2) With `replicated` durability, processes are killed but never lose power. That mode may
- *       lose commits if all replicas lose power (D5), and the checkers accept no loss. Phase 7 is
- *       the exception, and checks only the dictionary.
+ *       lose commits if all replicas lose power (D5), and the checkers accept no loss. The
+ *       exceptions are SCENARIO_POWER (sim/power.h), and phase 7, which checks only the dictionary.
  */
 #include "sim/run.h"
 
@@ -29,6 +29,7 @@
 #include "sim/link_cut.h"
 #include "sim/mix_up.h"
 #include "sim/outage.h"
+#include "sim/power.h"
 
 #define BUSY_US          1500000
 #define MEMBERS_BUSY_US  8000000
@@ -42,8 +43,9 @@
 /* The longest wait for the event that triggers a targeted fault. */
 #define TRIGGER_WAIT_US 100000
 /* The time that clients get to finish their writes before a partition begins. */
-#define WATCH_US    20000
-#define JOB_CRASHES 6 /* The attempts in one seed to crash a process during a job. */
+#define WATCH_US       20000
+#define POWER_FAILURES 6
+#define JOB_CRASHES    6 /* The attempts in one seed to crash a process during a job. */
 
 struct run {
     struct sim_cluster *sim_cluster;
@@ -347,6 +349,24 @@ static void busy(struct run *run) {
     link_cuts_heal_all(&run->link_cuts);
 }
 
+/* Cuts the power repeatedly. Half of the failures come soon after another fault, so that they meet
+ * failovers and replicas that catch up. */
+static void busy_with_power_failures(struct run *run) {
+    for (uint32_t i = 0; i < POWER_FAILURES; i++) {
+        run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, AWAY_US_MAX));
+        if (random_chance(&run->random, 0.5)) {
+            one_fault(run);
+            run_until(run, sim_now(run->sim) + random_below(&run->random, RECOVERY_US));
+            all_up(run);
+        }
+        power_fail(run->sim_cluster, &run->random);
+        run_until(run, sim_now(run->sim) + random_below(&run->random, RECOVERY_US));
+        some_up(run);
+        run_until(run, sim_now(run->sim) + random_below(&run->random, RECOVERY_US));
+        all_up(run);
+    }
+}
+
 /* ---- Phases ---- */
 
 static void wait_for_first_commits(struct run *run) {
@@ -480,6 +500,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     const struct migration_history *migrations = sim_cluster_migration_history(run->sim_cluster);
     result_out->migration_checks = migrations->check_count;
     result_out->resolved_changes = migrations->resolved_count;
+    result_out->power_failures = history->power_failures;
     collect_faults(run, result_out);
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
 }
@@ -513,19 +534,24 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;
+    sim_cluster_history(run.sim_cluster)->expects_power_failures =
+        options->scenario == SCENARIO_POWER;
     if (options->prints_events) sim_print_events(run.sim);
     elections_open(&run.elections, run.sim_cluster);
     members_open(&run.members, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     elections_begin(&run.elections);
-    busy(&run);
+    if (options->scenario == SCENARIO_POWER)
+        busy_with_power_failures(&run);
+    else
+        busy(&run);
     sim_stop_faults(run.sim);
     all_up(&run);
     struct outage_counts outages = {0};
     if (options->scenario == SCENARIO_MEMBERS)
         members_finish(&run.members);
-    else
+    else if (options->scenario != SCENARIO_POWER)
         run_scripted_faults(&run, options, &outages);
     wait_for_audit(&run);
     if (options->scenario != SCENARIO_MEMBERS) outage_check_resync(run.sim_cluster);

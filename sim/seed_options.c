@@ -186,13 +186,29 @@ static void draw_hosts(struct random *random, struct sim_cluster_options *sim_cl
     sim_cluster->host_count = (uint16_t)(host + 1);
 }
 
+/* Gives SCENARIO_POWER two node groups, whose logs lose different tails, and one of the workloads
+ * that can tolerate a lost commit. */
+static void draw_power(struct random *random, struct sim_cluster_options *sim_cluster) {
+    sim_cluster->durability = DURABILITY_REPLICATED;
+    /* With slower disks, one shard can finish a commit while another is still syncing it. */
+    sim_cluster->faults.disk_us_max = doubled(random, 400, 4);
+    sim_cluster->faults.slow_disk_rate = 500 * (uint32_t)random_below(random, 3);
+    sim_cluster->store_count = (uint16_t)(2 * sim_cluster->replica_count);
+    sim_cluster->shards_per_group = MIN(sim_cluster->shards_per_group, 3);
+    if (sim_cluster->oltp_client_count > 0 || random_chance(random, 0.4)) return;
+    sim_cluster->has_xa_clients = random_chance(random, 0.6);
+    sim_cluster->has_ddl_clients = !sim_cluster->has_xa_clients;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
     bool has_one_shard = scenario == SCENARIO_DISKS && random_chance(random, 0.5);
     uint32_t kind = (uint32_t)random_below(random, 10);
     bool has_restarts = scenario == SCENARIO_RESTARTS;
-    if (has_restarts) kind = MAX(kind, 2u);
+    if (has_restarts || scenario == SCENARIO_POWER) kind = MAX(kind, 2u);
     if (scenario == SCENARIO_DISKS || scenario == SCENARIO_RESTARTS ||
         scenario == SCENARIO_CONTROLLERS)
         scenario = SCENARIO_NARROW;
@@ -234,6 +250,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
         sim_cluster.step_work = 256u << random_below(&side_random, 6);
     sim_cluster.faults.published_term_rate = 5000 * (uint32_t)random_below(&side_random, 3);
     if (scenario == SCENARIO_MEMBERS) draw_hosts(&side_random, &sim_cluster);
+    if (scenario == SCENARIO_POWER) draw_power(&side_random, &sim_cluster);
     if (scenario == SCENARIO_NARROW) add_ddl_clients(*random, &sim_cluster);
     if (scenario == SCENARIO_WIDE)
         draw_wide_limits(random, &sim_cluster);

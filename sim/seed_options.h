@@ -22,6 +22,7 @@ enum scenario {
     SCENARIO_DISKS,       /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */
     SCENARIO_RESTARTS,    /* Like SCENARIO_NARROW, but every seed runs sim/restart.c. */
     SCENARIO_MEMBERS,     /* Hosts join and leave, and the number of replicas changes. */
+    SCENARIO_POWER,       /* All replicas lose power with `replicated` durability (sim/power.h). */
 };
 
 /* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault

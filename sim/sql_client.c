@@ -132,6 +132,11 @@ bool sql_run_text(struct sql_client_answer *answer, struct slice text) {
     }
     sql_client->options.common.history->statements++;
     session_query(sql_client->session, text, &answer->sink);
+    /* A snapshot that spans a power failure may have seen a commit that was then lost (D5). */
+    bool is_void =
+        sql_client->power_failures != sql_client->options.common.history->power_failures &&
+        text.size > 6 && memcmp(text.data, "SELECT", 6) == 0;
+    if (is_void && answer->error == 0) answer->error = ER_QUERY_INTERRUPTED;
     return answer->error == 0;
 }
 
@@ -232,6 +237,7 @@ static void sql_client_run(struct fiber *fiber, void *argument) {
         } else if (cluster_wait_ready(sql_client->options.common.cluster, &sql_client->waiter,
                                       READY_US) == STATUS_OK) {
             sql_client->is_busy = true;
+            sql_client->power_failures = sql_client->options.common.history->power_failures;
             if (has_session(sql_client)) sql_client->options.turn(sql_client);
             sql_client->is_busy = false;
             arena_reset(&sql_client->arena);

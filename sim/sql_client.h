@@ -41,7 +41,8 @@ struct sql_client {
     struct arena arena; /* Reset after each call of `turn`. */
     struct session *session;
     void *stack;
-    bool is_busy; /* True during a call of `turn`. */
+    uint64_t power_failures; /* history.power_failures when the current call of `turn` began. */
+    bool is_busy;            /* True during a call of `turn`. */
     /* Set by the workload once this session has selected its database and the tables exist. */
     bool has_tables;
 };

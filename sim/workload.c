@@ -224,6 +224,7 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
         /* Record the write as pending before it is sent, because it may commit even if no reply
          * comes (WORKLOAD-1). */
         history->ledger[id] = HISTORY_PENDING;
+        history->is_with_previous[id] = i > 0;
         writes[i] = (struct row_write){.kind = ROW_INSERT,
                                        .row = row_of(&kv, LEDGER, id, ledger_value(id))};
     }
@@ -302,9 +303,9 @@ static void read_counter_of(struct workload_client *client, int64_t id,
     struct found_row have = kv_read(&kv, COUNTER, id, LOCK_NONE, SCAN_WHOLE_STATEMENT);
     bool is_read = kv.status == STATUS_OK && have.row.size > 0;
     if (is_read && (uint64_t)have.value < least) {
-        history_violation(history, FOUND_STALE,
-                          "counter %ld is %ld after %lu increments were acknowledged", (long)id,
-                          (long)have.value, (unsigned long)least);
+        history_loss(history, FOUND_STALE,
+                     "counter %ld is %ld after %lu increments were acknowledged", (long)id,
+                     (long)have.value, (unsigned long)least);
     }
     history->reads += is_read;
     kv_close(&kv);
@@ -354,8 +355,8 @@ static void read_ledger(struct workload_client *client) {
     if (kv.status == STATUS_OK) {
         history->reads++;
         if (before == HISTORY_COMMITTED && have.row.size == 0) {
-            history_violation(history, FOUND_LOST, "ledger row %ld was acknowledged but is missing",
-                              (long)id);
+            history_loss(history, FOUND_LOST, "ledger row %ld was acknowledged but is missing",
+                         (long)id);
         }
         if (before == HISTORY_ABSENT && have.row.size > 0) {
             history_violation(history, FOUND_GHOST, "ledger row %ld exists although it was aborted",
@@ -375,10 +376,13 @@ static void sum_accounts(struct workload_client *client) {
     struct history *history = client->options.history;
     struct kv_txn kv;
     if (!kv_open(&kv, client, &repeatable)) return;
+    uint64_t power_failures = history->power_failures;
     struct total first = kv_scan(&kv, ACCOUNT, NULL);
     txn_begin_statement(kv.txn);
     struct total second = kv_scan(&kv, ACCOUNT, NULL);
-    bool is_read = kv.status == STATUS_OK && first.count > 0;
+    /* A snapshot that spans a power failure may have seen a commit that was then lost (D5). */
+    bool is_read =
+        kv.status == STATUS_OK && first.count > 0 && history->power_failures == power_failures;
     if (is_read && (first.count != HISTORY_ACCOUNTS ||
                     first.sum != HISTORY_ACCOUNTS * HISTORY_ACCOUNT_START)) {
         history_violation(history, FOUND_SNAPSHOT, "a snapshot of %lu accounts sums to %ld",
@@ -503,10 +507,10 @@ static void audit_counter(struct kv_txn *kv, int64_t id, int64_t value) {
     bool is_right =
         (uint64_t)value >= counter->acked && (uint64_t)value <= counter->acked + counter->unknown;
     if (is_right) return;
-    history_violation(
-        history, FOUND_LOST,
-        "audit: counter %ld is %ld after %lu acknowledged and %lu in-doubt increments", (long)id,
-        (long)value, (unsigned long)counter->acked, (unsigned long)counter->unknown);
+    history_loss(history, FOUND_LOST,
+                 "audit: counter %ld is %ld after %lu acknowledged and %lu in-doubt increments",
+                 (long)id, (long)value, (unsigned long)counter->acked,
+                 (unsigned long)counter->unknown);
 }
 
 /* Checks that the audit's scan returned every acknowledged ledger row (HISTORY-1). A tenth of the
@@ -516,16 +520,25 @@ static void audit_presence(struct kv_txn *kv) {
     for (uint32_t id = 0; id < history->ledger_count && kv->status == STATUS_OK; id++) {
         if (history->ledger[id] != HISTORY_COMMITTED) continue;
         if (!kv->is_seen[id]) {
-            history_violation(history, FOUND_LOST,
-                              "audit: ledger row %u was acknowledged but a scan misses it", id);
+            history_loss(history, FOUND_LOST,
+                         "audit: ledger row %u was acknowledged but a scan misses it", id);
         }
         if (!random_chance(&kv->client->random, 0.1)) continue;
         struct found_row have = kv_read(kv, LEDGER, id, LOCK_NONE, SCAN_PART);
         if (kv->status == STATUS_OK && have.row.size == 0) {
-            history_violation(history, FOUND_LOST,
-                              "audit: ledger row %u was acknowledged but a lookup misses it", id);
+            history_loss(history, FOUND_LOST,
+                         "audit: ledger row %u was acknowledged but a lookup misses it", id);
         }
     }
+}
+
+/* Checks that the rows of one transaction exist together or not at all (POWER-1). */
+static void audit_wholeness(struct kv_txn *kv) {
+    struct history *history = kv->client->options.history;
+    for (uint32_t id = 1; id < history->ledger_count && kv->status == STATUS_OK; id++)
+        if (history->is_with_previous[id] && kv->is_seen[id] != kv->is_seen[id - 1])
+            history_violation(history, FOUND_SNAPSHOT,
+                              "audit: only one of the ledger rows %u and %u exists", id - 1, id);
 }
 
 static void audit(struct workload_client *client) {
@@ -546,6 +559,7 @@ static void audit(struct workload_client *client) {
                           (unsigned long)total.count, (long)total.sum);
     }
     audit_presence(&kv);
+    audit_wholeness(&kv);
     bool is_done = kv.status == STATUS_OK;
     kv_close(&kv);
     *client->options.is_audited = is_done;

@@ -217,6 +217,9 @@ static void check_visible(struct xa_client *client, uint32_t number,
     if (!branch->is_commit_sent)
         history_violation(history_of(client), FOUND_GHOST,
                           "xa: branch %u is visible without an XA COMMIT", number);
+    /* Until XA COMMIT has returned, a power failure may undo a decision that a reader has seen. */
+    bool is_audit = *client->sql_client.options.common.phase == WORKLOAD_AUDIT;
+    if (history_of(client)->expects_power_failures && !is_audit) return;
     note_outcome(client, number, HISTORY_COMMITTED);
 }
 

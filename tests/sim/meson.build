@@ -21,6 +21,8 @@ foreach seeds : [
     ['restarts', 1, 10, []],
     ['controllers', 1, 40, ['extended']],
     ['members', 1, 12, []],
+    ['power', 1, 30, []],
+    ['power', 31, 200, ['extended']],
     ['migrations', 1, 50, []],
     ['migrations', 51, 300, ['extended']],
 ]
@@ -84,6 +86,7 @@ foreach fault : [
     'keep-stalled',
     'skip-probes',
     'diverge',
+    'trust-unsynced',
     'remove-first',
     'keep-old-group',
 ]
