@@ -262,8 +262,10 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_migration_clients(side_random, scenario, &sim_cluster);
     add_rebuild_clients(side_random, scenario, &sim_cluster);
     /* A hand-over should often meet transactions that wait for each other's locks. */
-    if (has_restarts && sim_cluster.client_count > 1)
+    if (has_restarts && sim_cluster.client_count > 1) {
         sim_cluster.client_count = SIM_CLUSTER_CLIENTS_MAX;
+        sim_cluster.part_bytes *= 4; /* The further rows must not make checkpoints too slow. */
+    }
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too
      * large for one message. */

@@ -6,6 +6,8 @@
 #include "storage/store_private.h"
 
 #define LOOK_US 5000
+/* The time that returned requests get to leave the process before it exits. */
+#define LINGER_US 20000
 /* Urgent hand-overs begin this long before the deadline, or after half of a shorter time. */
 #define URGENT_US 2000000
 
@@ -30,6 +32,9 @@ static bool shard_can_resign(const struct shard *shard) {
 static bool shard_is_drained(const struct shard *shard) {
     struct configuration_replica successors[GROUP_NODES_MAX];
     if (!hand_over_is_idle(shard)) return false;
+    /* A successor's first message can overtake the configuration, without which the replica does
+     * not know that it is an in-sync backup. */
+    if (shard->term > shard->configured.term) return false;
     /* The shard cannot log a hand-over on a full disk. */
     if (shard_leads(shard))
         return successors_of(shard, successors) == 0 || shard->store->disks.is_any_full;
@@ -69,6 +74,8 @@ bool store_is_drained(const struct store *store) {
         const struct shard *shard = store->shards[i];
         /* Requests that a former primary holds need no controller. */
         if (shard->hand_over->machine.state >= HAND_OVER_PROPOSING) return false;
+        uint64_t returned_us = shard->hand_over->returned_us;
+        if (returned_us != 0 && store->common.now_us < returned_us + LINGER_US) return false;
         if (store->drain.has_controller && !shard_is_drained(shard)) return false;
     }
     return true;

@@ -61,6 +61,7 @@ struct hand_over_attempt {
     uint64_t count;       /* the number of attempts so far, and the id of this one's requests */
     uint64_t deadline_us; /* when the present state times out, or UINT64_MAX */
     uint64_t paused_us;   /* when the first request could have been held */
+    uint64_t returned_us; /* when requests were last sent back to a SQL daemon, or 0 */
     uint64_t position;    /* the log position of the last HAND_OVER record */
     uint32_t proposed_version; /* the configuration version of the last proposal */
     uint32_t carried_count, omitted_count;

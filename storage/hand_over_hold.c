@@ -111,6 +111,7 @@ static void daemon_return(struct shard *shard, uint16_t node, struct effects *ou
     struct hand_over_attempt *attempt = shard->hand_over;
     uint32_t place = node - NODE_SQL_FIRST;
     attempt->recalled[place / 64] |= BIT(place % 64);
+    attempt->returned_us = shard->store->now_us;
     LIST_EACH(link, &attempt->outgoing) {
         struct request *request = CONTAINER_OF(link, struct request, link);
         if (request->message->header.from_node != node) continue;
