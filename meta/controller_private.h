@@ -317,6 +317,7 @@ struct controller {
     uint64_t tag_last;
     struct election election;
     struct placement_store placement_store;
+    uint32_t failing_members; /* The last mask of controller_set_failing_members. */
     /* controller_start_over clears all fields from here on. */
     struct arena controller_arena;
     struct machine machine;

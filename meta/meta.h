@@ -82,6 +82,9 @@ struct controller *controller_open(const struct controller_options *options, uin
                                    struct effects *out);
 /* Handles one event, and appends the resulting messages, store operations and deadline to `out`. */
 void controller_step(struct controller *controller, const struct event *event, struct effects *out);
+/* Says which members of the cluster's own etcd do not work now. Bit N stands for the member beside
+ * controller N. The next step takes that into account (MOVE-4). */
+void controller_set_failing_members(struct controller *controller, uint32_t mask);
 void controller_close(struct controller *controller);
 /* Prepares an orderly exit, by storing how far the logs of all connected replicas are (N4b). Keep
  * stepping the controller until controller_is_flushed returns true, but only for a bounded time. */

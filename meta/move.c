@@ -244,6 +244,28 @@ static bool node_is_gone(struct controller *controller, const struct meta_node *
     return !node->is_live && (member == NULL || controller->now_us >= member->heard_us + GONE_US);
 }
 
+void controller_set_failing_members(struct controller *controller, uint32_t mask) {
+    controller->failing_members = mask;
+}
+
+static bool node_has_working_member(const struct controller *controller,
+                                    const struct meta_node *node) {
+    return node->role == ROLE_META && node->node <= HOST_CONTROLLERS_MAX &&
+           node->departure < DEPARTURE_EXITING &&
+           (controller->failing_members >> node->node & 1) == 0;
+}
+
+bool moves_await_etcd(const struct controller *controller, const struct placement *placement,
+                      const struct meta_node *node) {
+    if (!placement->is_shared || controller->options.has_external_store ||
+        node->departure != DEPARTURE_LEAVING || !node_has_working_member(controller, node))
+        return false;
+    uint32_t working_count = 0;
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        working_count += node_has_working_member(controller, &placement->nodes[i]);
+    return working_count < HOST_CONTROLLERS_MAX;
+}
+
 /* Returns the stage that all nodes of a leaving host may reach. */
 static enum departure host_next_stage(struct controller *controller,
                                       const struct placement *placement, struct slice host) {
@@ -252,7 +274,8 @@ static enum departure host_next_stage(struct controller *controller,
         const struct meta_node *node = &placement->nodes[i];
         if (node->departure == DEPARTURE_REMOVED || !slice_equal(node->host, host)) continue;
         bool is_gone = node_is_gone(controller, node);
-        if (node->group != 0) return DEPARTURE_LEAVING;
+        if (node->group != 0 || moves_await_etcd(controller, placement, node))
+            return DEPARTURE_LEAVING;
         if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
             return DEPARTURE_LEAVING;
         if (!is_gone) next = DEPARTURE_EXITING;

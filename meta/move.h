@@ -12,6 +12,8 @@
  *       that message cannot reach a node that holds new rows.
  *   (MOVE-3) The nodes of a leaving host exit when none of them is in a group. The host is removed,
  *       and its key refused, only after they have exited or fallen silent.
+ *   (MOVE-4) A working member of the cluster's etcd exits with its host only while the other two
+ *       work. A running controller does not prove that, because its member may be down.
  */
 #ifndef META_MOVE_H
 #define META_MOVE_H
@@ -48,6 +50,9 @@ struct moves {
 void moves_on_beat(struct controller *controller, const struct message *message);
 /* Adds the next steps to the decision, and repeats the messages that nodes have to act on. */
 void moves_decide(struct controller *controller, struct decision *decision);
+/* Returns whether the node is a leaving controller whose member etcd still needs (MOVE-4). */
+bool moves_await_etcd(const struct controller *controller, const struct placement *placement,
+                      const struct meta_node *node);
 uint64_t moves_deadline(const struct controller *controller);
 /* Returns whether the node is about to leave its group, so that it should get no primary. */
 bool moves_avoid(const struct controller *controller, const struct meta_node *node);

@@ -119,7 +119,9 @@ static const char *controller_duty(const struct controller *controller,
     if (controller->options.has_external_store)
         return other_live_count > 0 ? NULL : "no other host runs a controller";
     if (!placement->is_shared)
-        return has_first ? "its controller holds the only copy of the placement" : NULL;
+        return has_first ? "its controller holds the only copy of the placement. Add hosts or "
+                           "witnesses with `tessera invite` until there are three"
+                         : NULL;
     /* A dead host adds nothing to the quorum. It has to leave before a successor can get its number,
      * even if another one is dead too. */
     return (is_live ? other_live_count : other_count) >= 2

@@ -69,6 +69,23 @@ static const char *move_text(const struct controller *controller, const struct m
     UNREACHABLE();
 }
 
+static void etcd_step_describe(const struct controller *controller, struct json_builder *steps) {
+    const struct placement *placement = &controller->state.placement;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (!moves_await_etcd(controller, placement, node)) continue;
+        struct json_builder step = json_build_object(steps->arena);
+        json_add_text(&step, "step", "await etcd");
+        json_add_number(&step, "node", node->node);
+        json_add_text(&step, "text",
+                      arena_printf(steps->arena,
+                                   "%s stays until the other two members of etcd are healthy, "
+                                   "because etcd would lose its quorum",
+                                   node_text(node, steps->arena)));
+        json_add(steps, NULL, &step.value);
+    }
+}
+
 static void steps_describe(const struct controller *controller, struct json_builder *json) {
     static const char *const names[] = {[MOVE_NONE] = "none",
                                         [MOVE_ADD] = "add",
@@ -93,6 +110,7 @@ static void steps_describe(const struct controller *controller, struct json_buil
         json_add_text(&step, "text", arena_printf(json->arena, "group %u: %s", i + 1, text));
         json_add(&steps, NULL, &step.value);
     }
+    etcd_step_describe(controller, &steps);
     json_add(json, "steps", &steps.value);
 }
 

@@ -12,6 +12,9 @@
 static void step_controller(void *machine, const struct event *event, struct effects *out) {
     controller_step(machine, event, out);
 }
+static void set_failing_members(void *machine, uint32_t mask) {
+    controller_set_failing_members(machine, mask);
+}
 static void describe_controller(const void *machine, struct json_builder *json) {
     controller_describe(machine, json);
 }
@@ -75,6 +78,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
                                                      .describe = describe_controller,
                                                      .store_path = path,
                                                      .etcd = uses_etcd ? &etcd : NULL,
+                                                     .set_failing_members = set_failing_members,
                                                  });
     struct controller_options controller_options = {
         .node = options->node,

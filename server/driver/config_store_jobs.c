@@ -101,6 +101,18 @@ void config_store_jobs_learn(struct config_store_jobs *ops,
     ops->are_members_unwritten = status != STATUS_OK;
 }
 
+uint32_t config_store_jobs_failing_members(const struct config_store_jobs *ops) {
+    char url[ETCD_URL_BYTES_MAX];
+    uint32_t mask = 0;
+    if (!etcd_members_are_needed(&ops->members)) return 0;
+    for (uint32_t i = 0; i < ETCD_MEMBER_COUNT; i++) {
+        etcd_member_url(&ops->members.members[i], HOST_PORT_ETCD_CLIENT, url);
+        if (!etcd_gateway_is_healthy(etcd_store_gateway(ops->shared), url))
+            mask |= 1U << (NODE_META_FIRST + i);
+    }
+    return mask;
+}
+
 /* ---- both stores ---- */
 
 enum status config_store_jobs_open(const struct config_store_jobs_options *options,

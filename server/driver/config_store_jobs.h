@@ -33,6 +33,9 @@ void config_store_jobs_submit(struct config_store_jobs *ops, const struct config
 /* Takes the members of the cluster's own etcd from a configuration. */
 void config_store_jobs_learn(struct config_store_jobs *ops,
                              const struct cluster_configuration *configuration);
+/* Returns a mask with bit N set unless the member of the cluster's own etcd beside controller N has
+ * passed its last probe. Returns 0 if there is no such etcd. */
+uint32_t config_store_jobs_failing_members(const struct config_store_jobs *ops);
 /* Adds "etcd" with the health of its members to a JSON object, if an etcd is in use. */
 void config_store_jobs_describe(const struct config_store_jobs *ops, struct json_builder *json);
 

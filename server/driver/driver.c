@@ -197,6 +197,9 @@ static void driven_step(struct driven *driven, struct event *event) {
     driven_carry_out(driven);
     event->now_us = driven->driver->now_us;
     event->busy_percent = loop_busy_percent(driven->driver->options.loop);
+    if (driven->options.set_failing_members != NULL)
+        driven->options.set_failing_members(driven->machine,
+                                            config_store_jobs_failing_members(driven->ops));
     driven->options.step(driven->machine, event, &driven->effects);
     /* The state machine sets a new deadline each time that it handles an event (DRIVER-4). */
     driven->deadline_us = UINT64_MAX;

@@ -53,6 +53,8 @@ struct machine_options {
     /* The path of the machine's configuration store, or NULL if it has none. */
     const char *store_path;
     const struct etcd_store_options *etcd; /* An etcd that replaces that file, or NULL. */
+    /* If not NULL, this receives config_store_jobs_failing_members before each step. */
+    void (*set_failing_members)(void *machine, uint32_t mask);
 };
 /* Registers a state machine. The caller then opens the machine with the effects from
  * driven_effects, and calls driven_start. Returns the status of config_store_jobs_open. */

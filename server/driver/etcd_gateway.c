@@ -149,6 +149,13 @@ static void endpoint_probe(struct timer *timer) {
     if (http_client_post(endpoint->client, &post) == NULL) timer_arm(timer, PROBE_US);
 }
 
+bool etcd_gateway_is_healthy(const struct etcd_gateway *gateway, const char *url) {
+    for (uint32_t i = 0; i < gateway->endpoint_count; i++)
+        if (strcmp(gateway->endpoints[i].url, url) == 0)
+            return gateway->endpoints[i].health == ENDPOINT_HEALTHY;
+    return false;
+}
+
 void etcd_gateway_describe(const struct etcd_gateway *gateway, struct json_builder *json) {
     struct json_builder members = json_build_array(json->arena);
     for (uint32_t i = 0; i < gateway->endpoint_count; i++) {

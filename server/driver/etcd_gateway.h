@@ -53,6 +53,8 @@ struct etcd_call {
 };
 void etcd_gateway_call(struct etcd_gateway *gateway, const struct etcd_call *given);
 
+/* Returns whether the member with this URL has passed its last probe. */
+bool etcd_gateway_is_healthy(const struct etcd_gateway *gateway, const char *url);
 /* Adds "members" to a JSON object, with the health of each member at its last probe. */
 void etcd_gateway_describe(const struct etcd_gateway *gateway, struct json_builder *json);
 

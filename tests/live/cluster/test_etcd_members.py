@@ -167,8 +167,20 @@ def test_a_missing_program_is_reported_and_can_be_installed_later(tmp_path, monk
         invitation = first.invite()
         with monkeypatch.context() as patch:
             patch.setenv("PATH", str(tmp_path))
-            third.join(invitation, "--witness")
+            assert "warning: the program etcd is not installed" in third.join(invitation, "--witness")
         shows(third, "etcd3 cannot start, because the program etcd is not installed")
         shows(first, "etcd: 2 of 3 members")
         (tmp_path / "etcd").symlink_to(program)
         has_whole_etcd(first)
+
+
+def test_a_host_stays_while_etcd_needs_its_member(machines):
+    first, second, third, _ = machines
+    third.tool("stop", "etcd3")
+    for machine in (first, second, third):
+        shows(machine, "etcd: 2 of 3 members")
+    assert "stays until the other two members of etcd" in first.tool("leave", "second", "--timeout", "2", check=False)
+    assert etcd_runs(second, "etcd2")
+    third.tool("start")
+    assert wait_until(lambda: len(first.report()["hosts"]) == 2, 60), first.tool("status")
+    assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
