@@ -1,10 +1,12 @@
 /* fuzz_message.c: fuzzes the message decoder. No frame may crash it, and a decoded message must
- * encode to the same bytes. The checksum is recomputed first, because a fuzzer cannot guess it. */
+ * encode to the same bytes. The checksum is recomputed first, because a fuzzer cannot guess it.
+ * The same input goes to the decoders of a configuration, of a request to join, and of its reply. */
 #include <stdlib.h>
 
 #include "base/codec/crc32c.h"
 #include "tests/base/chunks.h"
 #include "wire/configuration.h"
+#include "wire/join.h"
 #include "wire/message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -18,6 +20,29 @@ static void round_trip(struct slice frame, struct arena *arena) {
     CHECK(slice_equal(writer_written(&writer), frame));
 }
 
+/* Uses a decoded record as the controller and the drivers do. */
+static void host_use(const struct host_record *host) {
+    char endpoint[HOST_ENDPOINT_BYTES], controllers[HOST_CONTROLLERS_BYTES];
+    const struct host_nodes *nodes = &host->nodes;
+    (void)host_controllers(host, 1, controllers);
+    if (nodes->storage_count > 0) host_node_endpoint(host, nodes->storage_first, endpoint);
+    if (nodes->sql_count > 0) host_node_endpoint(host, nodes->sql_first, endpoint);
+}
+
+static void join_round_trip(struct slice bytes, struct arena *arena) {
+    struct join_request request;
+    struct join_grant grant;
+    if (join_request_decode(bytes, &request) == STATUS_OK) {
+        CHECK(slice_equal(join_request_encode(&request, arena), bytes));
+        host_use(&request.host);
+    }
+    if (join_grant_decode(bytes, &grant) == STATUS_OK) {
+        CHECK(slice_equal(join_grant_encode(&grant, arena), bytes));
+        host_use(&grant.host);
+        (void)host_controllers_entry(grant.controllers, HOST_CONTROLLERS_MAX);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct chunks chunks = chunks_open();
     struct arena arena;
@@ -25,6 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct cluster_configuration *configuration;
     enum status status = configuration_read(slice_of(data, size), &arena, &configuration);
     (void)status;
+    join_round_trip(slice_of(data, size), &arena);
     if (size >= MESSAGE_FRAME_BYTES + MESSAGE_HEADER_BYTES && size < MESSAGE_BYTES_MAX) {
         uint8_t *frame = arena_alloc(&arena, size);
         memcpy(frame, data, size);

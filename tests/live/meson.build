@@ -70,6 +70,7 @@ live_tests = {
     'schema/metadata_waits': [],
     'schema/online_rebuild': [],
     'security/fuzz': ['extended'],
+    'security/guests': ['extended'],
     'security/hardening': [],
     'security/host_certificates': ['extended'],
     'security/hostile_clients': ['extended'],
