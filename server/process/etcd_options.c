@@ -12,6 +12,7 @@ void etcd_options_settings(struct etcd_options *options,
     const struct setting rows[ETCD_SETTING_COUNT] = {
         {.name = "etcd",
          .value = options->urls,
+         .least = 1,
          .greatest = sizeof options->urls - 1,
          .what = "URLS",
          .help = "Keep the placement in an existing etcd. URLS lists its members, such as "

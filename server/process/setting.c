@@ -98,10 +98,11 @@ static bool flag_set(const struct setting *setting, const char *text) {
 }
 
 static bool word_set(const struct setting *setting, const char *text) {
-    if (strlen(text) > setting->greatest || text[0] == '#') return false;
+    size_t size = strlen(text);
+    if (size < setting->least || size > setting->greatest || text[0] == '#') return false;
     for (const char *at = text; *at != '\0'; at++)
         if ((unsigned char)*at <= ' ') return false;
-    memcpy(setting->value, text, strlen(text) + 1);
+    memcpy(setting->value, text, size + 1);
     return true;
 }
 
@@ -171,6 +172,8 @@ static enum setting_outcome refuse_value(const struct setting *setting, const ch
         log_error("%s%s must be one of %s, not \"%s\"", prefix, name, setting->choices, given);
     else if (setting->kind == SETTING_FLAG)
         log_error("%s%s must be on or off, not \"%s\"", prefix, name, given);
+    else if (setting->kind == SETTING_WORD && given[0] == '\0')
+        log_error("%s%s must not be empty. Give it a value, or omit it.", prefix, name);
     else if (setting->kind == SETTING_WORD)
         log_error("%s%s must have at most %lu characters and no spaces, unlike \"%s\"", prefix,
                   name, (unsigned long)setting->greatest, given);

@@ -91,6 +91,10 @@ static bool contact_ask(const struct contact *contact, struct status_target targ
 struct admin_result admin_request(const struct deployment *deployment, const struct admin *request,
                                   struct arena *arena) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], certificates[PATH_MAX];
+    if (deployment_is_removed(deployment))
+        return (struct admin_result){
+            .status = STATUS_DENIED,
+            .reason = "this host has left its cluster. Run the command on another host."};
     deployment_path(deployment, NULL, "secret", path);
     struct slice secret = file_exists(path) ? secret_read(path) : SLICE_EMPTY;
     const struct status_target target = {.secret = secret,

@@ -12,6 +12,8 @@
  *       service or of an HTTP proxy cannot affect it.
  *   (ETCD-MEMBER-4) If the node's directory has the file ALONE_FILE, etcd starts once as the only
  *       member. That ends a permanent loss of the quorum, and only the operator can know of one.
+ *   (ETCD-MEMBER-5) Members take turns to add themselves to a lone one. etcd may accept two
+ *       additions that arrive together. It then has no quorum, and both can hang in their start.
  */
 #include "server/tool/etcd_member.h"
 
@@ -39,7 +41,7 @@
 #define WAITS_FOR_PROGRAM                                                                          \
     "cannot start, because the program etcd is not installed. Run `apt install etcd-server`."
 
-enum { LOOK_MS = 200, ADMIT_MS = 1000, ARGUMENTS_MAX = 48 };
+enum { LOOK_MS = 200, ADMIT_MS = 1000, TURN_LOOKS = 10, ARGUMENTS_MAX = 48 };
 
 struct member {
     const struct deployment *deployment;
@@ -50,6 +52,7 @@ struct member {
     struct etcd_members members;
     struct http_credentials files;
     uint32_t attempt_count;
+    uint32_t lone_count; /* The successive looks that have found an etcd of one member. */
     char reason[FILE_STATUS_BYTES_MAX];
 };
 
@@ -142,6 +145,10 @@ static struct etcd_admission member_seek_admission(struct member *member) {
     const struct etcd_candidate candidate = {&member->members, member->node.node,
                                              member->attempt_count++};
     struct etcd_admission admission = etcd_admission_decide(&candidate, exchange.reply, arena);
+    bool is_lone = json_array_length(json_get(exchange.reply, "members")) == 1;
+    member->lone_count = is_lone ? member->lone_count + 1 : 0;
+    if (is_lone && member->lone_count <= (member->node.node - 1U) * TURN_LOOKS) /* ETCD-MEMBER-5 */
+        admission = (struct etcd_admission){.step = ETCD_STEP_WAIT};
     etcd_member_url(&member->members.members[member->node.node - 1], HOST_PORT_ETCD_PEER, url);
     switch (admission.step) {
     case ETCD_STEP_FOUND:
@@ -328,6 +335,15 @@ int tool_etcd_member(int argument_count, char **arguments) {
 
 /* ---- for other commands ---- */
 
+bool etcd_member_is_installed(struct arena *arena) { return program_find(arena) != NULL; }
+
+bool etcd_member_has_placement(const struct deployment *deployment) {
+    struct deployment_node node;
+    struct etcd_members members;
+    return deployment_etcd_node(deployment, &node) &&
+           members_read(deployment, &members) == STATUS_OK && members.is_in_use;
+}
+
 bool etcd_member_end(const struct deployment *deployment) {
     struct deployment_node node;
     return !deployment_etcd_node(deployment, &node) ||
@@ -339,9 +355,7 @@ int etcd_member_continue_alone(const struct deployment *deployment) {
     const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
     const struct start *failed = NULL;
     struct start start = {0};
-    struct etcd_members members;
-    if (!deployment_etcd_node(deployment, &start.node) ||
-        members_read(deployment, &members) != STATUS_OK || !members.is_in_use) {
+    if (!deployment_etcd_node(deployment, &start.node) || !etcd_member_has_placement(deployment)) {
         log_error("this host has no member of an etcd that holds the placement");
         return 1;
     }

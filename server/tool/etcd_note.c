@@ -33,6 +33,11 @@ static struct etcd_view view_of(const struct json *reply) {
 
 bool etcd_note_is_due(const struct json *reply) { return view_of(reply).failing != NULL; }
 
+bool etcd_note_is_whole(const struct json *reply) {
+    struct etcd_view view = view_of(reply);
+    return view.member_count > 0 && view.healthy_count == view.member_count;
+}
+
 const char *etcd_note_of(const struct json *reply, struct arena *arena) {
     struct etcd_view view = view_of(reply);
     if (view.failing == NULL) return NULL;

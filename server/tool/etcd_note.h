@@ -12,5 +12,7 @@ const char *etcd_note_of(const struct json *reply, struct arena *arena);
 bool etcd_note_is_due(const struct json *reply);
 /* Returns a line that sums up the members, or NULL if the controller uses no etcd. */
 const char *etcd_note_summary(const struct json *reply, struct arena *arena);
+/* Returns whether the controller uses an etcd, and all its members are healthy. */
+bool etcd_note_is_whole(const struct json *reply);
 
 #endif

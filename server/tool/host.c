@@ -1,6 +1,7 @@
 /* tool/host.c: a host's address, key and certificate, and the text of a token. */
 #include "server/tool/host.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@ void host_options(struct deployment_host *given, struct setting rows_out[HOST_OP
         {.name = "address",
          .kind = SETTING_WORD,
          .value = given->address,
+         .least = 1,
          .greatest = sizeof given->address - 1,
          .what = "HOST",
          .help = "The IP address or DNS name at which the cluster's other hosts reach this one."},
@@ -41,9 +43,6 @@ bool host_options_check(const struct deployment_host *given) {
         log_error("--address must be an IP address or a DNS name without brackets or a port, not "
                   "%s. The port is set with --cluster-port.",
                   address);
-    else if (strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0)
-        log_error("other hosts cannot connect to %s. Give this machine's own address as --address.",
-                  address);
     else if (given->name[0] != '\0' && !host_name_is_valid(slice_of_text(given->name)))
         log_error("--name may have only letters, digits and the characters . : _ -");
     else
@@ -68,14 +67,41 @@ bool host_options_differ(const struct deployment_host *a, const struct deploymen
            a->port != b->port;
 }
 
+bool host_is_loopback(const char *address) {
+    return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 ||
+           strncmp(address, "[::1]", 5) == 0 || strcmp(address, "localhost") == 0 ||
+           strncmp(address, "localhost:", 10) == 0;
+}
+
 bool host_open_to_clients(const struct deployment_host *host, struct up_clients *clients) {
     const char *address = host->address;
-    bool is_loopback = strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 ||
-                       strcmp(address, "localhost") == 0;
-    if (address[0] == '\0' || is_loopback || clients->was_given[0]) return false;
+    if (address[0] == '\0' || host_is_loopback(address) || clients->was_given[0]) return false;
     strcpy(clients->options.bind_address, strchr(address, ':') != NULL ? "::" : "0.0.0.0");
     clients->was_given[0] = true;
     return true;
+}
+
+/* Returns whether other hosts can connect to the socket that listens on the host's address. The
+ * kernel also lets a socket listen on a wildcard, multicast or broadcast address. */
+static bool listener_check(const char *address, int fd) {
+    char bound[SOCKET_ADDRESS_BYTES_MAX];
+    struct in_addr number;
+    socket_bound_address(fd, bound);
+    *strrchr(bound, ':') = '\0';
+    bool is_group = inet_pton(AF_INET, bound, &number) == 1 &&
+                    (IN_MULTICAST(ntohl(number.s_addr)) || number.s_addr == INADDR_BROADCAST);
+    if (socket_is_wildcard(fd) || is_group)
+        log_error("other hosts cannot connect to %s. Give this machine's own address as --address.",
+                  address);
+    /* Debian maps a machine's own name to 127.0.1.1. */
+    else if (host_is_loopback(bound) && !host_is_loopback(address))
+        log_error(
+            "%s is the loopback address %s on this machine, so other hosts could not connect. "
+            "Give an IP address as --address, or correct /etc/hosts.",
+            address, bound);
+    else
+        return true;
+    return false;
 }
 
 bool host_check_ports(const struct deployment_host *host, uint32_t count) {
@@ -94,7 +120,9 @@ bool host_check_ports(const struct deployment_host *host, uint32_t count) {
                                                : "--cluster-port selects other ports.");
             return false;
         }
+        bool is_reachable = listener_check(host->address, fd);
         close(fd);
+        if (!is_reachable) return false;
     }
     return true;
 }

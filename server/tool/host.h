@@ -16,11 +16,13 @@ bool host_options_check(const struct deployment_host *given);
 struct deployment_host host_options_apply(const struct deployment_host *given,
                                           const struct deployment_host *kept);
 bool host_options_differ(const struct deployment_host *a, const struct deployment_host *b);
+/* Returns whether an address, which may have a port, plainly names the loopback interface. */
+bool host_is_loopback(const char *address);
 /* Makes the SQL daemons of a host with a network address accept clients on all interfaces, unless
  * --bind-address was given. Returns whether it has done so. */
 bool host_open_to_clients(const struct deployment_host *host, struct up_clients *clients);
-/* Returns whether this machine can listen on `count` ports from the host's first one, and prints a
- * message if it cannot. */
+/* Returns whether this machine can listen for other hosts on `count` ports from the host's first
+ * one, and prints a message if it cannot. */
 bool host_check_ports(const struct deployment_host *host, uint32_t count);
 
 /* ---- the host's identity. The functions return false after printing a message. ---- */

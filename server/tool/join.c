@@ -13,9 +13,11 @@
 #include <unistd.h>
 
 #include "server/driver/peer_keys.h"
-#include "server/tool/admin_request.h"
+#include "server/tool/etcd_member.h"
+#include "server/tool/etcd_note.h"
 #include "server/tool/join_client.h"
 #include "server/tool/start.h"
+#include "server/tool/status_report.h"
 #include "server/tool/tool.h"
 #include "server/tool/up.h"
 
@@ -92,7 +94,8 @@ static void join_settings(struct join_call *join, struct setting rows_out[JOIN_S
 }
 
 static bool join_check(struct join_call *join) {
-    if (join->contact == NULL || join->token_text == NULL || join->given.address[0] == '\0')
+    if (join->contact == NULL || join->contact[0] == '\0' || join->token_text == NULL ||
+        join->given.address[0] == '\0')
         log_error(
             "give a host of the cluster, --token and --address. `tessera invite` on a host of "
             "the cluster prints the command.");
@@ -100,6 +103,10 @@ static bool join_check(struct join_call *join) {
         log_error("the token must have %d hexadecimal digits. Copy it again from the output of "
                   "`tessera invite`.",
                   TOKEN_TEXT_BYTES - 1);
+    else if (host_is_loopback(join->given.address) && !host_is_loopback(join->contact))
+        log_error("%s cannot reach this machine at the loopback address %s. Give this machine's "
+                  "network address as --address.",
+                  join->contact, join->given.address);
     else if (join->is_witness && (join->storage != 0 || join->sql != 0))
         log_error("a witness runs only a controller, so --storage and --sql do not apply");
     else if (join->memory_bytes > topology_memory_bytes())
@@ -223,7 +230,9 @@ static bool join_enter(struct join_call *join) {
     if (outcome != JOIN_ADMITTED) return false;
     join_adopt_grant(join, &grant);
     if (!join_adopt_etcd(join, &grant.access) || !join_store(join, &grant)) {
-        log_error("the cluster has admitted this host. Run this command again to finish.");
+        log_error("the cluster has admitted this host. Correct that, and run this command again. "
+                  "To give up, run `tessera leave %s` on a host of the cluster.",
+                  join->deployment.host.name);
         return false;
     }
     printf("the cluster has admitted this machine as the %s %s\n",
@@ -231,14 +240,35 @@ static bool join_enter(struct join_call *join) {
     return true;
 }
 
-/* Returns whether this host is the third that votes, and the placement has not reached etcd yet. */
-static bool join_awaits_etcd(const struct deployment *deployment, struct arena *arena) {
+/* Returns whether this host is the third that votes, and the cluster runs its own etcd. */
+static bool join_completes_etcd(const struct deployment *deployment) {
     char list[HOST_CONTROLLERS_BYTES];
     if (deployment->meta == 0 || !deployment_controllers(deployment, list)) return false;
     for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
         if (host_controllers_entry(slice_of_text(list), node).size == 0) return false;
-    const struct json *is_shared = json_get(admin_describe(deployment, arena), "store_is_shared");
-    return deployment->etcd.urls[0] == '\0' && (is_shared == NULL || is_shared->kind != JSON_TRUE);
+    return deployment->etcd.urls[0] == '\0';
+}
+
+/* Waits until the placement is in etcd, and all members work. Warns if a member does not. */
+static void join_await_etcd(struct join_call *join) {
+    uint64_t until_us = clock_monotonic_us() + ETCD_WAIT_US;
+    for (bool is_last = false; !is_last; usleep(LOOK_US)) {
+        struct status_report *report = report_survey_directory(&join->deployment);
+        const struct node_state *leader = report_controller(report);
+        const struct json *reply = leader == NULL ? NULL : leader->reply;
+        const struct json *is_shared = json_get(json_get(reply, "meta"), "store_is_shared");
+        const char *note = etcd_note_of(reply, &report->arena);
+        is_last =
+            (etcd_note_is_whole(reply) && is_shared != NULL && is_shared->kind == JSON_TRUE) ||
+            clock_monotonic_us() >= until_us;
+        if (is_last && note != NULL)
+            printf(
+                "warning: %s %s\n"
+                "         Until that member works, the loss of another host stops all failovers.\n"
+                "         `tessera status` on the member's host says why.\n",
+                leader->name, note);
+        report_free(report);
+    }
 }
 
 /* Starts the host, and then says whether the cluster still depends on a single one. */
@@ -246,9 +276,8 @@ static int join_start(struct join_call *join) {
     int exit_status = up_existing(&join->up);
     if (exit_status != 0) return exit_status;
     starts_release_signals();
-    uint64_t until_us = clock_monotonic_us() + ETCD_WAIT_US;
-    while (join_awaits_etcd(&join->deployment, &join->arena) && clock_monotonic_us() < until_us)
-        usleep(LOOK_US);
+    if (join_completes_etcd(&join->deployment) && etcd_member_is_installed(&join->arena))
+        join_await_etcd(join);
     tool_print_hosts_warning(&join->deployment);
     return 0;
 }

@@ -90,9 +90,11 @@ enum join_outcome join_client_ask(const char *endpoint, const struct token *toke
     }
     client_persist(&client, endpoint);
     if (client.answer == NULL) {
-        log_error("the cluster at %s has no leading controller that answers, or runs another "
-                  "release. Check `tessera status` on that host, and run this command again.",
-                  endpoint);
+        log_error(
+            "the cluster at %s has no leading controller that answers, or runs another "
+            "release. Check the port, and `tessera status` on that host. Then run this command "
+            "again.",
+            endpoint);
         return JOIN_UNKNOWN;
     }
     if (client.answer->status != STATUS_OK) {

@@ -162,7 +162,9 @@ static int watch_command(struct watch *watch, int argument_count, char **argumen
 
 static bool replicas_show(struct watch *watch) {
     const struct json *status = admin_describe(&watch->call.deployment, &watch->arena);
-    if (status == NULL)
+    if (status == NULL && deployment_is_removed(&watch->call.deployment))
+        log_error("this host has left its cluster. Run the command on another host.");
+    else if (status == NULL)
         log_error("no leading controller answers. Run `tessera status` to see which are down.");
     else
         printf("%lu\n",
@@ -205,7 +207,7 @@ int tool_replicas(int argument_count, char **arguments) {
 
 static bool leave_run(struct watch *watch) {
     const char *host = watch->call.node_name;
-    if (host == NULL || strlen(host) > HOST_CHARS_MAX) {
+    if (host == NULL || host[0] == '\0' || strlen(host) > HOST_CHARS_MAX) {
         log_error("the name of a host is missing or too long. See `tessera leave --help`.");
         return false;
     }

@@ -221,6 +221,16 @@ static int recover_etcd(const struct deployment *deployment, struct recover_flag
     return etcd_member_continue_alone(deployment);
 }
 
+/* Returns false after printing a message if this host cannot write the placement. A recovery would
+ * then only make the storage daemons of the other hosts restart. */
+static bool recover_check_host(const struct deployment *deployment) {
+    bool has_store = deployment->etcd.urls[0] != '\0' || etcd_member_has_placement(deployment);
+    if (!deployment->host.is_joined || (deployment->meta != 0 && has_store)) return true;
+    log_error("this host has no controller that can write the placement. Run the command on the "
+              "first host, or on any host with a controller once the placement is in etcd.");
+    return false;
+}
+
 int tool_recover(int argument_count, char **arguments) {
     struct recover_flags flags = {0};
     struct node_call call = {
@@ -247,6 +257,7 @@ int tool_recover(int argument_count, char **arguments) {
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!deployment_check_for_start(&call.deployment)) return 1;
     if (flags.is_for_etcd) return recover_etcd(&call.deployment, flags);
+    if (!recover_check_host(&call.deployment)) return 1;
     struct tool_recover *recover = calloc(1, sizeof *recover);
     if (recover == NULL) die_no_memory("the command");
     recover->deployment = call.deployment;

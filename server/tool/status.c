@@ -169,7 +169,8 @@ static void report_note(struct status_report *report, struct node_state *node) {
 }
 
 static void report_interpret(struct status_report *report) {
-    report->etcd_problem = etcd_member_problem(&report->deployment, &report->arena);
+    if (!deployment_is_removed(&report->deployment))
+        report->etcd_problem = etcd_member_problem(&report->deployment, &report->arena);
     for (uint32_t i = 0; i < report->count; i++) {
         report->nodes[i].state = state_of(report, &report->nodes[i]);
         report_note(report, &report->nodes[i]);

@@ -245,6 +245,10 @@ struct verdict verdict_of(struct status_report *report, const char *data_option)
     struct arena *arena = &report->arena;
     struct cause cause = cause_of(report);
     struct verdict verdict = verdict_of_rows(report);
+    if (!report->is_remote && deployment_is_removed(&report->deployment))
+        return (struct verdict){
+            HEALTH_UNAVAILABLE, "this host has left it",
+            "ask another host for the cluster's status, and delete this directory"};
     if (cause.problem == PROBLEM_DOWN && cause.count == report->count && !report->is_remote) {
         const char *command =
             foreground_pid(&report->deployment) != 0 ? "start" : "up --background";

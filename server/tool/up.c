@@ -285,8 +285,9 @@ static int up_compare(const struct up *up, const struct deployment *kept) {
         (up->gave_embedded && deployment->is_embedded != kept->is_embedded) ||
         (up->gave_durability && deployment->durability != kept->durability)) {
         log_error("%s holds a cluster that was created with other options, which its cluster.conf "
-                  "lists. Omit the options that differ, or choose another --data.",
-                  kept->directory);
+                  "lists. Omit the options that differ, or choose another --data.%s",
+                  kept->directory,
+                  up->gave_replicas ? " `tessera replicas` changes the number of copies." : "");
         return 1;
     }
     return 0;
@@ -430,9 +431,13 @@ static bool up_finds_nothing(const struct up *up) {
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
         up_path(up, i, path);
         if (!file_exists(path) || strcmp(strrchr(path, '/') + 1, UP_LOCK) == 0) continue;
+        char keys[DEPLOYMENT_PATH_BYTES_MAX];
+        deployment_path(&up->deployment, NULL, CERTIFICATE_FOLDER, keys);
         log_error("%s exists, but the directory has no cluster.conf. Restore that file, or choose "
-                  "an empty directory for a new cluster.",
-                  path);
+                  "an empty directory for a new cluster.%s",
+                  path,
+                  file_exists(keys) ? " If `tessera join` has not finished here, run it again."
+                                    : "");
         return false;
     }
     return true;
@@ -540,8 +545,8 @@ static int up_report_end(struct up *up, const struct start *failed) {
 static int up_report_late(struct up *up, const struct start *failed) {
     char text[128];
     if (up->is_new)
-        return up_fail(up, "the new cluster was not ready in time, so it was removed. Check the "
-                           "load of this machine, and try again.");
+        return up_fail(up, "the new cluster was not ready in time, so it was removed. Correct "
+                           "any cause that is named above, or raise --timeout, and try again.");
     snprintf(text, sizeof text, "%s is running but is not ready yet. `tessera status` shows why.",
              failed->node.name);
     int outcome = refuse(text);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "row/json/json_build.h"
+#include "server/tool/etcd_member.h"
 #include "server/tool/root_password.h"
 #include "server/tool/status_request.h"
 #include "server/tool/tool.h"
@@ -91,6 +92,20 @@ static void listeners_print(const struct deployment *deployment) {
     }
 }
 
+static void etcd_print(const struct deployment *deployment) {
+    struct deployment_node node;
+    struct heap heap;
+    struct arena arena;
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    if (deployment_etcd_node(deployment, &node) && !etcd_member_is_installed(&arena))
+        printf(
+            "warning: the program etcd is not installed. To survive the loss of a host, a cluster\n"
+            "         needs it on its first three hosts. Run `apt install etcd-server`.\n");
+    arena_close(&arena);
+    heap_close(&heap);
+}
+
 static void host_print(const struct deployment *deployment, const char *data_option) {
     const struct host_record host = deployment_host_record(deployment);
     if (host.address.size == 0) return;
@@ -100,6 +115,7 @@ static void host_print(const struct deployment *deployment, const char *data_opt
         printf("see all hosts with: tessera status%s\n", data_option);
     else
         printf("add a host with: tessera invite%s\n", data_option);
+    etcd_print(deployment);
     fflush(stdout);
 }
 

@@ -57,6 +57,18 @@ def test_a_cluster_gets_its_address_while_it_is_down():
         assert machine.invite()[0] == f"127.0.0.1:{machine.cluster_port}"
 
 
+def test_an_address_that_other_hosts_cannot_reach_is_refused(first):
+    with Machine("lost") as machine:
+        for option, reason in [
+                ("--address=", "must not be empty"), ("--etcd=", "must not be empty"),
+                ("--address=0.0.0.0", "cannot connect to"), ("--address=0", "cannot connect to"),
+                ("--address=224.0.0.1", "cannot connect to"),
+                ("--address=2130706433", "is the loopback address 127.0.0.1")]:  # It resolves like a name in /etc/hosts.
+            assert reason in machine.tool("up", "--background", *machine.host, option, check=False)
+        assert "network address" in machine.join(("192.0.2.1", *first.invite()[1:]), check=False)
+        assert not os.path.exists(machine.data)
+
+
 def test_a_refused_host_is_told_why_and_leaves_no_files(first):
     contact, _, token = first.invite()
     expired = first.invite("--lifetime", "1")
@@ -102,6 +114,7 @@ def test_a_joined_host_is_managed_like_the_first():
         assert "other hosts were not stopped" in second.tool("down")
         assert [host["state"] for host in second.report()["hosts"]] == ["up", "down"]
         assert wait_until(lambda: "on the host second" in first.report()["next"]), first.tool("status")
+        assert "Run the command on the first host" in second.tool("recover", check=False)
         assert "cannot change" in second.tool("up", "--background", "--name", "new", check=False)
         second.tool("up", "--background")
         second.tool("stop", "sql2")
@@ -116,6 +129,17 @@ def test_an_interrupted_join_continues_as_the_same_host():
         # The client port is taken, so the cluster admits the host but no daemon starts.
         assert "it is in use" in second.join(invitation, "--port", str(first.port), check=False)
         os.remove(f"{second.data}/cluster.conf")
+        assert "`tessera join` has not finished" in second.tool("up", "--background", "--port", "0", check=False)
         second.join(invitation)
         assert [host["name"] for host in first.report()["hosts"]] == ["first", "second"]
         assert "store3" in second.nodes()
+
+
+def test_commands_on_a_host_that_has_left_say_so():
+    with Machine("first") as first, Machine("second") as second:
+        second.join(first.found().invite(), "--witness")
+        first.tool("leave", "second")
+        assert wait_until(lambda: "this host has left it" in second.tool("status")), second.tool("status")
+        assert "tessera start" not in second.tool("status")
+        for command in (["invite"], ["replicas"], ["replicas", "1"]):
+            assert "this host has left its cluster" in second.tool(*command, check=False)
