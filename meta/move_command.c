@@ -122,8 +122,8 @@ static const char *controller_duty(const struct controller *controller,
         return has_first ? "its controller holds the only copy of the placement. Add hosts or "
                            "witnesses with `tessera invite` until there are three"
                          : NULL;
-    /* A dead host adds nothing to the quorum. It has to leave before a successor can get its number,
-     * even if another one is dead too. */
+    /* A dead host adds nothing to the quorum. It has to leave before a successor can get its
+     * number, even if another one is dead too. */
     return (is_live ? other_live_count : other_count) >= 2
                ? NULL
                : "etcd would lose its quorum. Two other hosts must run a controller, "

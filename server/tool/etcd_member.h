@@ -6,7 +6,7 @@
 
 /* Returns whether the program etcd is in PATH. */
 bool etcd_member_is_installed(struct arena *arena);
-/* Returns whether this host's controller knows that the placement has moved to the cluster's etcd. */
+/* Returns whether this host's controller knows that the placement is in the cluster's etcd. */
 bool etcd_member_has_placement(const struct deployment *deployment);
 /* Stops the member and its supervisor, if they run. Returns false if that fails. */
 bool etcd_member_end(const struct deployment *deployment);

@@ -1,6 +1,6 @@
 /* fuzz_message.c: fuzzes the message decoder. No frame may crash it, and a decoded message must
  * encode to the same bytes. The checksum is recomputed first, because a fuzzer cannot guess it.
- * The same input goes to the decoders of a configuration, of a request to join, and of its reply. */
+ * The same input goes to the decoders of a configuration, a request to join, and its reply. */
 #include <stdlib.h>
 
 #include "base/codec/crc32c.h"
