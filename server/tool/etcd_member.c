@@ -12,8 +12,6 @@
  *       service or of an HTTP proxy cannot affect it.
  *   (ETCD-MEMBER-4) If the node's directory has the file ALONE_FILE, etcd starts once as the only
  *       member. That ends a permanent loss of the quorum, and only the operator can know of one.
- *   (ETCD-MEMBER-5) Members take turns to add themselves to a lone one. etcd may accept two
- *       additions that arrive together. It then has no quorum, and both can hang in their start.
  */
 #include "server/tool/etcd_member.h"
 
@@ -41,7 +39,7 @@
 #define WAITS_FOR_PROGRAM                                                                          \
     "cannot start, because the program etcd is not installed. Run `apt install etcd-server`."
 
-enum { LOOK_MS = 200, ADMIT_MS = 1000, TURN_LOOKS = 10, ARGUMENTS_MAX = 48 };
+enum { LOOK_MS = 200, ADMIT_MS = 1000, ARGUMENTS_MAX = 48 };
 
 struct member {
     const struct deployment *deployment;
@@ -52,7 +50,6 @@ struct member {
     struct etcd_members members;
     struct http_credentials files;
     uint32_t attempt_count;
-    uint32_t lone_count; /* The successive looks that have found an etcd of one member. */
     char reason[FILE_STATUS_BYTES_MAX];
 };
 
@@ -145,10 +142,6 @@ static struct etcd_admission member_seek_admission(struct member *member) {
     const struct etcd_candidate candidate = {&member->members, member->node.node,
                                              member->attempt_count++};
     struct etcd_admission admission = etcd_admission_decide(&candidate, exchange.reply, arena);
-    bool is_lone = json_array_length(json_get(exchange.reply, "members")) == 1;
-    member->lone_count = is_lone ? member->lone_count + 1 : 0;
-    if (is_lone && member->lone_count <= (member->node.node - 1U) * TURN_LOOKS) /* ETCD-MEMBER-5 */
-        admission = (struct etcd_admission){.step = ETCD_STEP_WAIT};
     etcd_member_url(&member->members.members[member->node.node - 1], HOST_PORT_ETCD_PEER, url);
     switch (admission.step) {
     case ETCD_STEP_FOUND:
