@@ -127,6 +127,14 @@ static const struct cluster_configuration *configuration_keep(struct controller 
     return decoded;
 }
 
+static void configuration_note_move(struct controller *controller, const struct message *message) {
+    struct cluster_configuration *decoded;
+    if (!placement_store_is_shared(controller) &&
+        configuration_read(message->configuration.configuration, controller->out->arena,
+                           &decoded) == STATUS_OK)
+        controller->election.has_heard_of_move |= decoded->is_placement_shared != 0;
+}
+
 /* Lets this controller's own driver and its nodes learn of a placement that was read. */
 static void configuration_on_loaded(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
@@ -236,15 +244,18 @@ static void standby_on_peer(struct controller *controller, const struct peer *pe
     if (peer->node == election->leader.node) standby_register(controller);
 }
 
+/* Turns to the shared store, because the own one was lost or restored after the move. */
+static void standby_follow_move(struct controller *controller) {
+    controller->placement_store.place = STORE_SHARED;
+    placement_store_read(controller);
+}
+
 static void standby_on_configuration(struct controller *controller, const struct message *message) {
-    const struct cluster_configuration *news =
-        configuration_keep(controller, &message->configuration);
-    /* The own store has no mark if it was lost or restored after the move. */
-    if (news != NULL && news->is_placement_shared && message->header.controller_epoch != 0 &&
-        !placement_store_is_shared(controller)) {
-        controller->placement_store.place = STORE_SHARED;
-        controller->operation_tag = 0;
-    }
+    (void)configuration_keep(controller, &message->configuration);
+    /* Without an epoch, the sender may know of a mark whose copy is still due. */
+    if (controller->election.has_heard_of_move && message->header.controller_epoch != 0 &&
+        !placement_store_is_shared(controller))
+        standby_follow_move(controller);
 }
 
 static void standby_on_message(struct controller *controller, const struct message *message) {
@@ -409,6 +420,7 @@ bool election_on_message(struct controller *controller, const struct message *me
         recovery_on_announced(controller);
         return false;
     }
+    if (header->kind == MESSAGE_CONFIGURATION) configuration_note_move(controller, message);
     if (header->kind == MESSAGE_POLLED) vote_note(controller, header->from_node, &message->polled);
     if (header->kind == MESSAGE_POLL)
         vote_note(controller, header->from_node,
@@ -455,6 +467,13 @@ void election_on_read_failed(struct controller *controller) {
 bool election_on_loaded(struct controller *controller) {
     struct election *election = &controller->election;
     const struct placement *placement = &controller->state.placement;
+    if (election_is_standby(controller) && election->has_heard_of_move &&
+        !placement_store_is_shared(controller)) {
+        state_clear_placement(&controller->state);
+        log_floors_forget(controller);
+        standby_follow_move(controller);
+        return false;
+    }
     if (placement->epoch < election->read_epoch) { /* ELECTION-6 */
         effects_stop_as(controller->out, STOP_REFUSED,
                         "the configuration store is older than the one that the other daemons have "

@@ -56,6 +56,7 @@ struct election {
     /* The store's revision at that read, and since when each read has found it (ELECTION-2). */
     uint64_t quiet_revision, quiet_since_us;
     bool has_stood_by, has_logged_no_store;
+    bool has_heard_of_move; /* Another controller has said that the placement is shared. */
     /* A standby's registration with the leader. */
     uint64_t nonce, register_at_us;
     uint32_t incarnation;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "server/driver/config_store_jobs.h"
 #include "server/machines.h"
 
 #define FLUSH_US       1000000
@@ -89,7 +90,9 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .registration_nonce = entropy_u64(),
         .source = &daemon->heap.source,
         .seed = entropy_u64(),
-        .is_joined = options->is_joined,
+        /* After the move, a lost or old meta.sqlite must not become a second cluster. */
+        .is_joined =
+            options->is_joined || config_store_jobs_has_moved(daemon->options.certificates),
         .has_external_store = uses_etcd,
         .storage_node_count = (uint16_t)options->storage_count,
         .replica_count = (uint16_t)options->replicas,

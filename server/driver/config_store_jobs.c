@@ -6,12 +6,15 @@
 #include "server/driver/config_store_jobs.h"
 
 #include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/list.h"
 #include "server/driver/etcd_members.h"
 
 #define SHARED_PREFIX "/tessera/"
+#define MOVED_FILE    "placement-in-etcd"
 
 struct config_store_jobs {
     struct config_store_jobs_options options;
@@ -20,6 +23,7 @@ struct config_store_jobs {
     const char *directory;
     struct etcd_members members;
     bool are_members_unwritten; /* The file could not be written, and is out of date. */
+    bool is_move_recorded;      /* MOVED_FILE exists. */
     struct list jobs;           /* The jobs in progress (struct store_job). */
 };
 
@@ -29,6 +33,7 @@ struct store_job {
     struct config_store_jobs *ops;
     uint64_t tag;
     enum config_store_op_kind kind;
+    enum config_store_place place;
     uint8_t *bytes; /* The copies of the keys and values. */
 };
 
@@ -37,6 +42,21 @@ static void store_job_free(struct store_job *job) {
     free(job->job.pairs);
     free(job->bytes);
     free(job);
+}
+
+bool config_store_jobs_has_moved(const char *certificates) {
+    char path[PATH_MAX];
+    if (certificates == NULL) return false;
+    snprintf(path, sizeof path, "%s/" MOVED_FILE, certificates);
+    return file_exists(path);
+}
+
+/* After a failure, the next operation on the shared store tries again. */
+static void move_record(struct config_store_jobs *ops) {
+    char path[PATH_MAX];
+    if (ops->is_move_recorded || ops->options.certificates == NULL) return;
+    snprintf(path, sizeof path, "%s/" MOVED_FILE, ops->options.certificates);
+    ops->is_move_recorded = file_exists(path) || file_write(path, SLICE_LITERAL("\n")) == STATUS_OK;
 }
 
 static void config_store_jobs_on_done(struct config_job *config_job,
@@ -53,6 +73,8 @@ static void config_store_jobs_on_done(struct config_job *config_job,
                                      .pairs = found,
                                      .pair_count = pair_count};
     struct config_store_jobs *ops = job->ops;
+    bool has_placement = job->kind == STORE_CHANGE || (pair_count > 0 && ops->members.is_in_use);
+    if (job->place == STORE_SHARED && done.status == STATUS_OK && has_placement) move_record(ops);
     store_job_free(job);
     ops->options.done(ops->options.context, &done);
     free(found);
@@ -182,6 +204,7 @@ void config_store_jobs_submit(struct config_store_jobs *ops, const struct config
     job->ops = ops;
     job->tag = op->tag;
     job->kind = op->kind;
+    job->place = op->store;
     job->job.kind = job_kind_of(op->kind);
     job->job.done = config_store_jobs_on_done;
     job->job.prefix = bytes_put(&at, op->prefix);

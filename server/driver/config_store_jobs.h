@@ -36,6 +36,10 @@ void config_store_jobs_learn(struct config_store_jobs *ops,
 /* Returns a mask with bit N set unless the member of the cluster's own etcd beside controller N has
  * passed its last probe. Returns 0 if there is no such etcd. */
 uint32_t config_store_jobs_failing_members(const struct config_store_jobs *ops);
+/* Returns whether a controller of this host has seen the placement in the cluster's own etcd.
+ * That is recorded in the folder `certificates`, which may be NULL, because the record must outlive
+ * the loss of the controller's directory. */
+bool config_store_jobs_has_moved(const char *certificates);
 /* Adds "etcd" with the health of its members to a JSON object, if an etcd is in use. */
 void config_store_jobs_describe(const struct config_store_jobs *ops, struct json_builder *json);
 
