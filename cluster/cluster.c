@@ -270,6 +270,30 @@ static void cluster_request_dictionary(struct cluster *cluster) {
     message->learned = (struct learned){.node = cluster->options.node};
 }
 
+/* Registers with the controller again, under a new incarnation number, because the controller has
+ * declared this daemon dead. The shards finish or roll back the transactions of the old incarnation
+ * on their own, so the daemon drops its state for them (V5). */
+static void cluster_reregister(struct cluster *cluster) {
+    cluster->incarnation = 0;
+    cluster->nonce = random_u64(&cluster->random);
+    recalls_forget(cluster);
+    uint32_t cursor = 0;
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    uint32_t node_count = configuration == NULL ? 0 : configuration->node_count;
+    for (uint32_t i = 0; i < node_count; i++, cursor = 0) {
+        uint16_t node = configuration->nodes[i].node;
+        for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, node, &cursor)) != NULL;)
+            if (rpc->owner == RPC_OF_FIBER || rpc->owner == RPC_OF_STATISTICS)
+                cluster_on_rpc_done(cluster, rpc);
+    }
+    committers_forget(cluster);
+    snapshot_forget(cluster);
+    sequences_forget(cluster);
+    name_requests_lose(cluster);
+    cluster->schemas.reported_version = 0;
+    cluster_register(cluster);
+}
+
 static void on_registered(struct cluster *cluster, const struct registered *registered) {
     if (registered->verdict == VERDICT_REMOVED) {
         effects_stop_as(cluster->out, STOP_REMOVED, "this daemon's host has left the cluster");
@@ -281,6 +305,14 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
             effects_stop(cluster->out,
                          "the controller refuses to register this SQL daemon. Check that --node is "
                          "valid, and that --meta names the controller of this cluster.");
+        return;
+    }
+    /* A controller with an old copy of the placement has given out the first number. The leader
+     * would ignore every report that carries it, and DDL would wait for this daemon for ever. */
+    if (cluster->incarnation != 0 && registered->incarnation != 0 &&
+        registered->incarnation != cluster->incarnation) {
+        cluster_reregister(cluster);
+        cluster_changed(cluster);
         return;
     }
     cluster->reach.awaits_registration = false;
@@ -297,29 +329,6 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
     if (cluster->needs_dictionary) cluster_request_dictionary(cluster);
     snapshot_on_configuration(cluster);
     cluster_changed(cluster);
-}
-
-/* Registers with the controller again, under a new incarnation number, because the controller has
- * declared this daemon dead. The shards finish or roll back the transactions of the old incarnation
- * on their own, so the daemon drops its state for them (V5). */
-static void cluster_reregister(struct cluster *cluster) {
-    cluster->incarnation = 0;
-    cluster->nonce = random_u64(&cluster->random);
-    recalls_forget(cluster);
-    uint32_t cursor = 0;
-    const struct cluster_configuration *configuration = cluster->route.configuration;
-    for (uint32_t i = 0; i < configuration->node_count; i++, cursor = 0) {
-        uint16_t node = configuration->nodes[i].node;
-        for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, node, &cursor)) != NULL;)
-            if (rpc->owner == RPC_OF_FIBER || rpc->owner == RPC_OF_STATISTICS)
-                cluster_on_rpc_done(cluster, rpc);
-    }
-    committers_forget(cluster);
-    snapshot_forget(cluster);
-    sequences_forget(cluster);
-    name_requests_lose(cluster);
-    cluster->schemas.reported_version = 0;
-    cluster_register(cluster);
 }
 
 void cluster_lose_outdated(struct cluster *cluster) {

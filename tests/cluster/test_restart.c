@@ -250,3 +250,29 @@ Test(restart, a_transaction_begun_between_two_incarnations_waits_for_the_new_one
     cr_assert_eq(naming.nameless_count, 0);
     test_cluster_close(test_cluster);
 }
+
+static bool drop_configurations(struct test_cluster *test_cluster, const struct message *message) {
+    (void)test_cluster;
+    return message->header.kind == MESSAGE_CONFIGURATION &&
+           message->header.to_node == NODE_SQL_FIRST;
+}
+
+/* No configuration ends an incarnation that a controller with an old placement has given out. */
+Test(restart, a_daemon_gives_up_an_incarnation_that_the_leader_does_not_know) {
+    struct test_cluster *test_cluster = test_cluster_open(&twin);
+    const struct test_cluster_node *node = test_cluster_node(test_cluster, NODE_SQL_FIRST);
+    uint32_t first = cluster_incarnation(node->cluster);
+    test_cluster->drops = drop_configurations;
+    struct message other = {.register_node = {.node = node->node, .role = ROLE_SQL, .nonce = 77}};
+    other.header = (struct message_header){.wire_version = WIRE_VERSION,
+                                           .kind = MESSAGE_REGISTER,
+                                           .from_node = node->node,
+                                           .to_node = NODE_META_FIRST};
+    test_cluster_post(test_cluster, &other);
+    test_cluster_run_for(test_cluster, 100000);
+    test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_META_FIRST);
+    test_cluster_run_for(test_cluster, 100000);
+    cr_assert_gt(node->incarnation, first);
+    cr_assert_eq(cluster_incarnation(node->cluster), node->incarnation);
+    test_cluster_close(test_cluster);
+}
