@@ -49,6 +49,7 @@ server_sources = files(
     'tool/demo_ledger.c',
     'tool/disk_note.c',
     'tool/etcd_admission.c',
+    'tool/etcd_files.c',
     'tool/etcd_log.c',
     'tool/etcd_member.c',
     'tool/etcd_note.c',

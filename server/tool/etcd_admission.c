@@ -9,12 +9,16 @@
  *       It is usually dead, and with four members the quorum would be three.
  *   (ETCD-ADMISSION-4) A host never removes the member of a host that has joined after it, because
  *       its own list of members may be the one that is out of date.
+ *   (ETCD-ADMISSION-5) Two new members that start together wait for each other's version for ever.
+ *       The one with the lower number goes first, unless it does not start in time.
  */
 #include "server/tool/etcd_admission.h"
 
 #include "base/text.h"
 
 #define NAME_PREFIX "host"
+
+enum { YIELD_COUNT_MAX = 100 };
 
 const char *etcd_admission_name(uint16_t host_number, struct arena *arena) {
     return arena_printf(arena, NAME_PREFIX "%u", host_number);
@@ -44,6 +48,22 @@ static uint16_t controller_at(const struct etcd_members *members, const char *ur
         if (members->members[i].host_number != 0 && strcmp(own, url) == 0) return i + 1;
     }
     return 0;
+}
+
+/* A member publishes its client URLs when it first starts. */
+static bool listed_has_started(const struct json *listed) {
+    return json_array_length(json_get(listed, "clientURLs")) > 0;
+}
+
+static bool candidate_yields(const struct etcd_candidate *candidate, const struct json *all,
+                             struct arena *arena) {
+    for (uint32_t i = 0; i < json_array_length(all); i++) {
+        uint16_t controller = controller_at(candidate->members, listed_url(&all->items[i], arena));
+        if (controller != 0 && controller < candidate->controller &&
+            !listed_has_started(&all->items[i]))
+            return candidate->yield_count < YIELD_COUNT_MAX;
+    }
+    return false;
 }
 
 static struct etcd_admission admission_found(const struct etcd_members *members,
@@ -91,10 +111,11 @@ struct etcd_admission etcd_admission_decide(const struct etcd_candidate *candida
         uint16_t controller = controller_at(members, listed_url(listed, arena));
         if (controller == 0) departed[departed_count++] = i;
         if (controller != candidate->controller) continue;
-        /* A member publishes its client URLs when it first starts (ETCD-ADMISSION-2). */
-        return json_array_length(json_get(listed, "clientURLs")) == 0
-                   ? admission_join(all, listed, host_number, arena)
-                   : admission_remove(listed, host_number);
+        if (listed_has_started(listed)) /* ETCD-ADMISSION-2 */
+            return admission_remove(listed, host_number);
+        if (candidate_yields(candidate, all, arena)) /* ETCD-ADMISSION-5 */
+            return (struct etcd_admission){.step = ETCD_STEP_YIELD};
+        return admission_join(all, listed, host_number, arena);
     }
     if (count < ETCD_MEMBER_COUNT || departed_count == 0)
         return (struct etcd_admission){.step = ETCD_STEP_ADD};

@@ -10,6 +10,7 @@ enum etcd_step {
     ETCD_STEP_FOUND,  /* Start as one of the first three members of a new etcd. */
     ETCD_STEP_REMOVE, /* Remove the member `removed_id` from the running etcd. */
     ETCD_STEP_ADD,    /* Add this host's member to the running etcd. */
+    ETCD_STEP_YIELD,  /* Let another new member start first. */
     ETCD_STEP_JOIN,   /* Start as a member that the running etcd expects. */
 };
 
@@ -23,6 +24,7 @@ struct etcd_candidate {
     const struct etcd_members *members; /* They must be needed, and include this host. */
     uint16_t controller;                /* The number of this host's controller. */
     uint32_t attempt_count;             /* The number of earlier decisions. */
+    uint32_t yield_count;               /* How many of them were YIELD. */
 };
 
 /* `list` is the reply of another member to /v3/cluster/member/list, or NULL if none has answered.

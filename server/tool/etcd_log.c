@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "io/io.h"
 #include "row/json/json_build.h"
+#include "server/tool/etcd_files.h"
 
 #define REPEAT_US 60000000
 
@@ -67,7 +68,7 @@ static void line_relay(struct slice line, struct recent_message *recent, struct 
     log_print(level, "%s", arena_text(arena, buffer_slice(&text)));
 }
 
-void etcd_log_relay(int fd) {
+void etcd_log_relay(int fd, const char *directory) {
     char line[LINE_BYTES_MAX];
     struct recent_message recent[RECENT_COUNT] = {0};
     struct heap heap;
@@ -78,6 +79,7 @@ void etcd_log_relay(int fd) {
     arena_open(&arena, &heap.source, 0);
     while (fgets(line, sizeof line, file) != NULL) {
         size_t size = strcspn(line, "\n");
+        etcd_files_on_line(directory, line);
         if (size > 0) line_relay(slice_of(line, size), recent, &arena);
         arena_reset(&arena);
     }

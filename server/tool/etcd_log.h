@@ -2,7 +2,8 @@
 #ifndef SERVER_TOOL_ETCD_LOG_H
 #define SERVER_TOOL_ETCD_LOG_H
 
-/* Reads the lines that `etcd --logger zap` writes to `fd` until it is closed, and logs each. */
-void etcd_log_relay(int fd);
+/* Reads the lines that `etcd --logger zap` writes to `fd` until it is closed, and logs each.
+ * `directory` is that of the node etcdN, for etcd_files_on_line. */
+void etcd_log_relay(int fd, const char *directory);
 
 #endif

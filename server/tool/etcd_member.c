@@ -10,7 +10,7 @@
  *   (ETCD-MEMBER-2) Until then, the pid file says what the member is waiting for.
  *   (ETCD-MEMBER-3) etcd gets no variable of the environment, so the settings of a system's etcd
  *       service or of an HTTP proxy cannot affect it.
- *   (ETCD-MEMBER-4) If the node's directory has the file ALONE_FILE, etcd starts once as the only
+ *   (ETCD-MEMBER-4) If the node's directory has ETCD_ALONE_FILE, etcd starts once as the only
  *       member. That ends a permanent loss of the quorum, and only the operator can know of one.
  */
 #include "server/tool/etcd_member.h"
@@ -27,13 +27,12 @@
 
 #include "server/process/daemon.h"
 #include "server/tool/etcd_admission.h"
+#include "server/tool/etcd_files.h"
 #include "server/tool/etcd_log.h"
 #include "server/tool/start.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
-#define ALONE_FILE  "continue-alone"
-#define DATA_FOLDER "data"
 #define WAITS_IDLE  "is waiting until the cluster has three voting hosts"
 #define WAITS_ADMIT "is waiting for the other members of etcd to admit it"
 #define WAITS_FOR_PROGRAM                                                                          \
@@ -49,7 +48,7 @@ struct member {
     struct arena round_arena; /* It is reset after each look at the members. */
     struct etcd_members members;
     struct http_credentials files;
-    uint32_t attempt_count;
+    uint32_t attempt_count, yield_count;
     char reason[FILE_STATUS_BYTES_MAX];
 };
 
@@ -140,13 +139,14 @@ static struct etcd_admission member_seek_admission(struct member *member) {
     struct etcd_call call = {"/v3/cluster/member/list", SLICE_LITERAL("{}"), true, NULL, NULL};
     struct exchange exchange = member_call(member, call);
     const struct etcd_candidate candidate = {&member->members, member->node.node,
-                                             member->attempt_count++};
+                                             member->attempt_count++, member->yield_count};
     struct etcd_admission admission = etcd_admission_decide(&candidate, exchange.reply, arena);
     etcd_member_url(&member->members.members[member->node.node - 1], HOST_PORT_ETCD_PEER, url);
     switch (admission.step) {
     case ETCD_STEP_FOUND:
     case ETCD_STEP_JOIN: return admission;
     case ETCD_STEP_WAIT: break;
+    case ETCD_STEP_YIELD: member->yield_count++; break;
     case ETCD_STEP_REMOVE:
         call = (struct etcd_call){.path = "/v3/cluster/member/remove"};
         call.body =
@@ -214,7 +214,9 @@ static const char **arguments_of_urls(struct member *member, const char **next) 
 
 /* Sends this process's output to a child, which logs it and exits after this process. */
 static void member_redirect_output(const struct member *member) {
+    char directory[DEPLOYMENT_PATH_BYTES_MAX];
     int fds[2];
+    deployment_path(member->deployment, NULL, member->node.name, directory);
     if (pipe2(fds, O_CLOEXEC) != 0) die_errno("cannot create a pipe for the log of etcd");
     int pid = fork();
     if (pid < 0) die_errno("cannot start a process for the log of etcd");
@@ -222,7 +224,7 @@ static void member_redirect_output(const struct member *member) {
         signal(SIGTERM, SIG_IGN); /* It has to log how etcd stops. */
         close(member->lock_fd);
         close(fds[1]);
-        etcd_log_relay(fds[0]);
+        etcd_log_relay(fds[0], directory);
         _exit(0);
     }
     if (dup2(fds[1], STDOUT_FILENO) < 0 || dup2(fds[1], STDERR_FILENO) < 0)
@@ -236,7 +238,7 @@ static _Noreturn void member_execute(struct member *member, const char *program,
     struct arena *arena = &member->round_arena;
     const char *arguments[ARGUMENTS_MAX] = {program}, **next = arguments + 1;
     uint16_t host_number = member->members.members[member->node.node - 1].host_number;
-    deployment_path(member->deployment, &member->node, DATA_FOLDER, path);
+    deployment_path(member->deployment, &member->node, ETCD_DATA_FOLDER, path);
     *next++ = arena_printf(arena, "--data-dir=%s", path);
     *next++ = arena_printf(arena, "--name=%s", etcd_admission_name(host_number, arena));
     next = arguments_of_urls(member, next);
@@ -282,9 +284,11 @@ static void member_try(struct member *member) {
     }
     deployment_path(member->deployment, NULL, CERTIFICATE_FOLDER, path);
     member->files = etcd_members_credentials(path, &member->round_arena);
-    deployment_path(member->deployment, &member->node, DATA_FOLDER "/member/wal", path);
+    deployment_path(member->deployment, NULL, member->node.name, path);
+    etcd_files_prepare(path);
+    deployment_path(member->deployment, &member->node, ETCD_DATA_FOLDER "/member/wal", path);
     bool has_data = file_exists(path);
-    deployment_path(member->deployment, &member->node, ALONE_FILE, path);
+    deployment_path(member->deployment, &member->node, ETCD_ALONE_FILE, path);
     if (unlink(path) == 0) /* ETCD-MEMBER-4 */
         member_execute(member, program, "new", "--force-new-cluster");
     if (has_data) member_execute(member, program, "existing", NULL);
@@ -355,7 +359,7 @@ int etcd_member_continue_alone(const struct deployment *deployment) {
     if (!etcd_member_end(deployment)) return 1;
     deployment_path(deployment, NULL, start.node.name, path);
     enum status status = directory_make(path);
-    deployment_path(deployment, &start.node, ALONE_FILE, path);
+    deployment_path(deployment, &start.node, ETCD_ALONE_FILE, path);
     if (status == STATUS_OK) status = file_write(path, SLICE_LITERAL("\n"));
     if (status != STATUS_OK) log_error("cannot write %s: %s", path, file_status_text(status));
     starts_hold_signals();

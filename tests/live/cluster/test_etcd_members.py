@@ -86,6 +86,23 @@ def test_a_member_that_has_lost_its_data_is_added_again(machines):
     first.tool("restart", "store1")
 
 
+def test_the_first_host_survives_a_lost_controller_directory_and_an_old_member(machines, tmp_path):
+    first, second, third, _ = machines
+    first.tool("stop", "etcd1")
+    shutil.copytree(f"{first.data}/etcd1/data", tmp_path / "old")
+    first.tool("start")
+    has_whole_etcd(first)
+    first.tool("restart", "store1")
+    first.tool("down")
+    for name in ("meta1", "etcd1/data"):
+        shutil.rmtree(f"{first.data}/{name}")
+    shutil.copytree(tmp_path / "old", f"{first.data}/etcd1/data")
+    first.up()
+    has_whole_etcd(first)
+    assert "term 0" not in first.tool("logs", "meta1", "--lines", "1000")
+    assert first.mysql("SELECT a FROM d.t", "-N") == "1\n"
+
+
 def test_a_new_host_replaces_the_member_of_a_dead_one(machines):
     first, second, third, fourth = machines
     for name in ("meta2", "etcd2"):

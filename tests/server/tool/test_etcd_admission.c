@@ -29,7 +29,7 @@ static void tear_down(void) {
 TestSuite(etcd_admission, .init = set_up, .fini = tear_down);
 
 static struct etcd_admission decide(const char *list, uint32_t attempt_count) {
-    const struct etcd_candidate candidate = {&members, 3, attempt_count};
+    const struct etcd_candidate candidate = {&members, 3, attempt_count, attempt_count};
     struct json json;
     struct json_fault fault;
     if (list != NULL) cr_assert_eq(json_parse(slice_of_text(list), &arena, &json, &fault), 0);
@@ -60,6 +60,13 @@ Test(etcd_admission, a_member_that_has_lost_its_data_gets_a_new_identity) {
     struct etcd_admission admission = decide(LIST(OTHERS "," STARTED("15", "5", "e")), 0);
     cr_assert_eq(admission.step, ETCD_STEP_REMOVE);
     cr_assert_eq(admission.removed_id, 15);
+}
+
+Test(etcd_admission, two_new_members_start_one_after_the_other) {
+    const char *list =
+        LIST(STARTED("11", "1", "a") "," UNSTARTED("15", "e") "," UNSTARTED("12", "b"));
+    cr_assert_eq(decide(list, 0).step, ETCD_STEP_YIELD);
+    cr_assert_eq(decide(list, 1000).step, ETCD_STEP_JOIN);
 }
 
 Test(etcd_admission, a_host_that_was_replaced_leaves_its_successor_alone) {
