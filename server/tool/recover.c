@@ -35,6 +35,7 @@ struct tool_recover {
     /* The first entry runs the controller, and the others are the storage daemons. */
     struct start starts[DEPLOYMENT_NODES_MAX];
     uint32_t count;
+    struct start etcd; /* The host's member of etcd, if this command has started it. */
     struct heap heap;
     struct arena arena; /* Holds the last status replies, and with them the text of the plan. */
     struct recover_plan plan;
@@ -61,6 +62,14 @@ static bool recover_list_nodes(struct tool_recover *recover) {
 static bool recover_start(struct tool_recover *recover, struct start *start) {
     const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
     return start_begin(&recover->deployment, start, START_NODE, &inherited);
+}
+
+/* The other hosts' members may lack a majority without this one. */
+static bool recover_start_etcd(struct tool_recover *recover) {
+    struct supervisor_view supervisor;
+    if (!deployment_etcd_node(&recover->deployment, &recover->etcd.node)) return true;
+    supervisor_inspect(&recover->deployment, &recover->etcd.node, &supervisor);
+    return supervisor.pid != 0 || recover_start(recover, &recover->etcd);
 }
 
 /* Starts the controller. With a plan id of 0 it only makes a plan. */
@@ -192,7 +201,7 @@ struct recover_flags {
 static int recover_run(struct tool_recover *recover, struct recover_flags flags,
                        const char **result_out) {
     *result_out = "Nothing was changed.";
-    if (!recover_start_controller(recover, 0)) return 1;
+    if (!recover_start_etcd(recover) || !recover_start_controller(recover, 0)) return 1;
     for (uint32_t i = 1; i < recover->count; i++)
         if (!recover_start(recover, &recover->starts[i])) return 1;
     if (!recover_await_plan(recover, 0)) return 1;
@@ -272,6 +281,7 @@ int tool_recover(int argument_count, char **arguments) {
         starts_hold_signals();
         exit_status = recover_run(recover, flags, &result);
         starts_undo(&recover->deployment, recover->starts, recover->count);
+        if (recover->etcd.supervisor_pid != 0) (void)etcd_member_end(&recover->deployment);
         deployment_path(&recover->deployment, &recover->starts[0].node, RECOVER_FILE, path);
         (void)unlink(path); /* The controller may have failed before it read the file. */
         printf("%s\n", result);
