@@ -97,9 +97,12 @@ static bool rolling_await(struct rolling *rolling, const struct json *node, uint
 
 static bool rolling_restart_local(const struct rolling *rolling,
                                   const struct deployment_node *node) {
-    sigset_t before;
-    (void)sigprocmask(SIG_SETMASK, NULL, &before);
-    starts_hold_signals(); /* An interrupt must not leave the node without a supervisor. */
+    /* Neither an interrupt nor a lost terminal may leave the node without a supervisor. */
+    sigset_t before, hangup;
+    sigemptyset(&hangup);
+    sigaddset(&hangup, SIGHUP);
+    (void)sigprocmask(SIG_BLOCK, &hangup, &before);
+    starts_hold_signals();
     bool is_stopped = supervisor_end(rolling->deployment, node, SUPERVISOR_DRAIN_NODE);
     if (!is_stopped) log_error("%s did not stop. See `tessera status`.", node->name);
     const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
