@@ -22,6 +22,7 @@ foreach script : [
     'schemas.py',
     'simulator.sh',
     'stalls.py',
+    'three_hosts.py',
     'updates.py',
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
