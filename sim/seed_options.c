@@ -202,6 +202,13 @@ static void draw_power(struct random *random, struct sim_cluster_options *sim_cl
     sim_cluster->client_count = 1;
 }
 
+/* Adds key-value clients, so that a hand-over often meets transactions that wait for locks. */
+static void add_contention(struct sim_cluster_options *sim_cluster) {
+    if (sim_cluster->client_count == 1) return;
+    sim_cluster->client_count = SIM_CLUSTER_CLIENTS_MAX;
+    sim_cluster->part_bytes *= 4; /* The further rows must not make checkpoints too slow. */
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
@@ -261,11 +268,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_column_clients(side_random, scenario, &sim_cluster);
     add_migration_clients(side_random, scenario, &sim_cluster);
     add_rebuild_clients(side_random, scenario, &sim_cluster);
-    /* A hand-over should often meet transactions that wait for each other's locks. */
-    if (has_restarts && sim_cluster.client_count > 1) {
-        sim_cluster.client_count = SIM_CLUSTER_CLIENTS_MAX;
-        sim_cluster.part_bytes *= 4; /* The further rows must not make checkpoints too slow. */
-    }
+    if (has_restarts) add_contention(&sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too
      * large for one message. */
