@@ -9,7 +9,7 @@
 
 #include "base/limits.h"
 
-enum { FLAG_WITNESS = 1, FLAG_REMOVED = 2 };
+enum { FLAG_WITNESS = 1, FLAG_REMOVED = 2, FLAG_PUBLIC_KEY = 4 };
 
 static bool range_has(uint16_t first, uint16_t count, uint16_t node) {
     return node >= first && node - first < count;
@@ -112,15 +112,22 @@ struct slice host_controllers_entry(struct slice list, uint16_t node) {
 
 /* ---- the encoding ---- */
 
+/* A key in DER form never begins with a zero. */
+static size_t public_key_size(const struct host_record *host) {
+    return host->public_key[0] != 0 ? HOST_PUBLIC_KEY_BYTES : 0;
+}
+
 size_t host_encoded_size(const struct host_record *host) {
-    return 2 + 1 + 6 * 2 + HOST_FINGERPRINT_BYTES + varint_size(host->name.size) + host->name.size +
-           varint_size(host->address.size) + host->address.size;
+    return 2 + 1 + 6 * 2 + HOST_FINGERPRINT_BYTES + public_key_size(host) +
+           varint_size(host->name.size) + host->name.size + varint_size(host->address.size) +
+           host->address.size;
 }
 
 void host_write(struct writer *writer, const struct host_record *host) {
     writer_u16(writer, host->number);
     writer_u8(writer, (uint8_t)((host->is_witness ? FLAG_WITNESS : 0) |
-                                (host->is_removed ? FLAG_REMOVED : 0)));
+                                (host->is_removed ? FLAG_REMOVED : 0) |
+                                (public_key_size(host) > 0 ? FLAG_PUBLIC_KEY : 0)));
     writer_u16(writer, host->port);
     writer_u16(writer, host->nodes.controller);
     writer_u16(writer, host->nodes.storage_first);
@@ -128,6 +135,7 @@ void host_write(struct writer *writer, const struct host_record *host) {
     writer_u16(writer, host->nodes.sql_first);
     writer_u16(writer, host->nodes.sql_count);
     writer_bytes(writer, slice_of(host->key_fingerprint, HOST_FINGERPRINT_BYTES));
+    writer_bytes(writer, slice_of(host->public_key, public_key_size(host)));
     writer_slice(writer, host->name);
     writer_slice(writer, host->address);
 }
@@ -167,7 +175,11 @@ void host_read(struct reader *reader, struct host_record *host_out) {
     host_out->nodes.sql_count = reader_u16(reader);
     struct slice key = reader_take(reader, HOST_FINGERPRINT_BYTES);
     if (key.size == HOST_FINGERPRINT_BYTES) memcpy(host_out->key_fingerprint, key.data, key.size);
+    key = reader_take(reader, (flags & FLAG_PUBLIC_KEY) != 0 ? HOST_PUBLIC_KEY_BYTES : 0);
+    if (key.size == HOST_PUBLIC_KEY_BYTES) memcpy(host_out->public_key, key.data, key.size);
     host_out->name = reader_slice(reader);
     host_out->address = reader_slice(reader);
-    if (flags > (FLAG_WITNESS | FLAG_REMOVED) || !host_is_valid(host_out)) reader_fail(reader);
+    if (flags > (FLAG_WITNESS | FLAG_REMOVED | FLAG_PUBLIC_KEY) ||
+        key.size != public_key_size(host_out) || !host_is_valid(host_out))
+        reader_fail(reader);
 }

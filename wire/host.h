@@ -24,6 +24,7 @@
 #define HOST_CONTROLLERS_MAX   3
 #define HOST_NAME_BYTES_MAX    63 /* This also limits the address. */
 #define HOST_FINGERPRINT_BYTES 32
+#define HOST_PUBLIC_KEY_BYTES  91
 #define HOST_PORT_DEFAULT      7400
 /* The size of a buffer for ADDRESS:PORT, with brackets around an IPv6 address and a final NUL. */
 #define HOST_ENDPOINT_BYTES    (HOST_NAME_BYTES_MAX + 9)
@@ -49,6 +50,8 @@ struct host_record {
     struct slice address; /* An IP address or a DNS name, without a port or brackets. */
     uint16_t port;        /* The first of the host's ports. */
     uint8_t key_fingerprint[HOST_FINGERPRINT_BYTES]; /* The SHA-256 of the host's public key. */
+    /* That key in DER form, or zeros. The members of etcd trust it if the host has a controller. */
+    uint8_t public_key[HOST_PUBLIC_KEY_BYTES];
     struct host_nodes nodes;
     bool is_witness;
     bool is_removed; /* HOST-1 */

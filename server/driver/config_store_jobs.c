@@ -22,7 +22,7 @@ struct config_store_jobs {
     struct config_store *own, *shared;
     const char *directory;
     struct etcd_members members;
-    bool are_members_unwritten; /* The file could not be written, and is out of date. */
+    bool are_members_unwritten; /* A file of the members is missing or out of date. */
     bool is_move_recorded;      /* MOVED_FILE exists. */
     struct list jobs;           /* The jobs in progress (struct store_job). */
 };
@@ -98,28 +98,34 @@ static void shared_open(struct config_store_jobs *ops) {
     struct etcd_store_options store = {
         .gateway = {.loop = options->loop, .source = options->source, .urls = ""},
         .prefix = SHARED_PREFIX};
+    ops->directory = dirname(arena_text(&ops->paths_arena, slice_of_text(options->path)));
     if (shared_is_possible(ops))
         store.gateway.credentials =
-            etcd_members_credentials(options->certificates, &ops->paths_arena);
+            etcd_members_credentials(ops->directory, options->certificates, &ops->paths_arena);
     ops->shared = etcd_store_open(&store);
     if (!shared_is_possible(ops)) return;
-    ops->directory = dirname(arena_text(&ops->paths_arena, slice_of_text(options->path)));
     if (etcd_members_read(ops->directory, &ops->members) != STATUS_OK)
         log_warning("cannot read %s/" ETCD_MEMBERS_FILE ", so this controller finds etcd only "
                     "after it has heard from another one",
                     ops->directory);
+    ops->are_members_unwritten = etcd_members_are_needed(&ops->members) &&
+                                 (!file_exists(store.gateway.credentials.ca_file) ||
+                                  !file_exists(store.gateway.credentials.cert_file));
     shared_use_members(ops);
 }
 
 void config_store_jobs_learn(struct config_store_jobs *ops,
                              const struct cluster_configuration *configuration) {
-    if (!shared_is_possible(ops)) return;
+    if (!shared_is_possible(ops) || configuration->revision < ops->members.revision) return;
     if (!etcd_members_learn(&ops->members, configuration) && !ops->are_members_unwritten) return;
     shared_use_members(ops);
-    enum status status = etcd_members_write(ops->directory, &ops->members);
+    enum status status = STATUS_OK;
+    if (etcd_members_are_needed(&ops->members))
+        status = etcd_members_pin(ops->directory, ops->options.certificates, configuration);
+    if (status == STATUS_OK) status = etcd_members_write(ops->directory, &ops->members);
     if (status != STATUS_OK && !ops->are_members_unwritten)
-        log_error("cannot write %s/" ETCD_MEMBERS_FILE ": %s", ops->directory,
-                  file_status_text(status));
+        log_error("cannot write the files for etcd to %s: %s", ops->directory,
+                  certificate_status_text(status));
     ops->are_members_unwritten = status != STATUS_OK;
 }
 

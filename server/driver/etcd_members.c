@@ -64,10 +64,23 @@ void etcd_members_urls(const struct etcd_members *members, uint16_t first,
     }
 }
 
-struct http_credentials etcd_members_credentials(const char *certificates, struct arena *arena) {
+enum status etcd_members_pin(const char *directory, const char *certificates,
+                             const struct cluster_configuration *configuration) {
+    struct slice keys[ETCD_MEMBER_COUNT] = {0};
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < configuration->host_count && count < ETCD_MEMBER_COUNT; i++) {
+        const struct host_record *host = &configuration->hosts[i];
+        if (!host->is_removed && host->nodes.controller != 0)
+            keys[count++] = slice_of(host->public_key, sizeof host->public_key);
+    }
+    return pinned_keys_write(certificates, keys, count, directory);
+}
+
+struct http_credentials etcd_members_credentials(const char *directory, const char *certificates,
+                                                 struct arena *arena) {
     return (struct http_credentials){
-        arena_printf(arena, "%s/" CERTIFICATE_AUTHORITY_FILE, certificates),
-        arena_printf(arena, "%s/" CERTIFICATE_HOST_FILE, certificates),
+        arena_printf(arena, "%s/" PINNED_AUTHORITIES_FILE, directory),
+        arena_printf(arena, "%s/" PINNED_CERTIFICATE_FILE, directory),
         arena_printf(arena, "%s/" CERTIFICATE_HOST_KEY_FILE, certificates)};
 }
 

@@ -12,12 +12,17 @@
  *       service or of an HTTP proxy cannot affect it.
  *   (ETCD-MEMBER-4) If the node's directory has ETCD_ALONE_FILE, etcd starts once as the only
  *       member. That ends a permanent loss of the quorum, and only the operator can know of one.
+ *   (ETCD-MEMBER-5) etcd trusts only the keys of the hosts that have a controller. It reads them at
+ *       its start, so it is killed when those hosts change, and its supervisor starts it again.
+ *       That also closes the connections of a removed host. The members need not take turns,
+ *       because only two of them run at such a time, and either restart interrupts the quorum.
  */
 #include "server/tool/etcd_member.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
 #include <netdb.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,7 +48,7 @@ enum { LOOK_MS = 200, ADMIT_MS = 1000, ARGUMENTS_MAX = 48 };
 struct member {
     const struct deployment *deployment;
     struct deployment_node node;
-    int lock_fd;
+    int pid, lock_fd;
     struct heap heap;
     struct arena round_arena; /* It is reset after each look at the members. */
     struct etcd_members members;
@@ -64,12 +69,17 @@ static const char *program_find(struct arena *arena) {
     return NULL;
 }
 
+static void controller_directory(const struct deployment *deployment,
+                                 char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
+    char name[16];
+    snprintf(name, sizeof name, "meta%u", deployment_host_record(deployment).nodes.controller);
+    deployment_path(deployment, NULL, name, path_out);
+}
+
 static enum status members_read(const struct deployment *deployment,
                                 struct etcd_members *members_out) {
-    char name[16], path[DEPLOYMENT_PATH_BYTES_MAX];
-    snprintf(name, sizeof name, "meta%u",
-             (unsigned)deployment_host_record(deployment).nodes.controller);
-    deployment_path(deployment, NULL, name, path);
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    controller_directory(deployment, path);
     return etcd_members_read(path, members_out);
 }
 
@@ -212,9 +222,24 @@ static const char **arguments_of_urls(struct member *member, const char **next) 
     return next;
 }
 
+/* Runs in a child of etcd, and kills etcd when the members change (ETCD-MEMBER-5). After SIGTERM, a
+ * leader would wait for seconds to hand over to a member that is stopping too. */
+static void *member_watch(void *argument) {
+    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    const struct member *member = argument;
+    struct etcd_members now;
+    while (members_read(member->deployment, &now) != STATUS_OK || !etcd_members_are_needed(&now) ||
+           memcmp(now.members, member->members.members, sizeof now.members) == 0)
+        nanosleep(&pause, NULL);
+    log_info("the voting hosts have changed, so etcd is restarted to trust only their keys");
+    if (getppid() == member->pid) kill(member->pid, SIGKILL);
+    return NULL;
+}
+
 /* Sends this process's output to a child, which logs it and exits after this process. */
-static void member_redirect_output(const struct member *member) {
+static void member_redirect_output(struct member *member) {
     char directory[DEPLOYMENT_PATH_BYTES_MAX];
+    pthread_t watcher;
     int fds[2];
     deployment_path(member->deployment, NULL, member->node.name, directory);
     if (pipe2(fds, O_CLOEXEC) != 0) die_errno("cannot create a pipe for the log of etcd");
@@ -224,6 +249,8 @@ static void member_redirect_output(const struct member *member) {
         signal(SIGTERM, SIG_IGN); /* It has to log how etcd stops. */
         close(member->lock_fd);
         close(fds[1]);
+        if (pthread_create(&watcher, NULL, member_watch, member) != 0)
+            die_no_thread("etcd's members");
         etcd_log_relay(fds[0], directory);
         _exit(0);
     }
@@ -265,7 +292,7 @@ static _Noreturn void member_execute(struct member *member, const char *program,
 
 /* Executes etcd if it can start now, and otherwise waits a little. */
 static void member_try(struct member *member) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], directory[DEPLOYMENT_PATH_BYTES_MAX];
     enum status status = members_read(member->deployment, &member->members);
     if (status != STATUS_OK)
         die("cannot read the controller's file " ETCD_MEMBERS_FILE ": %s",
@@ -283,7 +310,8 @@ static void member_try(struct member *member) {
         return;
     }
     deployment_path(member->deployment, NULL, CERTIFICATE_FOLDER, path);
-    member->files = etcd_members_credentials(path, &member->round_arena);
+    controller_directory(member->deployment, directory);
+    member->files = etcd_members_credentials(directory, path, &member->round_arena);
     deployment_path(member->deployment, NULL, member->node.name, path);
     etcd_files_prepare(path);
     deployment_path(member->deployment, &member->node, ETCD_DATA_FOLDER "/member/wal", path);
@@ -309,7 +337,7 @@ int tool_etcd_member(int argument_count, char **arguments) {
             "hosts. `tessera up` and `tessera join` run this command under a supervisor.",
         .takes = CALL_WITHOUT_NODE};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    struct member member = {.deployment = &call.deployment};
+    struct member member = {.deployment = &call.deployment, .pid = getpid()};
     if (!deployment_etcd_node(&call.deployment, &member.node)) {
         log_error("this host runs no member of etcd. Only the first three hosts of a cluster do.");
         return 1;

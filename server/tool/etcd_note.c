@@ -41,10 +41,12 @@ bool etcd_note_is_whole(const struct json *reply) {
 const char *etcd_note_of(const struct json *reply, struct arena *arena) {
     struct etcd_view view = view_of(reply);
     if (view.failing == NULL) return NULL;
-    return arena_printf(arena, "cannot use etcd at %s: %s.%s",
-                        member_text(view.failing, "url", arena),
-                        member_text(view.failing, "problem", arena),
-                        view.healthy_count == 0 ? " No member is healthy." : "");
+    const char *problem = member_text(view.failing, "problem", arena);
+    bool is_refused = view.healthy_count == 0 && strstr(problem, "bad certificate") != NULL;
+    return arena_printf(
+        arena, "cannot use etcd at %s: %s.%s%s", member_text(view.failing, "url", arena), problem,
+        view.healthy_count == 0 ? " No member is healthy." : "",
+        is_refused ? " If this host has left the cluster, run `tessera down`." : "");
 }
 
 const char *etcd_note_summary(const struct json *reply, struct arena *arena) {

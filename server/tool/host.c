@@ -142,6 +142,13 @@ bool host_make_key(const struct deployment *deployment, struct fingerprint *key_
     return certificates_check(directory, certificate_host_key_make(directory, key_out));
 }
 
+bool host_get_public_key(const struct deployment *deployment, struct host_record *host) {
+    static_assert(HOST_PUBLIC_KEY_BYTES == PINNED_KEY_BYTES, "the record holds such a key");
+    char directory[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER, directory);
+    return certificates_check(directory, pinned_keys_get_own(directory, host->public_key));
+}
+
 bool host_sign(const struct deployment *deployment) {
     char directory[DEPLOYMENT_PATH_BYTES_MAX];
     const struct certificate_request request = {.host = deployment->host.name,
@@ -171,6 +178,7 @@ bool host_announce(const struct deployment *deployment) {
                             certificate_inspect(directory, CERTIFICATE_HOST_FILE, &facts)))
         return false;
     struct host_record host = deployment_host_record(deployment);
+    if (!host_get_public_key(deployment, &host)) return false;
     host.number = 1;
     memcpy(host.key_fingerprint, facts.key.bytes, sizeof host.key_fingerprint);
     heap_open(&heap);

@@ -29,6 +29,8 @@ bool host_check_ports(const struct deployment_host *host, uint32_t count);
 
 /* Creates the host's key unless it has one. */
 bool host_make_key(const struct deployment *deployment, struct fingerprint *key_out);
+/* Copies the public half of that key to the record. Returns false after printing a message. */
+bool host_get_public_key(const struct deployment *deployment, struct host_record *host);
 /* Signs a certificate for the host's key, name and address. */
 bool host_sign(const struct deployment *deployment);
 /* Gives the first host of a cluster a CA, a key and a certificate. */

@@ -222,6 +222,7 @@ static bool join_enter(struct join_call *join) {
     bool is_key_new = !file_exists(folder);
     if (!join_check_directory(join) || !host_make_key(&join->deployment, &key)) return false;
     struct host_record host = deployment_host_record(&join->deployment);
+    if (!host_get_public_key(&join->deployment, &host)) return false;
     host.is_witness = join->is_witness;
     memcpy(host.key_fingerprint, key.bytes, sizeof host.key_fingerprint);
     enum join_outcome outcome =

@@ -1,8 +1,10 @@
 """Tests the cluster's own etcd with several hosts on the loopback interface."""
 import contextlib
+import http.client
 import os
 import pathlib
 import shutil
+import ssl
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -38,6 +40,22 @@ def etcd_processes(machine):
         with contextlib.suppress(OSError):
             found.append(path.read_bytes().decode(errors="replace"))
     return [line for line in found if machine.data in line and "etcd" in line]
+
+
+def connection_to(machine, offset, certificate, key):
+    """Returns a connection to etcd's port for clients (1) or members (2), or None if it is refused."""
+    context = ssl.create_default_context()
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.load_cert_chain(certificate, key)
+    connection = http.client.HTTPSConnection("127.0.0.1", machine.cluster_port + offset, context=context, timeout=30)
+    return connection if answers(connection) else None
+
+
+def answers(connection):
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        connection.request("GET", "/version")
+        return b"etcdserver" in connection.getresponse().read()
+    return False
 
 
 @pytest.fixture
@@ -113,6 +131,23 @@ def test_a_new_host_replaces_the_member_of_a_dead_one(machines):
     has_whole_etcd(fourth)
     third.tool("down")
     first.tool("kill", "meta1")
+    assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+
+
+def test_etcd_locks_out_a_removed_host_that_has_all_its_files(machines):
+    first, second, third, _ = machines
+    pinned, of_cluster, key = (f"{second.data}/{name}.pem" for name in ("meta2/pinned-cert", "certificates/host-cert", "certificates/host-key"))
+    ports = [(machine, offset) for machine in (first, third) for offset in (1, 2)]
+    kept = [connection_to(*port, pinned, key) for port in ports]
+    assert all(kept) and not any(connection_to(*port, of_cluster, key) for port in ports)
+    second.tool("down")
+    first.tool("leave", "second")
+    assert wait_until(lambda: not any([answers(connection) for connection in kept]))
+    own = (f"{first.data}/meta1/pinned-cert.pem", f"{first.data}/certificates/host-key.pem")
+    assert wait_until(lambda: all(connection_to(*port, *own) for port in ports))
+    assert not any(connection_to(*port, certificate, key) for port in ports for certificate in (pinned, of_cluster))
+    second.tool("up", "--background", "--timeout=5", check=False)
+    shows(second, "If this host has left the cluster")
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
 
 

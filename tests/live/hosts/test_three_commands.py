@@ -68,6 +68,6 @@ def test_a_witness_votes_and_a_replaced_host_stays_out():
         assert "meta1" in hosts[4].join(hosts[3].invite())
 
         hosts[1].power_on()
-        assert "has left the cluster" in hosts[1].tool("up", "--background", check=False)
+        assert "has left the cluster" in hosts[1].tool("up", "--background", "--timeout=5", check=False)
         assert "this controller leads" not in hosts[1].log("data/meta1")
         assert hosts.settle(4), hosts[4].tool("status", check=False)
