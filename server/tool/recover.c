@@ -27,6 +27,8 @@
 #define QUIET_US 5000000
 /* The storage daemons of other hosts need this long to restart and report. */
 #define SETTLE_US 3000000
+/* The controllers of other hosts need this long to connect, and to learn of the recovery. */
+#define YIELD_US 3000000
 /* The longest wait for daemons that neither report nor read their files. */
 #define TIMEOUT_US 60000000
 
@@ -202,6 +204,9 @@ static int recover_run(struct tool_recover *recover, struct recover_flags flags,
                        const char **result_out) {
     *result_out = "Nothing was changed.";
     if (!recover_start_etcd(recover) || !recover_start_controller(recover, 0)) return 1;
+    /* A controller of another host may lead until it has connected to this one. A storage daemon
+     * that registered there would exit, and the plan would do without its files. */
+    if (recover->deployment.host.address[0] != '\0') usleep(YIELD_US);
     for (uint32_t i = 1; i < recover->count; i++)
         if (!recover_start(recover, &recover->starts[i])) return 1;
     if (!recover_await_plan(recover, 0)) return 1;

@@ -37,7 +37,7 @@ SITUATIONS = {}
 
 class Client(ledger.Client):
     """A ledger client that records its longest wait, in real seconds and on a Stopwatch. A wait lasts through
-    retries, and ends with a commit or with an error that ends the connection."""
+    retries, and ends with a commit or with an error that the situation tolerates."""
 
     def __init__(self, host, number):
         super().__init__(SQL_PORT, number, pause=0.02)
@@ -48,10 +48,13 @@ class Client(ledger.Client):
         self.lost, self.is_judged, self.longest, self.watch = (), True, (0, 0), Stopwatch()
 
     def once(self, way):
-        count = len(self.acknowledged)
+        count, was_connected = len(self.acknowledged), self.connection is not None
         super().once(way)
-        if not self.stops and (len(self.acknowledged) > count or self.connection is None):
-            self.longest = tuple(map(max, self.longest, (time.monotonic() - self.watch.start, self.watch.seconds())))
+        if self.is_judged and not was_connected:  # The client may have waited for its own SQL daemon to start.
+            self.watch = Stopwatch()
+        elif not self.stops and (len(self.acknowledged) > count or (self.connection is None and self.is_judged)):
+            waited = (time.monotonic() - self.watch.start, self.watch.seconds())
+            self.longest = tuple(map(max, self.longest, waited))
             self.watch = Stopwatch()
 
 
@@ -175,9 +178,13 @@ class Day:
 
     def primary(self):
         """Returns the host and the name of the storage daemon that is the primary of the system shard."""
-        node = next(node for node in self.status()["nodes"] if node["shards"] and node["detail"] and
-                    any(shard["id"] == 1 and shard["role"] == "primary" for shard in node["detail"]["store"]["shards"]))
-        return self.host_at(node["host"]), node["name"]
+        for _ in range(100):  # There is none during a hand-over.
+            for node in self.status()["nodes"]:
+                shards = (node["detail"] or {}).get("store", {}).get("shards", ())
+                if any(shard["id"] == 1 and shard["role"] == "primary" for shard in shards):
+                    return self.host_at(node["host"]), node["name"]
+            time.sleep(0.1)
+        raise AssertionError("the system shard has no primary")
 
     def others(self, host):
         return [other for other in self.members if other is not host]
@@ -651,7 +658,9 @@ def first_host_from_before_the_third(day):
     host = day.hosts[1]
     day.power_off(host)
     day.put(host, ".", day.copy_of_two_hosts)
-    day.power_on(host)
+    host.power_on()
+    expect(wait_until(lambda: "ERROR" not in host.tool("up", "--background", check=False), 60), "the host does not start")
+    day.up(host)
     day.settle()
     lose_power(day, day.others(host)[0])
 
