@@ -658,9 +658,8 @@ def first_host_from_before_the_third(day):
     host = day.hosts[1]
     day.power_off(host)
     day.put(host, ".", day.copy_of_two_hosts)
-    host.power_on()
-    expect(wait_until(lambda: "ERROR" not in host.tool("up", "--background", check=False), 60), "the host does not start")
-    day.up(host)
+    output_of(["touch", f"{host.directory}/data/certificates/placement-in-etcd"])
+    day.power_on(host)
     day.settle()
     lose_power(day, day.others(host)[0])
 
