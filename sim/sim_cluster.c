@@ -528,9 +528,10 @@ static void assign_hosts(struct sim_cluster *sim_cluster) {
     struct sim_cluster_node *node = &sim_cluster->metas[0];
     uint32_t count = sim_cluster_process_count(sim_cluster) - sim_cluster->options.standby_count;
     for (uint32_t process = 0; process < count; process++) {
-        if (process > 0) node = &sim_cluster->stores[process - 1];
         if (process > sim_cluster->options.store_count)
             node = &sim_cluster->sql_nodes[process - 1 - sim_cluster->options.store_count];
+        else if (process > 0)
+            node = &sim_cluster->stores[process - 1];
         snprintf(node->host, sizeof node->host, "h%u", sim_cluster_host_of(sim_cluster, process));
     }
 }
