@@ -27,24 +27,24 @@ static void list_ranges(const struct lock_table *table, uint32_t number, struct 
     CHECK(left == 0);
 }
 
-struct lock_copies lock_copies_of(const struct lock_table *table, uint32_t number,
+struct lock_copies lock_copies_of(const struct lock_table *table, uint32_t owner,
                                   struct arena *arena) {
-    const struct lock_owner *owner = owner_at(table, number);
-    struct lock_copies copies = {.lock_round = owner->lock_round};
-    list_ranges(table, number, arena, &copies);
-    struct lock_copy *locks = arena_array(arena, struct lock_copy, owner->count + 1);
-    uint32_t cursor = 0, first = owner->count, rank = owner->count;
-    for (struct lock_held held; lock_held_next(table, number, &cursor, &held); rank--) {
+    const struct lock_owner *holder = owner_at(table, owner);
+    struct lock_copies copies = {.lock_round = holder->lock_round};
+    list_ranges(table, owner, arena, &copies);
+    struct lock_copy *locks = arena_array(arena, struct lock_copy, holder->count + 1);
+    uint32_t cursor = 0, first = holder->count, rank = holder->count;
+    for (struct lock_held held; lock_held_next(table, owner, &cursor, &held); rank--) {
         if (lock_is_gate(&held.name)) continue;
         locks[--first] = (struct lock_copy){
             .name = held.name,
             .mode = held.mode,
-            .lock_round = rank > owner->final_count ? owner->lock_round : 0,
+            .lock_round = rank > holder->final_count ? holder->lock_round : 0,
             .history = history_of(holding_at(table, cursor)),
         };
     }
     copies.locks = locks + first;
-    copies.lock_count = owner->count - first;
+    copies.lock_count = holder->count - first;
     return copies;
 }
 
