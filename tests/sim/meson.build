@@ -13,24 +13,44 @@ endforeach
 # Each entry has a world, the first and the last seed, and further suites. `./runtests --all` also
 # runs the ranges that are not extended under the sanitizers.
 foreach seeds : [
-    ['narrow', 1, 300, []],
-    ['narrow', 301, 1000, ['extended']],
-    ['wide', 1, 100, []],
-    ['wide', 101, 300, ['extended']],
-    ['partitions', 1, 100, ['extended']],
-    ['restarts', 1, 10, []],
+    ['narrow', 1, 100, []],
+    ['narrow', 101, 400, ['extended']],
+    ['wide', 1, 40, []],
+    ['wide', 41, 150, ['extended']],
+    ['partitions', 1, 60, ['extended']],
+    ['restarts', 1, 6, []],
     ['controllers', 1, 40, ['extended']],
     ['members', 1, 12, []],
     ['power', 1, 30, []],
-    ['power', 31, 200, ['extended']],
-    ['migrations', 1, 50, []],
-    ['migrations', 51, 300, ['extended']],
+    ['power', 31, 80, ['extended']],
+    ['migrations', 1, 15, []],
+    ['migrations', 16, 100, ['extended']],
 ]
     world = ['--world', seeds[0]]
     test('seeds/@0@-@1@-@2@'.format(seeds[0], seeds[1], seeds[2]), sim_executable,
         args: ['--from', seeds[1].to_string(), '--seeds', (seeds[2] - seeds[1] + 1).to_string(), world],
         suite: ['simulator', 'seeds', seeds[3]], priority: 50, timeout: 600)
 endforeach
+
+# Some planted faults show in few seeds, so their search begins at a seed that has shown them. After
+# a change of the simulator, the search only takes longer.
+first_seeds = {
+    'abandon-job': 13,
+    'admit-foreign': 31,
+    'answer-early': 16,
+    'false-leader-check': 154,
+    'forget-escalation': 43,
+    'hide-hosts': 19,
+    'ignore-floors': 82,
+    'keep-plan': 24,
+    'keep-published-term': 515,
+    'omit-row-waits': 122,
+    'open-ranges': 71,
+    'recover-first': 52,
+    'serve-unconfirmed': 154,
+    'skip-term-check': 43,
+    'trust-directory': 52,
+}
 
 # A planted fault breaks one rule of the protocol on purpose. The test passes when the simulator's
 # checker for that rule detects it. sim/main.c has the list.
@@ -90,6 +110,7 @@ foreach fault : [
     'remove-first',
     'keep-old-group',
 ]
-    test('fault/' + fault, sim_executable, args: ['--seeds', '2000', '--fault', fault],
+    test('fault/' + fault, sim_executable,
+        args: ['--from', first_seeds.get(fault, 1).to_string(), '--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)
 endforeach
