@@ -14,6 +14,7 @@ import pymysql
 import pytest
 
 from cluster.test_join import Machine
+from etcd import needs_etcd
 from live import Cluster, free_port, wait_until
 from queries import error_of, run
 
@@ -127,6 +128,7 @@ def test_rolling_restart_aborts_nothing(cluster):
     assert all(cluster.pid(name) != pid for name, pid in before.items())
 
 
+@needs_etcd
 def test_three_hosts_restart_and_one_goes_down_without_an_abort():
     with Machine("first") as first, Machine("second") as second, Machine("third") as third:
         invitation = first.found().invite()
