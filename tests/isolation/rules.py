@@ -244,7 +244,7 @@ def undone_key_change(divergence):
     waiting = {steps[number].connection for number in divergence.late}
     rolled_back = {steps[number].connection for number in sent if "ROLLBACK TO" in steps[number].sql}
     has_undone_removal = any(
-        re.match(r"UPDATE t SET (u|id) |DELETE", steps[number].statement) and steps[number].connection not in waiting
+        re.match(r"UPDATE t SET (u|id) |DELETE|REPLACE INTO t ", steps[number].statement) and steps[number].connection not in waiting
         and (outcomes.get(number) in CONSTRAINT_ERRORS or steps[number].connection in rolled_back) for number in sent)
     return has_undone_removal and divergence.steps == divergence.late and all(
         divergence.expected[number] == "error 1062" or "INSERT IGNORE" in steps[number].statement for number in divergence.late)
