@@ -6,6 +6,7 @@ import contextlib
 import glob
 import os
 import subprocess
+import time
 
 import pytest
 
@@ -116,6 +117,7 @@ def test_replicas_spread_to_a_new_host_whose_memory_then_limits_the_rows():
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT)")
         insert = "INSERT INTO d.t (v) VALUES " + ", ".join(["(REPEAT('x', 8000))"] * 125) + ";"
         cluster.mysql(insert * 30)
+        time.sleep(1)  # The controller learns the size of the rows from the next heartbeat.
         with newcomer(cluster, 3, "small", "32M"):
             refused(cluster, "replicas", "3", saying="the spare store3 has too little memory")
             with newcomer(cluster, 4, "other", "64M") as daemon:
