@@ -36,7 +36,7 @@
 
 struct controller;
 
-/* What a node has last said about the leader, in a POLL or POLLED message. */
+/* This is the latest report of a node about the leader, from a POLL or POLLED message. */
 struct member_vote {
     uint64_t at_us;    /* 0 if it has said nothing. */
     uint64_t since_us; /* Since when its votes have arrived without a long gap. */

@@ -21,14 +21,14 @@
 
 #include "meta/state.h"
 
-/* What the controller has heard of a storage node. The sizes are 0 until it has reported them. */
+/* These facts describe a storage node. The sizes are 0 until the node has reported them. */
 struct move_node {
     bool is_present;   /* It is live, connected, not suspected, and all hosts reach it. */
     bool has_just_led; /* It may still be handing requests back after a hand-over (E2). */
     uint64_t memory_bytes, memory_used;
 };
 
-/* What the primary of a shard has reported. */
+/* These facts come from the reports of the primary of a shard. */
 struct move_shard {
     bool is_served; /* It serves in the present term. */
     bool is_synced; /* It knows the present version, and has synced all confirmed records. */
