@@ -9,9 +9,12 @@ server_sources = files(
     'driver/etcd_gateway.c',
     'driver/etcd_members.c',
     'driver/etcd_store.c',
+    'driver/link.c',
+    'driver/link_handshake.c',
     'driver/link_health.c',
     'driver/link_log.c',
     'driver/link_stream.c',
+    'driver/link_tool.c',
     'driver/liveness_monitor.c',
     'driver/peer_auth.c',
     'driver/peer_keys.c',
@@ -75,6 +78,9 @@ server_sources = files(
     'tool/status_verdict.c',
     'tool/up.c',
     'tool/up_clients.c',
+    'tool/up_options.c',
+    'tool/up_ports.c',
+    'tool/up_run.c',
 )
 
 server_below = [

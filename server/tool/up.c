@@ -14,198 +14,19 @@
  *   (TOOL-UP-5) A host's address, name and ports change only while its daemons are down, and only
  *       until a second host has joined, because the other hosts connect to them.
  *
+ * This file checks the options against the machine and the directory. up_options.c defines them,
+ * up_ports.c binds the ports, and up_run.c writes the files and starts the nodes.
  * Without --background, the command continues in foreground.c once the cluster serves.
  */
 #include "server/tool/up.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/process/daemon.h"
-#include "server/process/secret.h"
 #include "server/tool/foreground.h"
 #include "server/tool/host.h"
-#include "server/tool/root_password.h"
-#include "server/tool/start.h"
-#include "server/tool/tool.h"
-
-static const char usage[] =
-    "tessera up [options]\n"
-    "\n"
-    "Creates a cluster on this machine, or restarts the one that DIR holds. By default it has one\n"
-    "controller, two storage daemons and one SQL daemon. A larger machine gets more daemons, as\n"
-    "`tessera plan` shows. A daemon that exits is restarted. Without --background, Ctrl-C stops\n"
-    "the cluster. With --address, other machines can join it (`tessera invite`). In a cluster of\n"
-    "several hosts, the command starts only the daemons of this one.";
-
-enum { OWN_SETTING_COUNT = 6, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
-enum {
-    UP_SETTING_COUNT = OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT +
-                       DEPLOYMENT_SETTING_COUNT + HOST_OPTION_COUNT + ETCD_SETTING_COUNT
-};
-
-struct up {
-    struct deployment deployment;
-    char *given_directory; /* The value of --data, or NULL. */
-    const char *directory;
-    uint64_t port;
-    struct up_clients clients;
-    struct client_options clients_before; /* Those of an existing cluster, before this command. */
-    /* The host's options as they were given, and as an existing cluster had them. */
-    struct deployment_host given_host, host_before;
-    bool is_in_background, is_new, is_directory_new, generates_root_password;
-    bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
-        gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
-    int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;
-    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
-    enum start_need needs[DEPLOYMENT_NODES_MAX];
-    struct start starts[DEPLOYMENT_NODES_MAX]; /* One entry for each node, and for etcd. */
-    uint32_t node_count, start_count;
-    int lock_fd;
-};
-
-struct setting up_port_setting(uint64_t *value, bool *was_given) {
-    return (struct setting){
-        .name = "port",
-        .kind = SETTING_NUMBER,
-        .value = value,
-        .greatest = 65535,
-        .what = "N",
-        .help = "The TCP port for clients. Several SQL daemons share it, and each also gets one "
-                "of the following ports. 0 picks free ports. Default: 3306.",
-        .was_given = was_given,
-        .daemon_group = "sqld"};
-}
-
-static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_COUNT]) {
-    const struct setting rows[OWN_SETTING_COUNT] = {
-        tool_data_setting(&up->given_directory),
-        up_port_setting(&up->port, &up->gave_port),
-        {.name = "background",
-         .kind = SETTING_FLAG,
-         .value = &up->is_in_background,
-         .help = "Return as soon as the cluster serves, and leave it running."},
-        tool_timeout_setting(&up->deployment.start_timeout_s),
-        tool_safe_mode_setting(&up->deployment.is_safe_mode),
-        {.name = "generate-root-password",
-         .kind = SETTING_FLAG,
-         .value = &up->generates_root_password,
-         .help = "Give root a random password if the cluster is new. It is kept in "
-                 "DIR/" ROOT_PASSWORD_FILE ", where `tessera sql` finds it."},
-    };
-    memcpy(rows_out, rows, sizeof rows);
-}
-
-static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTING_COUNT]) {
-    struct deployment *deployment = &up->deployment;
-    const struct setting rows[COUNT_SETTING_COUNT] = {
-        {.name = "storage",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->storage,
-         .least = 1,
-         .greatest = NODES_MAX,
-         .what = "N",
-         .help = "The number of storage daemons. Default: see `tessera plan`.",
-         .was_given = &up->gave_storage,
-         .daemon_group = "metad"},
-        {.name = "replicas",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->replicas,
-         .least = 1,
-         .greatest = REPLICAS_MAX,
-         .what = "N",
-         .help = "The number of copies of each row. Default: 2, or 1 if --storage is odd.",
-         .was_given = &up->gave_replicas,
-         .daemon_group = "metad"},
-        {.name = "shards",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->shards,
-         .least = 1,
-         .greatest = SHARDS_MAX,
-         .what = "N",
-         .help = "The number of shards in each node group, which is a set of storage daemons that "
-                 "hold the same rows. Default: see `tessera plan`.",
-         .was_given = &up->gave_shards,
-         .daemon_group = "metad"},
-        {.name = "meta",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->meta,
-         .least = 1,
-         .greatest = META_NODES_MAX,
-         .what = "N",
-         .help = "The number of controllers on this host. Only 1 is supported."},
-        {.name = "sql",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->sql,
-         .least = 1,
-         .greatest = DEPLOYMENT_SQL_MAX,
-         .what = "N",
-         .help = "The number of SQL daemons. Default: see `tessera plan`.",
-         .was_given = &up->gave_sql},
-        {.name = "hosts",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->hosts,
-         .least = 1,
-         .greatest = NODES_MAX,
-         .what = "N",
-         .help = "For tests. Treat the daemons as if they were spread over N hosts.",
-         .was_given = &up->gave_hosts},
-    };
-    memcpy(rows_out, rows, sizeof rows);
-}
-
-static void up_deployment_settings(struct up *up,
-                                   struct setting rows_out[DEPLOYMENT_SETTING_COUNT]) {
-    struct deployment *deployment = &up->deployment;
-    const struct setting rows[DEPLOYMENT_SETTING_COUNT] = {
-        {.name = "embedded",
-         .kind = SETTING_FLAG,
-         .value = &deployment->is_embedded,
-         .help = "Run everything in one process, without replicas.",
-         .was_given = &up->gave_embedded,
-         .daemon_group = "sqld"},
-        {.name = "durability",
-         .kind = SETTING_CHOICE,
-         .value = &deployment->durability,
-         .choices = "sync|replicated",
-         .help = DAEMON_DURABILITY_HELP,
-         .was_given = &up->gave_durability,
-         .daemon_group = "metad"},
-        {.name = "memory",
-         .kind = SETTING_SIZE,
-         .value = &deployment->memory_bytes,
-         .least = 128 * MIB,
-         .greatest = UINT64_MAX,
-         .what = "SIZE",
-         .help =
-             "The memory of the whole cluster, such as 8G. Default: 3/4 of the machine's memory.",
-         .was_given = &up->gave_memory},
-        {.name = "bind",
-         .kind = SETTING_FLAG,
-         .value = &deployment->is_bound,
-         .help = "Pin each storage and SQL daemon to its own core. Default: on with 8 or more "
-                 "cores, unless --storage or --sql is given. For the network, see --bind-address.",
-         .was_given = &up->gave_bind},
-        {.name = "batch-rows",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->batch_rows,
-         .least = 1,
-         .greatest = STEP_ROWS_MAX,
-         .what = "N",
-         .help = "For tests. Process at most N rows at a time, so that small tables take the code "
-                 "paths of large ones.",
-         .was_given = &up->gave_batch_rows},
-    };
-    memcpy(rows_out, rows, sizeof rows);
-}
-
-static int refuse(const char *text) {
-    log_error("%s", text);
-    return 1;
-}
+#include "server/tool/up_private.h"
 
 static enum layout_binding up_binding(const struct up *up) {
     if (!up->gave_bind) return LAYOUT_BIND_WHOLE;
@@ -241,15 +62,15 @@ static const char embedded_conflict[] =
 static int up_check(struct up *up) {
     struct deployment *deployment = &up->deployment;
     if (deployment->meta > 1)
-        return refuse(
+        return up_refuse(
             "--meta must be 1, because each host runs at most one controller. `tessera invite` "
             "adds hosts.");
     if (deployment->is_embedded && (up->gave_storage || up->gave_replicas || up->gave_shards ||
                                     up->gave_sql || up->gave_hosts || up->gave_bind))
-        return refuse(embedded_conflict);
+        return up_refuse(embedded_conflict);
     if (deployment->is_embedded && deployment->etcd.urls[0] != '\0')
-        return refuse("--embedded keeps the placement in its own directory, so it cannot be "
-                      "combined with --etcd");
+        return up_refuse("--embedded keeps the placement in its own directory, so it cannot be "
+                         "combined with --etcd");
     if (!etcd_options_for_new_cluster(&deployment->etcd)) return 1;
     if (deployment->is_embedded)
         deployment->storage = deployment->replicas = deployment->shards = deployment->sql = 1;
@@ -313,134 +134,21 @@ static int up_choose_host(struct up *up) {
         (is_first_address && deployment->clients.bind_address[0] == '\0'))
         (void)host_open_to_clients(&host, &up->clients);
     if (!host_options_differ(&host, &deployment->host)) return 0;
-    if (host.address[0] == '\0') return refuse("--name and --cluster-port need --address");
+    if (host.address[0] == '\0') return up_refuse("--name and --cluster-port need --address");
     if (deployment->is_embedded || deployment->hosts > 1)
-        return refuse("a cluster with --embedded or --hosts cannot have further hosts. Omit "
-                      "--address, or load a dump into a cluster without that option.");
+        return up_refuse("a cluster with --embedded or --hosts cannot have further hosts. Omit "
+                         "--address, or load a dump into a cluster without that option.");
     if (!up->is_new && deployment_controllers(deployment, controllers))
-        return refuse("--address, --name and --cluster-port cannot change, because other hosts "
-                      "depend on them. Omit these options. To move this host, remove it with "
-                      "`tessera leave`, and join again with an empty data directory.");
+        return up_refuse("--address, --name and --cluster-port cannot change, because other hosts "
+                         "depend on them. Omit these options. To move this host, remove it with "
+                         "`tessera leave`, and join again with an empty data directory.");
     if (up_has_running_daemon(up))
-        return refuse("the cluster is running, and its address can change only while it is down. "
-                      "Run `tessera down`, and then this command again. The data is kept.");
+        return up_refuse(
+            "the cluster is running, and its address can change only while it is down. "
+            "Run `tessera down`, and then this command again. The data is kept.");
     const struct host_nodes nodes = deployment_host_record(deployment).nodes;
     deployment->host = host;
     return host_check_ports(&host, host_port_count(&nodes)) ? 0 : 1;
-}
-
-/* Creates the certificates of a host with a new address, or with none left. */
-static bool up_provide_certificates(const struct up *up) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], controllers[HOST_CONTROLLERS_BYTES];
-    const struct deployment *deployment = &up->deployment;
-    if (deployment->host.address[0] == '\0') return true;
-    deployment_path(deployment, NULL, CERTIFICATE_FOLDER "/" CERTIFICATE_HOST_FILE, path);
-    if (file_exists(path) && !host_options_differ(&deployment->host, &up->host_before)) return true;
-    /* The other hosts would refuse a new CA or key. */
-    return deployment_controllers(deployment, controllers) ? host_sign(deployment)
-                                                           : host_found(deployment);
-}
-
-/* ---- ports (TOOL-UP-1) ---- */
-
-static int port_bind(const struct deployment *deployment, uint64_t *port) {
-    char address[SOCKET_ADDRESS_BYTES_MAX];
-    int fd;
-    deployment_listen_address(deployment, *port, address);
-    enum status status = socket_listen(address, SOCKET_EVERYBODY, &fd);
-    if (status != STATUS_OK) {
-        log_error("cannot listen on %s: %s%s", address, socket_listen_status_text(status),
-                  status == STATUS_BUSY ? " --port 0 picks a free port." : "");
-        return -1;
-    }
-    socket_bound_address(fd, address);
-    *port = strtoul(strrchr(address, ':') + 1, NULL, 10);
-    return fd;
-}
-
-/* Returns whether no SQL daemon is running yet. A running one already holds the shared port. */
-static bool up_starts_all_sql(const struct up *up) {
-    for (uint32_t i = up->node_count - (uint32_t)up->deployment.sql; i < up->node_count; i++)
-        if (up->needs[i] != START_NODE &&
-            !deployment_node_is_removed(&up->deployment, &up->nodes[i]))
-            return false;
-    return true;
-}
-
-/* Assigns the ports. A single SQL daemon gets --port itself. Several daemons share it, and each
- * also gets one of the following ports. */
-static void up_choose_ports(struct up *up) {
-    struct deployment *deployment = &up->deployment;
-    uint32_t first_sql = up->node_count - (uint32_t)deployment->sql;
-    uint64_t first = up->port == 0 ? 0 : up->port + (deployment->sql > 1);
-    if (deployment->sql > 1 && up_starts_all_sql(up)) deployment->port = up->port;
-    for (uint64_t i = 0; i < deployment->sql; i++)
-        if (up->needs[first_sql + i] == START_NODE)
-            deployment->ports[i] = first == 0 ? 0 : first + i;
-}
-
-static bool up_bind_ports(struct up *up) {
-    uint32_t first_sql = up->node_count - (uint32_t)up->deployment.sql;
-    bool is_shared = up->deployment.sql > 1 && (up->is_new || up->deployment.port != 0);
-    if (up->is_new || up->gave_port) up_choose_ports(up);
-    for (uint64_t i = 0; i < up->deployment.sql; i++) up->port_fds[i] = -1;
-    up->shared_port_fd = -1;
-    if (is_shared && up_starts_all_sql(up)) {
-        up->shared_port_fd = port_bind(&up->deployment, &up->deployment.port);
-        if (up->shared_port_fd < 0) return false;
-    }
-    for (uint64_t i = 0; i < up->deployment.sql; i++) {
-        /* A SQL daemon that is already running has its port open, so skip it. */
-        if (up->needs[first_sql + i] != START_NODE) continue;
-        up->port_fds[i] = port_bind(&up->deployment, &up->deployment.ports[i]);
-        if (up->port_fds[i] < 0) return false;
-    }
-    /* List the nodes again, because the kernel may have picked their ports. */
-    up->node_count = deployment_nodes(&up->deployment, up->nodes);
-    return true;
-}
-
-/* A `tessera up` in the foreground cannot pass on this command's sockets, so the daemons that it
- * starts bind the ports themselves. */
-static void up_release_ports(struct up *up) {
-    for (uint64_t i = 0; i < up->deployment.sql; i++) {
-        if (up->port_fds[i] >= 0) close(up->port_fds[i]);
-        up->port_fds[i] = -1;
-    }
-    if (up->shared_port_fd >= 0) close(up->shared_port_fd);
-    up->shared_port_fd = -1;
-}
-
-/* ---- files in the directory ---- */
-
-static const char *const up_files[] = {
-    "cluster.conf", "etcd1", "secret", "tls", CERTIFICATE_FOLDER, ROOT_PASSWORD_FILE, UP_LOCK};
-
-/* Builds the path of the i-th entry that a first `up` creates. The entries are up_files, followed
- * by the nodes' directories. */
-static void up_path(const struct up *up, size_t i, char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
-    size_t count = ARRAY_COUNT(up_files);
-    deployment_path(&up->deployment, NULL, i < count ? up_files[i] : up->nodes[i - count].name,
-                    path_out);
-}
-
-/* Returns whether the directory has none of the entries that a failed first `up` would remove
- * (TOOL-UP-2). */
-static bool up_finds_nothing(const struct up *up) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
-    for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
-        up_path(up, i, path);
-        if (!file_exists(path) || strcmp(strrchr(path, '/') + 1, UP_LOCK) == 0) continue;
-        char keys[DEPLOYMENT_PATH_BYTES_MAX];
-        deployment_path(&up->deployment, NULL, CERTIFICATE_FOLDER, keys);
-        log_error("%s exists, but the directory has no cluster.conf. Restore that file, or choose "
-                  "an empty directory for a new cluster.%s",
-                  path,
-                  file_exists(keys) ? " If `tessera join` has not finished here, run it again."
-                                    : "");
-        return false;
-    }
-    return true;
 }
 
 bool up_lock_directory(const struct deployment *deployment, int *fd_out) {
@@ -458,130 +166,7 @@ bool up_lock_directory(const struct deployment *deployment, int *fd_out) {
 
 static bool up_lock(struct up *up) { return up_lock_directory(&up->deployment, &up->lock_fd); }
 
-void up_remove_tree(const char *path) {
-    pid_t pid = fork();
-    if (pid == 0) {
-        execlp("rm", "rm", "-rf", path, (char *)NULL);
-        _exit(127);
-    }
-    waitpid(pid, NULL, 0);
-}
-
 /* ---- starting ---- */
-
-static enum status up_make_secret(const struct deployment *deployment) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, NULL, "secret", path);
-    return secret_make(path);
-}
-
-/* The member of etcd starts first, because the controller may need it. */
-static bool up_start_etcd(struct up *up) {
-    const struct inherited inherited = {
-        {-1, -1}, up->is_in_background ? PROCESS_SILENT : PROCESS_INHERITS_STDOUT};
-    struct start *start = &up->starts[up->node_count];
-    up->start_count = up->node_count;
-    if (!deployment_etcd_node(&up->deployment, &start->node)) return true;
-    up->start_count++;
-    enum start_need need = start_need(&up->deployment, &start->node);
-    if (need == START_NODE) printf("  starting %s\n", start->node.name);
-    return start_begin(&up->deployment, start, need, &inherited);
-}
-
-static bool up_start_all(struct up *up) {
-    if (!up_start_etcd(up)) return false;
-    uint32_t first_sql = up->node_count - (uint32_t)up->deployment.sql;
-    for (uint32_t i = 0; i < up->node_count; i++) {
-        const struct inherited_ports none = {-1, -1};
-        const struct inherited inherited = {
-            i < first_sql
-                ? none
-                : (struct inherited_ports){up->port_fds[i - first_sql], up->shared_port_fd},
-            up->is_in_background ? PROCESS_SILENT : PROCESS_INHERITS_STDOUT};
-        up->starts[i].node = up->nodes[i];
-        if (up->needs[i] == START_NODE) printf("  starting %s\n", up->nodes[i].name);
-        if (!start_begin(&up->deployment, &up->starts[i], up->needs[i], &inherited)) return false;
-        if (inherited.ports.own >= 0) close(inherited.ports.own);
-    }
-    if (up->shared_port_fd >= 0) close(up->shared_port_fd);
-    fflush(stdout);
-    return true;
-}
-
-/* Stops the nodes that this command has started, and removes the files of a new cluster
- * (TOOL-UP-2). */
-static void up_undo(struct up *up) {
-    starts_undo(&up->deployment, up->starts, up->start_count);
-    if (!up->is_new) {
-        /* A new socket or HTTP port may be the cause, and must not fail the next start too. */
-        up->deployment.clients = up->clients_before;
-        up->deployment.host = up->host_before;
-        (void)!deployment_write(&up->deployment);
-        return;
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
-        char path[DEPLOYMENT_PATH_BYTES_MAX];
-        up_path(up, i, path);
-        up_remove_tree(path);
-    }
-    if (up->is_directory_new) (void)rmdir(up->deployment.directory);
-}
-
-static int up_fail(struct up *up, const char *text) {
-    up_undo(up);
-    return refuse(text);
-}
-
-static int up_report_end(struct up *up, const struct start *failed) {
-    char text[128];
-    process_show_log(&up->deployment, &failed->node);
-    snprintf(
-        text, sizeof text,
-        "%s exited before it was ready, so the start was undone. Its log above gives the reason.",
-        failed->node.name);
-    return up_fail(up, text);
-}
-
-static int up_report_late(struct up *up, const struct start *failed) {
-    char text[128];
-    if (up->is_new)
-        return up_fail(up, "the new cluster was not ready in time, so it was removed. Correct "
-                           "any cause that is named above, or raise --timeout, and try again.");
-    snprintf(text, sizeof text, "%s is running but is not ready yet. `tessera status` shows why.",
-             failed->node.name);
-    int outcome = refuse(text);
-    if (!up->is_in_background && !foreground_claim(&up->deployment)) return outcome;
-    file_unlock(up->lock_fd);
-    return up->is_in_background ? outcome : foreground_run(&up->deployment);
-}
-
-static int up_run(struct up *up) {
-    const struct start *failed = NULL;
-    starts_hold_signals();
-    enum status status = deployment_write(&up->deployment);
-    if (status == STATUS_OK) status = up_make_secret(&up->deployment);
-    if (status == STATUS_OK && up->is_new && up->generates_root_password)
-        status = root_password_generate(&up->deployment);
-    if (status != STATUS_OK) {
-        log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));
-        return up_fail(up, "nothing was started");
-    }
-    if (!up_provide_certificates(up) || !up_start_all(up))
-        return up_fail(up, "nothing was started");
-    switch (starts_await(&up->deployment, up->starts, up->start_count, &failed)) {
-    case START_SERVES:
-        if (!up->is_in_background && !foreground_claim(&up->deployment))
-            return up_fail(up, "the start was undone");
-        (void)host_announce(&up->deployment); /* `tessera invite` tries again. */
-        up_clients_print(&up->deployment, up->given_directory);
-        file_unlock(up->lock_fd);
-        return up->is_in_background ? 0 : foreground_run(&up->deployment);
-    case START_ENDED: return up_report_end(up, failed);
-    case START_LATE: return up_report_late(up, failed);
-    case START_INTERRUPTED: return up_fail(up, "interrupted, so the start was undone");
-    }
-    UNREACHABLE();
-}
 
 static bool up_all_run(struct up *up) {
     bool all_run = true;
@@ -617,7 +202,7 @@ static int up_again(struct up *up, struct deployment *kept) {
     char controllers[HOST_CONTROLLERS_BYTES];
     int outcome = up_compare(up, kept);
     if (outcome != 0) return outcome;
-    if (kept->is_embedded && up->gave_bind) return refuse(embedded_conflict);
+    if (kept->is_embedded && up->gave_bind) return up_refuse(embedded_conflict);
     if (!etcd_options_update(&kept->etcd, up->deployment.etcd)) return 1;
     if (up->gave_memory) kept->memory_bytes = up->deployment.memory_bytes;
     if (up->gave_bind) kept->is_bound = up->deployment.is_bound;
@@ -675,7 +260,7 @@ static int up_first(struct up *up) {
     return up_run(up);
 }
 
-static int up_in_directory(struct up *up) {
+int up_in_directory(struct up *up) {
     struct deployment kept;
     uid_t caller = geteuid();
     if (!ownership_adopt(up->directory)) return 1;
@@ -687,7 +272,7 @@ static int up_in_directory(struct up *up) {
     case STATUS_NOT_FOUND: return up_first(up);
     case STATUS_DENIED: return 1;
     }
-    return refuse(
+    return up_refuse(
         "the directory's cluster.conf is damaged. Correct it, or restore it from a backup.");
 }
 
@@ -703,39 +288,6 @@ int up_existing(const struct up_call *call) {
     up->deployment.start_timeout_s = call->timeout_s;
     up->is_in_background = true;
     int result = up_in_directory(up);
-    free(up);
-    return result;
-}
-
-int tool_up(int argument_count, char **arguments) {
-    struct setting settings[UP_SETTING_COUNT];
-    struct up *up = calloc(1, sizeof *up);
-    if (up == NULL) die_no_memory("the command");
-    up->deployment = (struct deployment){.meta = 1, .hosts = 1};
-    up->port = UP_PORT_DEFAULT;
-    up_own_settings(up, settings);
-    struct setting *next = settings + OWN_SETTING_COUNT;
-    host_options(&up->given_host, next);
-    next += HOST_OPTION_COUNT;
-    up_clients_settings(&up->clients, next);
-    up_count_settings(up, next + CLIENT_SETTING_COUNT);
-    up_deployment_settings(up, next + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT);
-    etcd_options_settings(&up->deployment.etcd, settings + UP_SETTING_COUNT - ETCD_SETTING_COUNT);
-    struct program_options program = {.name = "tessera up",
-                                      .group = "up",
-                                      .starts_daemons = true,
-                                      .usage = usage,
-                                      .settings = settings,
-                                      .setting_count = UP_SETTING_COUNT};
-    enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
-    int result = outcome == SETTING_SHOWN ? 0 : 1;
-    up->clients.is_complete = program.file_text != NULL;
-    if (outcome == SETTING_RUN && up_clients_check(&up->clients) &&
-        host_options_check(&up->given_host)) {
-        up->directory = tool_data_directory(up->given_directory);
-        result = up_in_directory(up);
-    }
-    setting_close(&program);
     free(up);
     return result;
 }
