@@ -30,7 +30,7 @@ class Verdict:
         return self.case.text() + "\n" + "".join(f"# {line}\n" for line in lines)
 
 
-def judge(reference, case, mysql, tessera):
+def judge(reference, tessera_server, case, mysql, tessera):
     """Returns the verdict on two traces. `reference` is the server that plays the serial replay and the variations
     that rules ask for. It is MySQL, except in the recorded sample, where Tessera stands in."""
     verdict = Verdict(case, mysql, tessera)
@@ -42,7 +42,7 @@ def judge(reference, case, mysql, tessera):
             return verdict
         rule = rule_for_final_rows(case, mysql, tessera, lambda other: play(reference, other))
         return dataclasses.replace(verdict, rule=rule) if rule else dataclasses.replace(verdict, fault="other final rows")
-    divergence = Divergence(case, mysql, tessera, at, lambda other: play(reference, other))
+    divergence = Divergence(case, mysql, tessera, at, lambda other: play(reference, other), lambda other: play(tessera_server, other))
     rule = rule_for(divergence)
     if rule is None:
         step = case.steps[mysql.events[at].step]
@@ -81,10 +81,10 @@ def compare_once(mysql_server, tessera_server, case, patience):
     concurrently. So Tessera's trace is a fault only if it fits none of several plays on MySQL."""
     mysql = play(mysql_server, case)
     tessera = play(tessera_server, case, mysql, patience)
-    verdict = judge(mysql_server, case, mysql, tessera)
+    verdict = judge(mysql_server, tessera_server, case, mysql, tessera)
     for _ in range(MYSQL_TRIES - 1):
         if verdict.fault and (again := play(mysql_server, case)) != mysql:
-            verdict = judge(mysql_server, case, again, tessera)
+            verdict = judge(mysql_server, tessera_server, case, again, tessera)
     return verdict
 
 

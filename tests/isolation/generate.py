@@ -21,6 +21,7 @@ SEEDS_PER_SCHEMA = 16
 GENERATED_ID_FIRST = 1000000  # AUTO_INCREMENT values start here, so that the player can recognise them
 LEVELS = {"REPEATABLE READ": 5, "READ COMMITTED": 3, "SERIALIZABLE": 2, "READ UNCOMMITTED": 1}
 FILLER_ROWS = {0: 92, 400: 7, 16000: 1}  # Extra rows in t, with weights. 16,000 gives each of eight shards over 1,000.
+FILLER_IDS = range(1000, 1000 + max(FILLER_ROWS))  # These rows have NULL in u and k.
 COLUMNS = {"t": "id, u, k, v", "c": "id, t_id, v"}
 TRIGGERS = (
     "BEFORE INSERT ON c FOR EACH ROW SET NEW.v = NEW.v + COALESCE((SELECT v FROM t WHERE id = NEW.t_id), 0)",

@@ -11,6 +11,7 @@ import re
 from typing import Callable
 
 from case import CONSTRAINT_ERRORS, DEADLOCK, INTERRUPT, Case, Step, Trace, Wait
+from generate import FILLER_IDS
 from servers import has_cycle
 
 
@@ -32,6 +33,7 @@ class Divergence:
     tessera: Trace
     at: int
     play_on_mysql: Callable  # Plays a variation of the case on MySQL, and returns the trace.
+    play_on_tessera: Callable
     has_own_waits: bool = True  # If false, `waits` leaves out the waits of the step that was sent in this event.
 
     def __post_init__(self):
@@ -93,6 +95,7 @@ class Divergence:
 # ---- the key range of a statement ----
 
 COLUMNS = {"t": ("id", "u", "k", "v"), "c": ("id", "t_id", "v")}
+NULL = -1  # NULL sorts before every key of a case.
 RANGE = re.compile(r"WHERE (?:\w\.)?(id|u|k|t_id) (BETWEEN|<=|<|>=|>|=|IN) \(?(\d+)(?: AND (\d+))?")
 
 
@@ -103,7 +106,9 @@ def values_of(case, wait, column):
     key = wait.record.split(", ")
     if column in ("id", wait.index):
         text = key[-1 if column == "id" else 0]
-        return [int(text)] if text.isdigit() else []
+        return [int(text)] if text.isdigit() else [NULL] * (text == "NULL")
+    if key[-1].isdigit() and int(key[-1]) in FILLER_IDS:
+        return [NULL]
     rows = " ".join(sql for sql in case.rows if sql.startswith(f"INSERT INTO {wait.table} ") and " VALUES " in sql)
     texts = " ".join([rows, *(step.sql for step in case.steps if step.sql.count(f"INTO {wait.table} "))])
     place = COLUMNS[wait.table].index(column)
@@ -693,6 +698,26 @@ def deadlocks_without_gaps(divergence, number, table):
     return bool(points) and DEADLOCK in divergence.play_on_mysql(variation).outcomes.values()
 
 
+def deadlocks_at_later_row(divergence, number):
+    """Returns whether the deadlock comes from a later row of this step, which inserts several rows and waits for a gap on MySQL.
+    Its first rows alone must wait on MySQL and not on Tessera. MySQL must deadlock too if the step has only the other rows."""
+    sent = [event.step for event in divergence.mysql.events[:divergence.at + 1]]
+    steps, at = [divergence.case.steps[i] for i in sent], sent.index(number)
+    parts = re.fullmatch(r"(.* VALUES )((?:\([\w, ]+\)(?:, )?)+)(.*)", steps[at].sql)
+    rows = re.findall(r"\([^)]*\)", parts[2]) if parts else []
+
+    def with_rows(some, later_steps):
+        step = Step(steps[at].connection, parts[1] + ", ".join(some) + parts[3])
+        return ending_after(divergence, [*steps[:at], step, *later_steps])
+
+    for count in range(1, len(rows)):
+        first = with_rows(rows[:count], [])
+        waits = [at in play(first).blocked_after(at + 1) for play in (divergence.play_on_mysql, divergence.play_on_tessera)]
+        if waits == [True, False] and DEADLOCK in divergence.play_on_mysql(with_rows(rows[count:], steps[at + 1:])).outcomes.values():
+            return True
+    return False
+
+
 def is_deadlock_of_timing(divergence):
     """Returns the name of the rule that explains a deadlock that only Tessera has reported, or None. There are three
     explanations:
@@ -719,6 +744,9 @@ def is_deadlock_of_timing(divergence):
         return "no-gap-locks"
     tables = sorted({wait.table for wait in earlier.waits if "INSERT_INTENTION" in wait.mode})
     if no_gap_locks(earlier) and any(deadlocks_without_gaps(divergence, cause, table) for cause in causes for table in tables):
+        return "no-gap-locks"
+    inserts = sorted({wait.step for wait in earlier.waits if "INSERT_INTENTION" in wait.mode})
+    if no_gap_locks(earlier) and any(deadlocks_at_later_row(divergence, number) for number in inserts):
         return "no-gap-locks"
     blocked = divergence.mysql.blocked_after(at)
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():

@@ -31,7 +31,7 @@ def load():
 
 
 def check(tessera, case, recorded):
-    return with_patient_retry(lambda patience: judge(tessera, case, recorded, play(tessera, case, recorded, patience)))
+    return with_patient_retry(lambda patience: judge(tessera, tessera, case, recorded, play(tessera, case, recorded, patience)))
 
 
 def check_on_new_tables(tessera, verdict):

@@ -60,13 +60,13 @@ def test_the_process_list_shows_lock_waits(server):
 def test_a_rule_excuses_no_lost_update_and_no_deadlock(server):
     (case, recorded), = case_format.parse(EXCUSED)
     trace = player.play(server, case, recorded)
-    verdict = compare.judge(server, case, recorded, trace)
+    verdict = compare.judge(server, server, case, recorded, trace)
     assert (verdict.rule, verdict.fault) == ("no-gap-locks", ""), verdict.report()
     lost_update, deadlock = copy.deepcopy(trace), copy.deepcopy(trace)
     lost_update.final_rows["t"] = "(10,1)(15,1)(20,1)"
     deadlock.events[2] = case_format.Event(2, {2: case_format.DEADLOCK})
-    assert compare.judge(server, case, recorded, lost_update).fault == "not serializable", "a lost update is accepted"
-    assert compare.judge(server, case, recorded, deadlock).fault == "deadlock only on Tessera", "a deadlock is accepted"
+    assert compare.judge(server, server, case, recorded, lost_update).fault == "not serializable", "a lost update is accepted"
+    assert compare.judge(server, server, case, recorded, deadlock).fault == "deadlock only on Tessera", "a deadlock is accepted"
 
 
 def test_every_rule_is_documented():
