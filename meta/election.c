@@ -281,8 +281,9 @@ static void standby_poll(struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (controller->members[i].is_connected)
             controller_message(controller, MESSAGE_POLL, controller->members[i].node)->leader_poll =
-                (struct leader_poll){election->epoch_seen,
-                                     leader_is_missed(&election->leader, now_us)};
+                (struct leader_poll){.epoch = election->epoch_seen,
+                                     .misses_leader = leader_is_missed(&election->leader, now_us),
+                                     .knows_move = election->has_heard_of_move};
 }
 
 static void standby_work(struct controller *controller) {

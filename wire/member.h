@@ -112,8 +112,9 @@ enum node_verdict {
 
 /* POLL: standby controller -> every node. It asks whether the node misses the leading controller,
  * and tells it that the sender does not lead. The reply is POLLED. Both have the highest epoch that
- * their sender knows, and its own answer to the question (N3). */
-#define POLL_FIELDS(F)   F(u32, epoch) F(u8, misses_leader)
+ * their sender knows, and its own answer to the question (N3). knows_move is 1 if the sender knows
+ * that the placement has moved to the shared store (N1). */
+#define POLL_FIELDS(F)   F(u32, epoch) F(u8, misses_leader) F(u8, knows_move)
 #define POLLED_FIELDS(F) F(u32, epoch) F(u8, misses_leader)
 
 /* PROPOSE: a shard's primary -> controller. It asks to add a replica to the in-sync set, to remove
