@@ -152,6 +152,7 @@ static void cluster_register(struct cluster *cluster) {
         .host = cluster->options.node_host,
         .seen_revision = configuration == NULL ? 0 : configuration->revision,
     };
+    register_describe_program(&message->register_node, cluster->options.format_level_max);
     cluster->register_at_us = cluster->now_us + REGISTER_US;
 }
 
@@ -300,6 +301,11 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
         return;
     }
     if (registered->nonce != cluster->nonce) return;
+    if (registered->status == STATUS_UNSUPPORTED) {
+        effects_stop_as(cluster->out, STOP_REFUSED,
+                        arena_text(&cluster->cluster_arena, registered->reason));
+        return;
+    }
     if (registered->status != STATUS_OK) {
         if (registered->status != STATUS_UNAVAILABLE)
             effects_stop(cluster->out,
@@ -490,6 +496,11 @@ void cluster_bind(struct cluster *cluster, struct effects *out, uint64_t now_us)
 
 const struct cluster_configuration *cluster_configuration(const struct cluster *cluster) {
     return cluster->route.configuration;
+}
+
+uint8_t cluster_format_level(const struct cluster *cluster) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    return configuration == NULL ? FORMAT_LEVEL_FIRST : configuration->format_level;
 }
 
 uint32_t cluster_incarnation(const struct cluster *cluster) { return cluster->incarnation; }

@@ -53,6 +53,7 @@ struct cluster_options {
     /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows,
      * so that small tables take the code paths of large ones. 0 selects the normal sizes. */
     uint32_t batch_rows;
+    uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* Enables a deliberate bug that the simulator must detect: open transactions survive when this
      * daemon is declared dead and registers again, so they can commit with an outdated schema (V5).
      */
@@ -106,6 +107,9 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json);
 /* Returns the newest cluster configuration, or NULL before the first has arrived. The pointer is
  * valid until the fiber next waits. */
 const struct cluster_configuration *cluster_configuration(const struct cluster *cluster);
+/* Returns the cluster's format level as far as this daemon knows it. The level never falls, so the
+ * daemon may use everything that belongs to it (E7). */
+uint8_t cluster_format_level(const struct cluster *cluster);
 /* Returns the number that the controller gave to this daemon's current registration, or 0 while the
  * daemon is not registered. */
 uint32_t cluster_incarnation(const struct cluster *cluster);

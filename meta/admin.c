@@ -84,6 +84,9 @@ void admin_decide(struct controller *controller, struct decision *decision,
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
     case ADMIN_RESTART: restart_decide(controller, pending_request); return;
+    case ADMIN_RAISE_LEVEL: upgrade_decide_raise(controller, decision, pending_request); return;
+    case ADMIN_LEASE_RESTARTS: upgrade_decide_lease(controller, decision, pending_request); return;
+    case ADMIN_RELEASE_RESTARTS: upgrade_decide_release(decision, pending_request); return;
     case ADMIN_REPLICAS: moves_decide_replicas(controller, decision, pending_request); return;
     case ADMIN_LEAVE: moves_decide_leave(controller, decision, pending_request); return;
     case ADMIN_STAY: moves_decide_stay(decision, pending_request); return;

@@ -162,6 +162,11 @@ static enum status placement_load(struct controller *controller,
     dictionary_store_keep_old(controller, done);
     state_clear_placement(&controller->state);
     status = log_floors_on_load(controller, &loaded);
+    /* The level comes first, because it explains why another pair cannot be decoded. */
+    for (uint32_t i = 0; i < loaded.pair_count; i++)
+        if (slice_equal(loaded.pairs[i].key, STATE_KEY_LEVEL) &&
+            state_apply(&controller->state, &loaded.pairs[i]) != STATUS_OK)
+            return STATUS_CORRUPT;
     for (uint32_t i = 0; i < loaded.pair_count && status == STATUS_OK; i++)
         if (state_key_is_placement(loaded.pairs[i].key))
             status = state_apply(&controller->state, &loaded.pairs[i]);
@@ -175,6 +180,11 @@ static void on_loaded(struct controller *controller, const struct config_store_d
         if (!election_is_standby(controller))
             controller->retry_at_us = controller->now_us + RETRY_US;
         election_on_read_failed(controller);
+        return;
+    }
+    const char *obstacle = upgrade_own_obstacle(controller);
+    if (obstacle != NULL) {
+        effects_stop_as(controller->out, STOP_REFUSED, obstacle);
         return;
     }
     if (status != STATUS_OK) {
@@ -340,6 +350,7 @@ static void cluster_form(struct controller *controller, struct decision *decisio
         decision_put_shard(decision, &shard);
     }
     maps_form(decision);
+    upgrade_form(controller, decision);
 }
 
 void controller_take_decision_wish(struct controller *controller) {
@@ -624,6 +635,7 @@ void controller_describe(const struct controller *controller, struct json_builde
     election_describe(controller, json);
     json_add_number(json, "revision", placement->revision);
     json_add_number(json, "replicas", placement->replicas_wanted);
+    json_add_number(json, "format_level", placement->format_level);
     json_add(json, "nodes", &nodes.value);
     json_add_bool(json, "config_store_is_full", controller->full_since_us != 0);
     json_add(json, "shards", &shards.value);

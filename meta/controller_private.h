@@ -18,6 +18,7 @@
 #include "meta/recover.h"
 #include "meta/registration.h"
 #include "meta/state.h"
+#include "meta/upgrade.h"
 
 struct controller;
 
@@ -65,6 +66,7 @@ struct member {
     struct member_reach reach;
     struct member_vote vote;
     struct member_move move;
+    struct member_program program;
 };
 
 /* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
@@ -347,6 +349,7 @@ struct controller {
     uint64_t placement_changed_us, beat_at_us;
     uint64_t balance_tried_us; /* When balancing last looked for a primary to move. */
     uint32_t balance_place;    /* The index of the shard at which it looks first next time. */
+    uint64_t lease_until_us;   /* When the lease on restarts ends, or 0 if that is unknown. */
     struct reachability reachability;
     struct moves moves;
     struct changes changes;

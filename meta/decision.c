@@ -190,6 +190,21 @@ void decision_put_leader(struct decision *decision) {
     decision_put(decision, SLICE_LITERAL("leader"), buffer_slice(&value));
 }
 
+void decision_put_level(struct decision *decision) {
+    struct buffer value = buffer_of(decision->arena);
+    put_u8(&value, decision->proposed.format_level);
+    pack_u16(&value, decision->proposed.weights_version);
+    decision_put(decision, STATE_KEY_LEVEL, buffer_slice(&value));
+    decision->is_placement_changed = true;
+}
+
+void decision_put_restarter(struct decision *decision) {
+    struct buffer value = buffer_of(decision->arena);
+    pack_u64(&value, decision->proposed.restarter);
+    put_text(&value, decision->proposed.restarter_name);
+    decision_put(decision, SLICE_LITERAL("restarts"), buffer_slice(&value));
+}
+
 void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors) {
     decision_put(decision, key_numbered(decision, "floor/%05" PRIu64, node), floors);
 }

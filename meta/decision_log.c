@@ -125,4 +125,9 @@ void decision_log(struct controller *controller, const struct decision *decision
         log_host(&report, &report.after->nodes[i]);
     for (uint32_t i = 0; i < report.after->shard_count; i++)
         log_shard(&report, &report.after->shards[i]);
+    if (!report.before->is_formed || report.before->format_level == report.after->format_level)
+        return;
+    struct buffer text = line_begin(&report);
+    buffer_printf(&text, "the format level is raised to %u", report.after->format_level);
+    line_end(&report, LOG_LEVEL_INFO, &text);
 }

@@ -208,13 +208,16 @@ static void standby_register(struct controller *controller) {
     election->register_at_us = controller->now_us + REGISTER_US;
     if (election->leader.node == options->node) return;
     struct arena *arena = controller->out->arena;
-    controller_message(controller, MESSAGE_REGISTER, election->leader.node)->register_node =
+    struct message *message =
+        controller_message(controller, MESSAGE_REGISTER, election->leader.node);
+    message->register_node =
         (struct register_node){.node = options->node,
                                .role = ROLE_META,
                                .nonce = election->nonce,
                                .name = arena_copy(arena, options->node_name),
                                .address = arena_copy(arena, options->node_address),
                                .host = arena_copy(arena, options->node_host)};
+    register_describe_program(&message->register_node, options->format_level_max);
 }
 
 static void standby_on_registered(struct controller *controller,
@@ -223,6 +226,9 @@ static void standby_on_registered(struct controller *controller,
     if (registered->nonce != election->nonce) return;
     if (registered->verdict == VERDICT_REMOVED)
         effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
+    else if (registered->status == STATUS_UNSUPPORTED)
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        arena_text(&controller->process_arena, registered->reason));
     else if (registered->status == STATUS_DENIED)
         effects_stop_as(controller->out, STOP_REFUSED,
                         "the leading controller refuses to register this one. Check --node and "

@@ -39,6 +39,7 @@ meta_sources = files(
     'schema_run.c',
     'state.c',
     'stored.c',
+    'upgrade.c',
     'verdict.c',
     'wait_list.c',
 )

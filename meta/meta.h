@@ -29,6 +29,8 @@ enum controller_fault {
     CONTROLLER_SKIPS_MARK,
     CONTROLLER_REMOVES_FIRST,
     CONTROLLER_KEEPS_OLD_GROUP,
+    CONTROLLER_RAISES_WITHOUT_DOWN,
+    CONTROLLER_ADMITS_OLD_PROGRAM,
 };
 
 struct controller_options {
@@ -54,6 +56,8 @@ struct controller_options {
      * are spread over the nodes of the group. */
     uint16_t shards_per_group;
     enum durability durability;
+    uint8_t format_level;     /* The level of a new cluster. 0 selects the program's highest. */
+    uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* Enables a deliberate bug that the simulator must detect: after loading the dictionary,
      * the controller forgets which account owns each dictionary entry (meta/owner.h). */
     bool forgets_owners;

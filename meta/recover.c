@@ -184,6 +184,7 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     for (uint32_t i = 0; i < survey->shape->host_count; i++)
         if (i >= proposed->host_count || !proposed->hosts[i].is_removed)
             decision_put_host(decision, &survey->shape->hosts[i]);
+    upgrade_rebuild(decision, survey->shape->format_level);
     nodes_rebuild(decision, survey);
     shards_rebuild(decision, survey, (uint32_t)term);
     registration_decide_own(controller, decision);

@@ -151,10 +151,12 @@ void registration_decide(struct controller *controller, struct decision *decisio
         "nodes, and that --meta names the controller of this cluster.";
     pending_request->status = STATUS_DENIED;
     if (!node_is_expected(request) || !moves_admit(decision, pending_request)) return;
+    if (!upgrade_admit(controller, &decision->proposed, pending_request)) return;
     pending_request->status = STATUS_INVALID;
     if (is_storage && !verdict_check(controller, &decision->proposed, pending_request)) return;
     registration_note(controller, &decision->proposed, request);
     pending_request->status = incarnation_decide(decision, request);
+    if (pending_request->status == STATUS_OK) upgrade_note_program(controller, request);
     if (!is_storage || pending_request->status != STATUS_OK) return;
     moves_on_register(controller, decision, request);
     storage_admit(decision, request);
@@ -182,9 +184,9 @@ void controller_confirm_registrations(struct controller *controller) {
     }
 }
 
-/* Adds to the reply what a storage node must do, and logs the reason unless it is the same as last
+/* Adds to the reply what a storage node or a refused program must do, and logs the reason unless it is the same as last
  * time. `node` is NULL if the node has no incarnation. */
-static void storage_answer(struct controller *controller,
+static void verdict_answer(struct controller *controller,
                            const struct pending_request *pending_request,
                            const struct meta_node *node, struct registered *answer) {
     const struct register_node *request = &pending_request->message->register_node;
@@ -229,10 +231,11 @@ void registration_answer(struct controller *controller,
         .dictionary_version = registration_version(controller),
     };
     if (pending_request->verdict == VERDICT_REMOVED) answer->registered.verdict = VERDICT_REMOVED;
-    if (is_storage)
-        storage_answer(controller, pending_request, is_ok ? node : NULL, &answer->registered);
+    bool needs_verdict = is_storage || pending_request->status == STATUS_UNSUPPORTED;
+    if (needs_verdict)
+        verdict_answer(controller, pending_request, is_ok ? node : NULL, &answer->registered);
     struct member *member = member_of(controller, request->node);
-    if (member == NULL || pending_request->status == STATUS_DENIED || (is_storage && !is_ok))
+    if (member == NULL || pending_request->status == STATUS_DENIED || (needs_verdict && !is_ok))
         return;
     if (is_current && !member->is_registered)
         controller->is_decision_wanted = true; /* The node can now be chosen as a primary. */

@@ -9,7 +9,9 @@
 #define DONE_BYTES ((META_DONE_MAX + META_OLD_DONE_MAX) * sizeof(struct meta_done))
 
 static void placement_open(struct placement *placement, struct arena *arena) {
-    *placement = (struct placement){.shard_capacity = SHARDS_TOTAL_MAX};
+    *placement = (struct placement){.shard_capacity = SHARDS_TOTAL_MAX,
+                                    .format_level = FORMAT_LEVEL_FIRST,
+                                    .weights_version = FORMAT_WEIGHTS_FIRST};
     placement->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
     placement->shards = arena_array(arena, struct configuration_shard, SHARDS_TOTAL_MAX);
     placement->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
@@ -162,6 +164,18 @@ static struct meta_node *node_place(struct placement *placement, uint16_t node) 
 
 static void keep_text(struct meta_state *state, struct slice *kept, struct slice text) {
     if (!slice_equal(*kept, text)) *kept = arena_copy(&state->state_arena, text);
+}
+
+static enum status apply_level(struct meta_state *state, struct reader *reader) {
+    state->placement.format_level = reader_u8(reader);
+    state->placement.weights_version = reader_u16(reader);
+    return read_end(reader);
+}
+
+static enum status apply_restarter(struct meta_state *state, struct reader *reader) {
+    state->placement.restarter = reader_u64(reader);
+    keep_text(state, &state->placement.restarter_name, reader_slice(reader));
+    return read_end(reader);
 }
 
 static enum status apply_node(struct meta_state *state, uint64_t number, struct reader *reader) {
@@ -457,7 +471,8 @@ bool state_key_is_placement(struct slice key) {
            key_after(key, "node/", &rest) || key_after(key, "shard/", &rest) ||
            key_after(key, "host/", &rest) || slice_equal(key, SLICE_LITERAL("tokens")) ||
            key_after(key, "map/", &rest) || key_after(key, "floor/", &rest) ||
-           slice_equal(key, SLICE_LITERAL("leader"));
+           slice_equal(key, SLICE_LITERAL("leader")) || slice_equal(key, STATE_KEY_LEVEL) ||
+           slice_equal(key, SLICE_LITERAL("restarts"));
 }
 
 bool state_key_is_floor(struct slice key, uint16_t *node_out) {
@@ -473,6 +488,8 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     struct slice rest;
     if (slice_equal(pair->key, SLICE_LITERAL("cluster"))) return apply_cluster(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("leader"))) return apply_leader(state, &reader);
+    if (slice_equal(pair->key, STATE_KEY_LEVEL)) return apply_level(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("restarts"))) return apply_restarter(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
         dictionary->version = reader_u32(&reader);
         dictionary->next_table_id = reader_u32(&reader);
@@ -536,6 +553,7 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
         .durability = placement->durability,
         .replicas_wanted = placement->replicas_wanted,
         .is_placement_shared = placement->is_shared,
+        .format_level = placement->format_level,
         .shard_count = placement->shard_count,
         .map_count = META_MAPS,
         .ended_count = placement->ended_count,

@@ -20,6 +20,8 @@
  *     tokens              (32 bytes of SHA-256, u64 expiry in seconds since 1970) ..
  *     leader              u16 leading controller, u32 its epoch, u8 whether the placement has
  *                         moved to the shared store
+ *     level               u8 format level, u16 version of the collation weights
+ *     restarts            u64 id of the command that restarts the nodes, its description
  *     floor/00011         how far the node's logs have been (meta/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
@@ -65,6 +67,7 @@
 #define CLUSTER_FORMAT        3
 #define REVISION_ANY          UINT64_MAX
 #define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
+#define STATE_KEY_LEVEL       SLICE_LITERAL("level")
 
 /* How far a node's host has got in leaving the cluster (MOVE-3). The numbers are stored. */
 enum departure { DEPARTURE_NONE, DEPARTURE_LEAVING, DEPARTURE_EXITING, DEPARTURE_REMOVED };
@@ -120,9 +123,14 @@ struct placement {
     /* New snapshots and table ids must exceed these, which a rebuilt placement sets (R9). */
     uint64_t timestamp_floor;
     uint32_t table_id_floor;
-    uint16_t leader; /* The controller that has last claimed the placement, or 0 (N3). */
-    uint32_t epoch;  /* The incarnation with which it did. */
-    bool is_shared;  /* The placement has moved to the shared store (N1). */
+    uint16_t leader;          /* The controller that has last claimed the placement, or 0 (N3). */
+    uint32_t epoch;           /* The incarnation with which it did. */
+    bool is_shared;           /* The placement has moved to the shared store (N1). */
+    uint8_t format_level;     /* No node may write anything of a higher level (E7). */
+    uint16_t weights_version; /* The COLLATION_WEIGHTS_VERSION of all stored keys. */
+    /* The command that holds the lease on restarts, or 0, and its description (UPGRADE-4). */
+    uint64_t restarter;
+    struct slice restarter_name;
     uint32_t node_count, shard_count, ended_count;
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
     struct configuration_shard *shards; /* Sorted by shard number, with capacity shard_capacity. */
@@ -243,6 +251,10 @@ void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
 /* Writes the proposed leader, epoch and is_shared. This alone raises no revision. */
 void decision_put_leader(struct decision *decision);
+/* Writes the proposed format_level and weights_version. */
+void decision_put_level(struct decision *decision);
+/* Writes the proposed restarter and its name. This alone raises no revision. */
+void decision_put_restarter(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
 /* Replaces the proposed record with this number, or appends it if the number is the next one. */
 void decision_put_host(struct decision *decision, const struct host_record *host);

@@ -62,6 +62,7 @@ static void agent_register(struct store *store, struct effects *out) {
                                .address = store->common.options.node_address,
                                .host = store->common.options.node_host};
     directory_describe(store, &message->register_node, out->arena);
+    register_describe_program(&message->register_node, store->common.options.format_level_max);
 }
 
 /* Returns when to register again, or UINT64_MAX once the node has a configuration (AGENT-5). */

@@ -135,8 +135,9 @@ struct store_options {
     /* The work that a filter or expression pushed down by a SQL daemon may do in one step
      * (base/work_budget.h). */
     uint32_t step_work;
-    uint32_t step_rows; /* rows that a shard may process in one step */
-    uint64_t seed;      /* the store's only source of randomness */
+    uint32_t step_rows;       /* rows that a shard may process in one step */
+    uint64_t seed;            /* the store's only source of randomness */
+    uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     enum planted_fault fault;
 };
 

@@ -5,6 +5,8 @@
 
 /* The longest frame of a request. */
 #define ADMIN_REQUEST_BYTES_MAX 16384
+/* The lease on restarts ends this long after its last renewal. */
+#define ADMIN_LEASE_US 10000000
 
 enum admin_command {
     /* Changes nothing. The reply's payload is the leading controller's status as JSON. */
@@ -26,6 +28,13 @@ enum admin_command {
     ADMIN_JOIN = 12,
     /* Sends RESTART to the node `name`, if its incarnation is still `number`. */
     ADMIN_RESTART = 20,
+    /* Raises the format level to the highest one that all nodes read (E7). */
+    ADMIN_RAISE_LEVEL = 21,
+    /* Takes or renews the lease on restarts for the command with the random id `number`, which
+     * `name` describes. The status is DUPLICATE while another command holds it. */
+    ADMIN_LEASE_RESTARTS = 22,
+    /* Ends that lease, if the command `number` holds it. */
+    ADMIN_RELEASE_RESTARTS = 23,
 };
 
 #endif

@@ -4,6 +4,7 @@
  *   | node count u16 | shard count u16 | map count u16 | ended count u32 |
  *   | nodes | shards | maps | ended | and from format 2 on:
  *   | host count u8 | hosts | whether the placement is shared u8 |
+ *   | and in format 3, which format level 1 does not use: | format level u8 |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -15,7 +16,7 @@
  */
 #include "wire/configuration.h"
 
-#define CONFIGURATION_FORMAT    2
+#define CONFIGURATION_FORMAT    3
 #define CONFIGURATION_ENDED_MAX 1000000u
 
 /* Returns how many consecutive buckets, starting at `from`, belong to the same shard. */
@@ -40,13 +41,17 @@ static size_t shard_size(const struct configuration_shard *shard) {
     return 2 + 2 + 4 + 4 + 2 + 4 + 1 + 1 + (size_t)6 * shard->replica_count;
 }
 
+static bool has_level(const struct cluster_configuration *c) {
+    return c->format_level > FORMAT_LEVEL_FIRST;
+}
+
 size_t configuration_encoded_size(const struct cluster_configuration *c) {
     size_t size = 1 + 8 + 1 + 1 + 2 + 2 + 2 + 4 + (size_t)4 * c->ended_count;
     for (uint32_t i = 0; i < c->node_count; i++) size += node_size(&c->nodes[i]);
     for (uint32_t i = 0; i < c->shard_count; i++) size += shard_size(&c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
     for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
-    return size + 2;
+    return size + 2 + has_level(c);
 }
 
 static void node_write(struct writer *writer, const struct configuration_node *node) {
@@ -85,7 +90,7 @@ static void map_write(struct writer *writer, const struct configuration_map *map
 }
 
 void configuration_write(struct writer *writer, const struct cluster_configuration *c) {
-    writer_u8(writer, CONFIGURATION_FORMAT);
+    writer_u8(writer, has_level(c) ? CONFIGURATION_FORMAT : 2);
     writer_u64(writer, c->revision);
     writer_u8(writer, c->durability);
     writer_u8(writer, c->replicas_wanted);
@@ -100,6 +105,7 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
     writer_u8(writer, (uint8_t)c->host_count);
     for (uint32_t i = 0; i < c->host_count; i++) host_write(writer, &c->hosts[i]);
     writer_u8(writer, c->is_placement_shared);
+    if (has_level(c)) writer_u8(writer, c->format_level);
 }
 
 static void node_read(struct reader *reader, struct arena *arena, struct configuration_node *node) {
@@ -214,6 +220,8 @@ enum status configuration_read(struct slice bytes, struct arena *arena,
     lists_read(&reader, arena, c);
     if (format >= 2) hosts_read(&reader, arena, c);
     if (format >= 2) c->is_placement_shared = reader_u8(&reader);
+    c->format_level = format >= 3 ? reader_u8(&reader) : FORMAT_LEVEL_FIRST;
+    if (format >= 3 && !has_level(c)) return STATUS_CORRUPT;
     if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
     if (c->durability > DURABILITY_REPLICATED || !configuration_is_ordered(c))
         return STATUS_CORRUPT;

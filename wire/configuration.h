@@ -71,6 +71,7 @@ struct cluster_configuration {
     uint8_t durability;          /* The enum durability that the operator chose. */
     uint8_t replicas_wanted;     /* The configured number of replicas in each node group. */
     uint8_t is_placement_shared; /* The placement has moved to the cluster's own etcd (N1). */
+    uint8_t format_level;        /* No node may write anything of a higher level (E7). */
     uint32_t node_count, shard_count, map_count, ended_count;
     struct configuration_node *nodes;
     struct configuration_shard *shards;

@@ -6,6 +6,7 @@
 #ifndef WIRE_MEMBER_H
 #define WIRE_MEMBER_H
 
+#include "base/format_level.h"
 #include "wire/message_field.h"
 
 enum node_role { ROLE_META = 1, ROLE_STORAGE = 2, ROLE_SQL = 3, ROLE_TOOL = 4 };
@@ -44,6 +45,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
  *     configuration           The last configuration that it holds, for `tessera recover`.
  *     timestamp_max           The highest commit timestamp and table id in it, likewise.
  *
+ * The last four fields describe the node's program: its release, the format levels that it reads,
+ * and its COLLATION_WEIGHTS_VERSION (E7). register_describe_program sets them.
+ *
  * The reply is REGISTERED. A SQL daemon must not plan a statement with a dictionary that is older
  * than the reply's dictionary_version (V5). That is 0 while the controller has not loaded the
  * dictionary, and the controller repeats the reply once it has.
@@ -64,7 +68,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(u64, cluster_id)                                                                             \
     F(u32, recorded_incarnation)                                                                   \
     F(u64, recorded_nonce)                                                                         \
-    F(u8, is_damaged) F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max)
+    F(u8, is_damaged)                                                                              \
+    F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max) F(bytes, release)           \
+        F(u8, level_lowest) F(u8, level_highest) F(u16, weights_version)
 #define REGISTERED_FIELDS(F)                                                                       \
     F(u8, status)                                                                                  \
     F(u64, nonce)                                                                                  \
@@ -159,5 +165,8 @@ MESSAGE_STRUCT(propose, PROPOSE_FIELDS)
 MESSAGE_STRUCT(decided, DECIDED_FIELDS)
 MESSAGE_STRUCT(peer_query, PEER_QUERY_FIELDS)
 MESSAGE_STRUCT(peer_answer, PEER_ANSWER_FIELDS)
+
+/* Describes this program in a registration. `level_max` is that of format_range_up_to. */
+void register_describe_program(struct register_node *request, uint8_t level_max);
 
 #endif

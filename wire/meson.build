@@ -3,6 +3,7 @@ wire_sources = files(
     'host.c',
     'join.c',
     'leader.c',
+    'member.c',
     'message.c',
     'pack.c',
     'published_term.c',

@@ -13,6 +13,7 @@
 #include <inttypes.h>
 
 #include "base/codec/crc32c.h"
+#include "base/format_level.h"
 
 static_assert(MESSAGE_FRAME_BYTES == 8, "wire format");
 
@@ -106,9 +107,17 @@ enum status message_decode(struct slice frame, struct message *message_out) {
     struct reader reader = reader_of(body);
     message_header_decode(&reader, &message_out->header);
     if (message_out->header.wire_version != WIRE_VERSION) return STATUS_CORRUPT;
-    if (!message_body_decode(&reader, message_out)) return STATUS_CORRUPT;
-    if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
-    return STATUS_OK;
+    if (!message_body_decode(&reader, message_out)) return STATUS_UNSUPPORTED;
+    if (reader.failed) return STATUS_CORRUPT;
+    return reader_left(&reader) == 0 ? STATUS_OK : STATUS_UNSUPPORTED;
+}
+
+#define CASE_LEVEL(number, NAME, name, FIELDS)                                                     \
+    case MESSAGE_##NAME: level = name##_level(&message->name); break;
+uint8_t message_level(const struct message *message) {
+    int level = 0;
+    switch ((enum message_kind)message->header.kind) { MESSAGE_LIST(CASE_LEVEL) }
+    return (uint8_t)MAX(level, (int)FORMAT_LEVEL_FIRST);
 }
 
 void message_print(struct buffer *buffer, const struct message *message) {

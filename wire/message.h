@@ -22,9 +22,9 @@
 #include "wire/request.h"
 #include "wire/shard_to_shard.h"
 
-/* A node refuses every frame of another wire version. Raise it when the encoding of a message
- * changes. */
-#define WIRE_VERSION 8
+/* A node refuses every frame of another wire version. New kinds and fields do not raise it,
+ * because they belong to a format level (wire/message_field.h). */
+#define WIRE_VERSION 9
 
 /* Each entry is (number on the wire, NAME, name of the struct and of the union member, field list).
  * A number is never reused. The numbers 62, 63 and 85 are retired. */
@@ -184,9 +184,12 @@ void message_encode(struct writer *writer, const struct message *message);
  * the connection. */
 MUST_USE enum status message_frame(struct slice stream, size_t *size_out);
 /* Decodes one whole frame. The slices in *message_out point into `frame`. Returns CORRUPT for a bad
- * checksum, another wire version, an unknown kind, or missing or extra bytes. The values of the
- * fields are not validated, so the receiver must check them. */
+ * checksum, another wire version or missing bytes. Returns UNSUPPORTED for an unknown kind or extra
+ * bytes, which a higher format level may have added. The values of the fields are not validated, so
+ * the receiver must check them. */
 MUST_USE enum status message_decode(struct slice frame, struct message *message_out);
+/* Returns the lowest format level that has all fields which the message uses. */
+uint8_t message_level(const struct message *message);
 /* Appends the message as one line of text, for example "STATISTICS 201 -> 11 shard 2 term 5.1 id 7:
  * table_id=9". */
 void message_print(struct buffer *buffer, const struct message *message);

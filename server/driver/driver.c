@@ -545,6 +545,7 @@ static void describe_configuration(const struct driver *driver, struct json_buil
     json_add(json, "hosts", &hosts.value);
     json_add_number(json, "revision", configuration->revision);
     json_add_number(json, "replicas", configuration->replicas_wanted);
+    json_add_number(json, "format_level", configuration->format_level);
     json_add(json, "nodes", &nodes.value);
     json_add(json, "shards", &shards.value);
     json_add(json, "live", &live.value);

@@ -131,7 +131,10 @@ void link_abort(struct link *link, enum link_failure failure) {
 /* Decodes and handles one complete frame. Returns false if the link must be closed. */
 static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_us) {
     struct message message;
-    if (message_decode(frame, &message) != STATUS_OK) return false;
+    enum status status = message_decode(frame, &message);
+    /* A program that is too old for the cluster's format level must still hear its refusal (E7). */
+    if (status != STATUS_OK)
+        return status == STATUS_UNSUPPORTED && link->machine.state == OPEN && link->peer != NULL;
     if (link->machine.state != OPEN) {
         if (link->machine.state < CHALLENGING) return link_take_application(link, &message, now_us);
         if (link->machine.state == CHALLENGING) return link_accept_challenge(link, &message);

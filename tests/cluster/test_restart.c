@@ -268,6 +268,7 @@ Test(restart, a_daemon_gives_up_an_incarnation_that_the_leader_does_not_know) {
                                            .kind = MESSAGE_REGISTER,
                                            .from_node = node->node,
                                            .to_node = NODE_META_FIRST};
+    register_describe_program(&other.register_node, 0);
     test_cluster_post(test_cluster, &other);
     test_cluster_run_for(test_cluster, 100000);
     test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_META_FIRST);

@@ -189,6 +189,7 @@ struct register_node meta_world_request(struct meta_world *world, uint16_t node,
     request.name = slice_of_text(arena_printf(&world->kept, "n%u", node));
     request.address = SLICE_LITERAL("a");
     request.host = arena_copy(&world->kept, slice_of_text(world->host == NULL ? "" : world->host));
+    register_describe_program(&request, 0);
     request.stores = buffer_slice(&stores);
     return request;
 }
