@@ -1,0 +1,109 @@
+/* sim/sim_nodes.c: runs the controllers and the storage nodes in the simulator. */
+#include "sim/sim_cluster_private.h"
+
+static enum controller_fault controller_fault_of(enum planted_fault fault) {
+    static const enum controller_fault faults[FAULT_COUNT] = {
+        [FAULT_SKIP_POLL] = CONTROLLER_SKIPS_POLL,
+        [FAULT_SKIP_MARK] = CONTROLLER_SKIPS_MARK,
+        [FAULT_TRUST_DIRECTORY] = CONTROLLER_TRUSTS_DIRECTORY,
+        [FAULT_IGNORE_FLOORS] = CONTROLLER_IGNORES_FLOORS,
+        [FAULT_ADMIT_FOREIGN] = CONTROLLER_ADMITS_FOREIGN,
+        [FAULT_TRUST_PLACEMENT] = CONTROLLER_TRUSTS_PLACEMENT,
+        [FAULT_REMOVE_FIRST] = CONTROLLER_REMOVES_FIRST,
+        [FAULT_KEEP_OLD_GROUP] = CONTROLLER_KEEPS_OLD_GROUP,
+        [FAULT_RECOVER_FIRST] = CONTROLLER_RECOVERS_FIRST,
+        [FAULT_REUSE_NUMBERS] = CONTROLLER_REUSES_NUMBERS};
+    return faults[fault];
+}
+
+static void *controller_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
+                                     struct effects *out) {
+    struct sim_cluster_node *node = context;
+    const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
+    struct controller_options options = {
+        .node = node->node,
+        .node_name = slice_of_text(node->name),
+        .node_address = slice_of_text(node->name),
+        .node_host = slice_of_text(node->host),
+        .registration_nonce = sim_cluster_start_seed(node),
+        .source = source,
+        .seed = sim_cluster->seed + 1,
+        .is_joined = node->index > 0,
+        .has_external_store = sim_cluster->has_external_store,
+        .storage_node_count =
+            sim_cluster->founder_count != 0 ? sim_cluster->founder_count : sim_cluster->store_count,
+        .replica_count = sim_cluster->replica_count,
+        .shards_per_group = sim_cluster->shards_per_group,
+        .durability = sim_cluster->durability,
+        .forgets_owners = sim_cluster->fault == FAULT_FORGET_ENTRY_OWNERS,
+        .ignores_unreached = sim_cluster->fault == FAULT_IGNORE_UNREACHED,
+        .balances_to_unreached = sim_cluster->fault == FAULT_BALANCE_UNREACHED,
+        .is_recovering = node->sim_cluster->is_recovering,
+        .recover_plan_id = node->sim_cluster->recover_plan_id,
+        .fault = controller_fault_of(sim_cluster->fault),
+        .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};
+    return controller_open(&options, now_us, out);
+}
+
+static void controller_machine_step(void *machine, const struct event *event, struct effects *out) {
+    controller_step(machine, event, out);
+}
+
+#define STORE_MEMORY_ALIGN ((size_t)64 << 10)
+
+/* Allocates row memory that is aligned to whole pages. The padding at both ends stays unused. */
+static uint8_t *row_memory(struct chunk_source *source, size_t size) {
+    uint8_t *bytes = source->take(source, size + STORE_MEMORY_ALIGN);
+    return bytes + (STORE_MEMORY_ALIGN - (uintptr_t)bytes % STORE_MEMORY_ALIGN);
+}
+
+static void *store_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
+                                struct effects *out) {
+    struct sim_cluster_node *node = context;
+    const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
+    size_t spare_bytes = store_spare_bytes(sim_cluster->memory_bytes);
+    struct store_options options = {
+        .node = node->node,
+        .node_name = slice_of_text(node->name),
+        .node_address = slice_of_text(node->name),
+        .node_host = slice_of_text(node->host),
+        .directory = SLICE_LITERAL("/data"),
+        .disk_reserve_bytes = 4 * (uint64_t)sim_cluster->log_segment_bytes,
+        .compare_pause_us = 1,
+        .registration_nonce = sim_cluster_start_seed(node),
+        .memory = row_memory(source, sim_cluster->memory_bytes + spare_bytes),
+        .memory_bytes = sim_cluster->memory_bytes,
+        .memory_spare_bytes = spare_bytes,
+        .source = source,
+        .transaction_count = 64,
+        .log_segment_bytes = sim_cluster->log_segment_bytes,
+        .table_count = sim_cluster->table_count,
+        .tail_bytes = sim_cluster->tail_bytes,
+        .part_bytes = sim_cluster->part_bytes,
+        .checkpoint_log_bytes = sim_cluster->checkpoint_log_bytes,
+        .log_held_bytes = sim_cluster->log_held_bytes,
+        .log_gap_bytes = sim_cluster->log_gap_bytes,
+        .pace_look_us = sim_cluster->pace_look_us,
+        .step_work = sim_cluster->step_work,
+        .step_rows = sim_cluster->step_rows,
+        .seed = sim_cluster->seed + node->node,
+        .fault = sim_cluster->fault};
+    return store_open(&options, now_us, out);
+}
+
+#define HOT_US 400000
+
+/* Steps a storage node. A simulated step takes no time, so a node would never look busy and its
+ * backups would never serve reads for it (T11). Each node is therefore told that it is fully loaded
+ * for one third of the time. */
+static void store_machine_step(void *machine, const struct event *event, struct effects *out) {
+    struct event told = *event;
+    if (event->kind == EVENT_MESSAGE)
+        told.busy_percent = (event->now_us / HOT_US + event->message->header.to_node) % 3 ? 0 : 100;
+    store_step(machine, &told, out);
+}
+
+const struct sim_machine sim_controller_machine = {.open = controller_machine_open,
+                                                   .step = controller_machine_step};
+const struct sim_machine sim_store_machine = {.open = store_machine_open,
+                                              .step = store_machine_step};

@@ -1,0 +1,276 @@
+/* sim/sim_sql_node.c: runs a SQL daemon and its clients in the simulator.
+ *
+ * A simulated SQL daemon consists of a cluster handle (cluster/cluster.h) and its clients, each of
+ * which is a fiber. After every step of the handle, the ready fibers run, and their requests are
+ * added to the effects of that step.
+ *
+ *   (SIM-SQL-NODE-1) A crash discards the fibers together with the rest of the process's memory.
+ *       Their unfinished commits stay HISTORY_PENDING in the history.
+ */
+#include "sim/atomicity_client.h"
+#include "sim/sim_cluster_private.h"
+
+/* The wall clock time that sessions see when a simulation begins. */
+#define WALL_US ((uint64_t)1700000000000000)
+
+struct sql_node_machine {
+    struct sim_cluster_node *node;
+    struct cluster *cluster;
+    struct wait_queue queue;
+    struct workload_client clients[SIM_CLUSTER_CLIENTS_MAX];
+    uint32_t client_count;
+    struct sql_server *server;     /* NULL if the seed has no SQL clients. */
+    struct sql_client peer_server; /* Serves the peer queries of the other SQL daemons. */
+    struct ddl_client ddl_clients[DDL_ROLE_COUNT];
+    struct cycle_client cycle_clients[CYCLE_CLIENT_COUNT];
+    struct sql_client atomicity_client;
+    struct oltp_client oltp_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct bulk_client bulk_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct xa_client xa_clients[XA_ROLE_COUNT];
+    struct lock_client lock_clients[LOCK_CLIENT_COUNT];
+    struct order_client order_clients[ORDER_CLIENT_COUNT];
+    struct column_client column_clients[COLUMN_CLIENT_COUNT];
+    struct migration_client migration_clients[MIGRATION_CLIENTS];
+    struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
+    /* Points to the SQL clients of all workloads above. */
+    struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
+    uint32_t sql_client_count;
+    bool is_open; /* True once the accounts are loaded, so that sessions can start. */
+};
+
+static struct sql_client_options sql_client_options(struct sql_node_machine *sql_node,
+                                                    const struct workload_options *common,
+                                                    uint32_t place) {
+    /* As in a real daemon, a connection id is unique in the cluster. */
+    uint64_t first_id = (uint64_t)sql_node->node->index << CONNECTION_SERIAL_BITS | 1;
+    struct sql_client_options options = {.common = *common,
+                                         .server = sql_node->server,
+                                         .is_open = &sql_node->is_open,
+                                         .connection_id = first_id + sql_node->sql_client_count};
+    options.common.seed = common->seed * 37 + sql_node->sql_client_count;
+    options.common.makes_tables = sql_node->node->index == 0 && place == 0;
+    options.common.audits = sql_node->node->index == 0 && place == 0;
+    return options;
+}
+
+static void sql_node_open_ddl(struct sql_node_machine *sql_node,
+                              const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    for (uint32_t i = 0; options->has_ddl_clients && i < DDL_ROLE_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        ddl_client_open(&sql_node->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
+                        (enum ddl_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->ddl_clients[i].sql_client;
+    }
+    if (options->has_ddl_clients) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
+        atomicity_client_open(&sql_node->atomicity_client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->atomicity_client;
+    }
+    for (uint32_t i = 0; options->has_cycle_clients && i < CYCLE_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct cycle_client *client = &sql_node->cycle_clients[i];
+        cycle_client_open(client, &sql_client, &sim_cluster->cycle_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_migrations(struct sql_node_machine *sql_node,
+                                     const struct workload_options *common) {
+    for (uint32_t i = 0; i < MIGRATION_CLIENTS; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct migration_client *client = &sql_node->migration_clients[i];
+        client->history = &sql_node->node->sim_cluster->migration_history;
+        client->sql_node = sql_node->node->index;
+        client->place = i;
+        migration_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_rebuild_clients(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    for (uint32_t i = 0; i < REBUILD_CLIENT_COUNT; i++) {
+        struct rebuild_client *client = &sql_node->rebuild_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        rebuild_client_open(client, &sql_client, &sql_node->node->sim_cluster->rebuild_history,
+                            sql_node->node->index * REBUILD_CLIENT_COUNT + i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+/* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
+static void sql_node_open_sql(struct sql_node_machine *sql_node,
+                              const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    bool has_others = options->has_ddl_clients || options->has_xa_clients ||
+                      options->has_lock_clients || options->has_order_clients ||
+                      options->has_column_clients || options->has_migration_clients ||
+                      options->has_rebuild_clients;
+    if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
+    struct sql_server_options server = {.cluster = sql_node->cluster,
+                                        .source = common->source,
+                                        .node = sql_node->node->node,
+                                        .version_comment = SLICE_LITERAL("sim"),
+                                        .seed = common->seed};
+    server.skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
+    server.splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
+    server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
+    server.omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
+    sql_node->server = sql_server_open(&server);
+    sql_client_open_peer_server(
+        &sql_node->peer_server,
+        &(struct sql_client_options){.common = *common, .server = sql_node->server});
+    sql_node_open_ddl(sql_node, common);
+    for (uint32_t i = 0; i < options->oltp_client_count; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        oltp_client_open(&sql_node->oltp_clients[i], &sql_client, &sim_cluster->oltp_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->oltp_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; i < options->bulk_client_count; i++) {
+        struct bulk_options bulk = {.sql_client = sql_client_options(sql_node, common, i),
+                                    .history = &sim_cluster->bulk_history,
+                                    .value_bytes_max = options->value_bytes_max,
+                                    .crowd_rows = options->crowd_rows,
+                                    .only_writes = options->only_writes};
+        bulk_client_open(&sql_node->bulk_clients[i], &bulk);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->bulk_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_xa_clients && i < XA_ROLE_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        xa_client_open(&sql_node->xa_clients[i], &sql_client, &sim_cluster->xa_history,
+                       (enum xa_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->xa_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_lock_clients && i < LOCK_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        lock_client_open(&sql_node->lock_clients[i], &sql_client, &sim_cluster->lock_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lock_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has_column_clients && i < COLUMN_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct column_client *client = &sql_node->column_clients[i];
+        column_client_open(client, &sql_client, &sim_cluster->column_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+    for (uint32_t i = 0; options->has_order_clients && i < ORDER_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        sql_node->order_clients[i] = (struct order_client){.history = &sim_cluster->order_history,
+                                                           .sql_node = sql_node->node->index,
+                                                           .is_scanner = i == 0};
+        order_client_open(&sql_node->order_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] =
+            &sql_node->order_clients[i].sql_client;
+    }
+    if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
+    if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
+}
+
+static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
+                           struct effects *out) {
+    struct sim_cluster_node *node = context;
+    struct sql_node_machine *sql_node = source->take(source, sizeof *sql_node);
+    *sql_node = (struct sql_node_machine){.node = node};
+    uint64_t seed = sim_cluster_start_seed(node);
+    struct cluster_options options = {.node = node->node,
+                                      .node_name = slice_of_text(node->name),
+                                      .node_address = slice_of_text(node->name),
+                                      .node_host = slice_of_text(node->host),
+                                      .registration_nonce = seed,
+                                      .source = source,
+                                      .seed = seed,
+                                      .row_bytes_max = node->sim_cluster->options.row_bytes_max,
+                                      .batch_rows = node->sim_cluster->options.step_rows,
+                                      .part_bytes = node->sim_cluster->options.value_part_bytes};
+    options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
+    options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
+    options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
+    options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;
+    options.hides_violations = node->sim_cluster->options.fault == FAULT_HIDE_VIOLATIONS;
+    options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
+    options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
+    sql_node->cluster = cluster_open(&options, now_us, out);
+    wait_queue_open(&sql_node->queue);
+    sql_node->client_count = node->sim_cluster->options.client_count;
+    struct workload_options client = {.cluster = sql_node->cluster,
+                                      .queue = &sql_node->queue,
+                                      .source = source,
+                                      .history = &node->sim_cluster->history,
+                                      .phase = &node->sim_cluster->phases[node->index],
+                                      .is_audited = &node->sim_cluster->is_audited,
+                                      .first_rows = node->sim_cluster->options.first_rows};
+    for (uint32_t i = 0; i < sql_node->client_count; i++) {
+        client.seed = seed * 31 + i;
+        client.makes_tables = node->index == 0 && i == 0;
+        client.audits = i == 0;
+        workload_open(&sql_node->clients[i], &client);
+    }
+    sql_node_open_sql(sql_node, &client);
+    return sql_node;
+}
+
+static void sql_node_step(void *machine, const struct event *event, struct effects *out) {
+    cluster_step(((struct sql_node_machine *)machine)->cluster, event, out);
+}
+
+/* Returns the waiter of client number `place`. The key-value clients come before the SQL clients.
+ */
+static struct waiter *sql_node_waiter(struct sql_node_machine *sql_node, uint32_t place) {
+    if (place < sql_node->client_count) return &sql_node->clients[place].waiter;
+    return &sql_node->sql_clients[place - sql_node->client_count]->waiter;
+}
+
+/* Wakes the clients whose deadline has passed, and runs fibers until none is ready. That takes a
+ * loop, because one fiber can wake another. */
+static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) {
+    struct sql_node_machine *sql_node = machine;
+    cluster_bind(sql_node->cluster, out, now_us);
+    if (sql_node->server != NULL) sql_server_set_clock(sql_node->server, WALL_US + now_us);
+    uint32_t count = sql_node->client_count + sql_node->sql_client_count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct waiter *waiter = sql_node_waiter(sql_node, i);
+        if (waiter_wake_at_us(waiter) > now_us) continue;
+        waiter->deadline_us = UINT64_MAX;
+        waiter_wake(waiter);
+    }
+    while (wait_queue_run(&sql_node->queue, now_us) > 0) {}
+    for (uint32_t i = 0; i < count; i++)
+        effects_deadline(out, waiter_wake_at_us(sql_node_waiter(sql_node, i)));
+}
+
+/* Abandons the fibers of a SQL daemon that has crashed (SIM-SQL-NODE-1). */
+static void sql_node_forget(void *machine) {
+    struct sql_node_machine *sql_node = machine;
+    for (uint32_t i = 0; i < sql_node->client_count; i++) workload_forget(&sql_node->clients[i]);
+    for (uint32_t i = 0; i < sql_node->sql_client_count; i++)
+        sql_client_forget(sql_node->sql_clients[i]);
+    if (sql_node->server != NULL) sql_client_forget(&sql_node->peer_server);
+}
+
+const struct sim_machine sim_sql_node_machine = {.open = sql_node_open,
+                                                 .step = sql_node_step,
+                                                 .after = sql_node_after,
+                                                 .forget = sql_node_forget};
+
+const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster,
+                                          uint32_t sql_node) {
+    const struct sql_node_machine *machine =
+        sim_machine_of(sim_cluster->sim, sim_cluster->sql_nodes[sql_node].node);
+    return machine == NULL ? NULL : machine->cluster;
+}
+
+bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster) {
+    for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++) {
+        const struct sql_node_machine *sql_node =
+            sim_machine_of(sim_cluster->sim, sim_cluster->sql_nodes[i].node);
+        for (uint32_t k = 0; sql_node != NULL && k < sql_node->client_count; k++) {
+            if (sql_node->clients[k].is_busy) return false;
+        }
+        for (uint32_t k = 0; sql_node != NULL && k < sql_node->sql_client_count; k++) {
+            if (sql_node->sql_clients[k]->is_busy) return false;
+        }
+    }
+    return true;
+}
