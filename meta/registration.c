@@ -184,8 +184,8 @@ void controller_confirm_registrations(struct controller *controller) {
     }
 }
 
-/* Adds to the reply what a storage node or a refused program must do, and logs the reason unless it is the same as last
- * time. `node` is NULL if the node has no incarnation. */
+/* Adds to the reply what a storage node or a refused program must do, and logs the reason unless it
+ * is the same as last time. `node` is NULL if the node has no incarnation. */
 static void verdict_answer(struct controller *controller,
                            const struct pending_request *pending_request,
                            const struct meta_node *node, struct registered *answer) {

@@ -30,7 +30,8 @@ void upgrade_rebuild(struct decision *decision, uint8_t level);
 /* Returns why this controller must not use the placement in memory, or NULL. The text lives as long
  * as the controller. */
 const char *upgrade_own_obstacle(struct controller *controller);
-/* Returns whether the sender of a REGISTER may get an incarnation. If not, it stores the reply in `pending_request`. */
+/* Returns whether the sender of a REGISTER may get an incarnation. If not, it stores the reply in
+ * `pending_request`. */
 bool upgrade_admit(struct controller *controller, const struct placement *placement,
                    struct pending_request *pending_request);
 /* Notes the program of a process that has got an incarnation. */

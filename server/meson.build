@@ -36,10 +36,12 @@ server_sources = files(
     'front/task.c',
     'front/zone.c',
     'process/daemon.c',
+    'process/directory_level.c',
     'process/layout.c',
     'process/deployment.c',
     'process/etcd_options.c',
     'process/process.c',
+    'process/program.c',
     'process/secret.c',
     'process/setting.c',
     'process/suggestion.c',
@@ -64,6 +66,7 @@ server_sources = files(
     'tool/logs.c',
     'tool/members.c',
     'tool/node.c',
+    'tool/restart_lease.c',
     'tool/rolling.c',
     'tool/root_password.c',
     'tool/sql.c',
@@ -75,9 +78,11 @@ server_sources = files(
     'tool/status_hosts.c',
     'tool/status_print.c',
     'tool/status_survey.c',
+    'tool/status_upgrade.c',
     'tool/status_verdict.c',
     'tool/up.c',
     'tool/up_clients.c',
+    'tool/upgrade.c',
     'tool/up_options.c',
     'tool/up_ports.c',
     'tool/up_run.c',
@@ -96,6 +101,7 @@ server_lib = static_library('tessera_server', server_sources, sql_headers,
 server_dep = declare_dependency(link_with: server_lib, dependencies: server_below)
 
 # Each program has its main() in a file outside the library, and lists the modules that it links.
+server_directory = meson.current_source_dir()
 server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],

@@ -1,17 +1,18 @@
 /* metad.c: the main program of tessera-metad, the cluster controller. */
 #include "server/machines.h"
+#include "server/process/directory_level.h"
 
 static const char usage[] =
     "tessera-metad --data DIR [options]\n"
     "\n"
     "Runs the controller of a cluster. It tracks which daemons are alive, chooses the primary of\n"
     "each shard, records both in DIR/meta.sqlite, and runs schema changes. It handles no rows or\n"
-    "transactions. The first four options apply only when DIR holds no cluster yet.\n"
+    "transactions. The first five options apply only when DIR holds no cluster yet.\n"
     "\n"
     "With --meta, it joins the cluster of those controllers as a standby, which takes over when\n"
     "the leader fails. That needs the placement to be in etcd.";
 
-enum { OWN_SETTING_COUNT = 4 };
+enum { OWN_SETTING_COUNT = 5 };
 
 int main(int argument_count, char **arguments) {
     struct daemon_options options = {.node = NODE_META_FIRST, .name = "meta1"};
@@ -44,6 +45,7 @@ int main(int argument_count, char **arguments) {
          .value = &meta.durability,
          .choices = "sync|replicated",
          .help = DAEMON_DURABILITY_HELP},
+        directory_level_setting(&meta.format_level),
     };
     etcd_options_settings(&meta.etcd, settings + OWN_SETTING_COUNT);
     daemon_settings(&options, settings + OWN_SETTING_COUNT + ETCD_SETTING_COUNT);

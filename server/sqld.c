@@ -9,6 +9,7 @@
 #include "server/front/front.h"
 #include "server/front/shared_listener.h"
 #include "server/machines.h"
+#include "server/process/directory_level.h"
 
 static const char usage[] =
     "tessera-sqld --data DIR --embedded [options]\n"
@@ -24,7 +25,7 @@ struct sqld {
     struct daemon_options options;
     char *bind_address, *socket, *tls_directory, *shared_socket;
     uint64_t port, port_fd, shared_port, shared_port_fd, connections_max, connect_timeout_s,
-        durability, event_scheduler, statement_bytes, http_port;
+        durability, format_level, event_scheduler, statement_bytes, http_port;
     bool is_embedded, is_ready, skip_networking, is_safe_mode;
     struct daemon daemon;
     struct shared_listener *shared_listener; /* NULL if this daemon shares no port with others. */
@@ -203,6 +204,7 @@ static void sqld_open_machines(struct sqld *sqld) {
                                       .replicas = 1,
                                       .shards_per_group = 1,
                                       .durability = sqld->durability,
+                                      .format_level = sqld->format_level,
                                       .node_name = "meta1",
                                       .node = NODE_META_FIRST};
     struct driven *driven;
@@ -312,10 +314,11 @@ int main(int argument_count, char **arguments) {
         .connections_max = 10000,
         .connect_timeout_s = 10,
     };
-    struct setting settings[OWN_SETTING_COUNT + SHARED_SETTING_COUNT + DAEMON_SETTING_COUNT + 1];
+    struct setting settings[OWN_SETTING_COUNT + SHARED_SETTING_COUNT + DAEMON_SETTING_COUNT + 2];
     sqld_settings(&sqld, settings);
     sqld_shared_settings(&sqld, settings + OWN_SETTING_COUNT);
     daemon_settings(&sqld.options, settings + OWN_SETTING_COUNT + SHARED_SETTING_COUNT);
+    settings[ARRAY_COUNT(settings) - 2] = directory_level_setting(&sqld.format_level);
     settings[ARRAY_COUNT(settings) - 1] = sqld_http_setting(&sqld);
     struct program_options program = {.name = "tessera-sqld",
                                       .group = "sqld",

@@ -6,6 +6,7 @@
 
 #include "server/driver/discard.h"
 #include "server/machines.h"
+#include "server/process/program.h"
 
 static const char usage[] =
     "tessera-stored --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
@@ -35,13 +36,14 @@ static bool stored_drain(void *context, uint64_t until_us) {
 /* Runs this program again in the same process, so that the daemon starts without its present files
  * whether or not it has a supervisor. If that fails, the next start discards them. */
 static void stored_rebuild(const struct stored *stored, char **arguments) {
-    char program[PATH_MAX] = "";
+    char program[PATH_MAX];
     if (driver_stop_kind(stored->daemon.driver) == STOP_ERASE)
         discard_request_erasure(stored->daemon.options.data);
     else
         discard_request(stored->daemon.options.data);
     (void)sched_setaffinity(0, sizeof stored->processors, stored->processors);
-    if (readlink("/proc/self/exe", program, sizeof program - 1) > 0) execv(program, arguments);
+    program_own_path(program);
+    execv(program, arguments);
     log_error("cannot run %s again. Start this daemon to continue the rebuild.", program);
 }
 

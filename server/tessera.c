@@ -21,6 +21,7 @@ static const char usage[] =
     "  sql          Run the MySQL command-line client on the cluster.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
+    "  upgrade      Restart the daemons into the installed programs, while the cluster serves.\n"
     "  start        Start one daemon, or all that are down, and wait until they serve.\n"
     "  stop         Stop a daemon. It stays down until you start it.\n"
     "  kill         Stop a daemon with SIGKILL. It stays down until you start it.\n"
@@ -63,6 +64,7 @@ static const struct {
     {"etcd-member", tool_etcd_member},
     {"replicas", tool_replicas},
     {"leave", tool_leave},
+    {"upgrade", tool_upgrade},
 };
 
 static int refuse_command(const char *name) {

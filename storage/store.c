@@ -375,7 +375,11 @@ static void store_recover(struct store *store, const struct event *event, struct
     switch (outcome) {
     case RECOVERY_RUNNING: return;
     case RECOVERY_DONE: store_recovered(store, out); return;
-    case RECOVERY_REFUSED: store->common.stop_reason = recovery_reason(store->recovery); return;
+    case RECOVERY_REFUSED:
+        store_stop(&store->common,
+                   recovery_met_newer_format(store->recovery) ? STOP_REFUSED : STOP_RESTART,
+                   recovery_reason(store->recovery));
+        return;
     case RECOVERY_CORRUPT:
         /* A store never serves from a damaged log (D3). It registers all the same, because only the
          * controller knows whether another replica has its rows. */

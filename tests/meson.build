@@ -15,7 +15,7 @@ if criterion_dep.found()
     live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 
     foreach dir : ['base', 'row', 'wire', 'storage', 'meta', 'cluster', 'sql', 'protocol', 'io',
-                   'server', 'sim', 'lint', 'live', 'long']
+                   'server', 'sim', 'lint', 'older', 'live', 'long']
         subdir(dir)
     endforeach
 endif

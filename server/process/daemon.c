@@ -25,6 +25,8 @@
 
 #include "base/version.h"
 #include "row/json/json_build.h"
+#include "server/process/directory_level.h"
+#include "server/process/program.h"
 #include "server/process/secret.h"
 
 enum { SPARE_DESCRIPTORS = 1024, KEY_SETTING_COUNT = 2 };
@@ -205,6 +207,20 @@ static void daemon_note_controllers(struct daemon *daemon) {
         log_warning("cannot write %s: %s", path, file_status_text(status));
 }
 
+/* Records a higher format level in the directory. After a failure, the next configuration tries
+ * again. */
+static void daemon_note_level(struct daemon *daemon) {
+    const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
+    if (configuration == NULL || configuration->format_level <= daemon->recorded_level ||
+        configuration->revision == daemon->level_revision)
+        return;
+    /* A daemon that is about to be refused must not claim that its files have that level. */
+    if (!format_range_has(format_range_of_program(), configuration->format_level)) return;
+    daemon->level_revision = configuration->revision;
+    if (directory_level_record(daemon->options.data, configuration->format_level))
+        daemon->recorded_level = configuration->format_level;
+}
+
 /* Sets listen_address from --listen, or to the default socket in the data directory. */
 static void daemon_choose_address(struct daemon *daemon) {
     char path[4096];
@@ -233,7 +249,13 @@ static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daem
 static void daemon_describe(void *process, struct json_builder *json) {
     const struct daemon *daemon = process;
     struct statvfs disk;
+    char *program = arena_alloc(json->arena, PATH_MAX);
+    program_own_path(program);
     json_add_text(json, "version", TESSERA_VERSION);
+    json_add_number(json, "format_level_lowest", format_range_of_program().lowest);
+    json_add_number(json, "format_level_highest", format_range_of_program().highest);
+    json_add_text(json, "program", program);
+    json_add_bool(json, "program_is_replaced", program_is_replaced());
     json_add_number(json, "pid", (uint64_t)getpid());
     json_add_bool(json, "ready", daemon->is_ready);
     json_add_number(json, "uptime_seconds", (clock_monotonic_us() - daemon->started_us) / 1000000);
@@ -258,6 +280,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
      */
     descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS);
     daemon_claim_directory(daemon);
+    daemon->recorded_level = directory_level_check(options->data);
     reserve_release_for_start(options->data);
     daemon_lock(daemon);
     log_file_rotate_in(options->data);
@@ -352,6 +375,7 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
     while (!loop_is_asked_to_stop(daemon->loop) && !driver_is_asked_to_restart(daemon->driver)) {
         driver_turn(daemon->driver, UINT64_MAX);
         daemon_note_controllers(daemon);
+        daemon_note_level(daemon);
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason != NULL) return daemon_stop(daemon, reason);

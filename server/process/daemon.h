@@ -68,6 +68,9 @@ struct daemon {
     uint64_t controllers_revision;
     char controllers[HOST_CONTROLLERS_BYTES];
     struct join_access join_access; /* Empty unless the daemon is a controller with a CA. */
+    /* The format level that the directory records, and the last configuration with a higher one. */
+    uint8_t recorded_level;
+    uint64_t level_revision;
     int lock_fd;
     bool is_ready;
 };

@@ -24,7 +24,7 @@
 
 enum {
     SOCKET_PATH_MAX = 96,
-    DEPLOYMENT_SETTING_COUNT = 13,
+    DEPLOYMENT_SETTING_COUNT = 14,
     HOST_SETTING_COUNT = 8,
     PORTS_TEXT_MAX = DEPLOYMENT_SQL_MAX * 6 + 1
 };
@@ -299,6 +299,10 @@ static void deployment_settings(struct deployment *deployment, char **ports,
          .kind = SETTING_NUMBER,
          .value = &deployment->batch_rows,
          .greatest = STEP_ROWS_MAX},
+        {.name = "format-level",
+         .kind = SETTING_NUMBER,
+         .value = &deployment->format_level,
+         .greatest = UINT8_MAX},
         {.name = "embedded", .kind = SETTING_FLAG, .value = &deployment->is_embedded},
         {.name = "bind", .kind = SETTING_FLAG, .value = &deployment->is_bound},
         {.name = "durability",
@@ -526,6 +530,11 @@ enum status deployment_write(const struct deployment *deployment) {
         size_t size = strlen(text);
         snprintf(text + size, sizeof text - size, "batch-rows = %lu\n",
                  (unsigned long)deployment->batch_rows);
+    }
+    if (deployment->format_level != 0) {
+        size_t size = strlen(text);
+        snprintf(text + size, sizeof text - size, "format-level = %lu\n",
+                 (unsigned long)deployment->format_level);
     }
     optional_lines_write(deployment, text, sizeof text);
     etcd_options_write(deployment->etcd, text, sizeof text);

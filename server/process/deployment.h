@@ -42,6 +42,8 @@ struct deployment {
     char directory[DEPLOYMENT_PATH_BYTES_MAX]; /* The absolute path of the cluster's directory. */
     uint64_t storage, replicas, meta, sql, durability, memory_bytes;
     uint64_t shards; /* The number of shards in each node group. */
+    uint64_t
+        format_level; /* The format level with which the cluster began, or 0 for the highest. */
     bool is_embedded;
     bool is_bound;     /* Each daemon is pinned to a core, if there are enough cores (layout.h). */
     bool is_safe_mode; /* Start SQL daemons in safe mode. This is not stored in cluster.conf. */

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -19,6 +18,7 @@
 #include <unistd.h>
 
 #include "server/process/layout.h"
+#include "server/process/program.h"
 #include "server/process/secret.h"
 
 #define SAFE_MODE_OPTION "--safe-mode"
@@ -40,15 +40,6 @@ static void PRINTF_LIKE(2, 3) argument_add(struct arguments *arguments, const ch
     va_end(list);
     arguments->list[arguments->count++] = text;
     arguments->list[arguments->count] = NULL;
-}
-
-/* Builds the path of a program in the same directory as this executable. */
-static void program_path(const char *name, char path_out[PATH_MAX]) {
-    char self[PATH_MAX] = "";
-    if (readlink("/proc/self/exe", self, sizeof self - 1) < 0)
-        die_errno("cannot read /proc/self/exe, which locates the daemons' programs");
-    if (snprintf(path_out, PATH_MAX, "%.3000s/%s", dirname(self), name) >= PATH_MAX)
-        die("the path of %s is too long. Install Tessera in a shorter path.", name);
 }
 
 /* Adds the options for the node's memory and processors. They are computed at each start, because
@@ -90,6 +81,11 @@ static void arguments_of_clients(const struct client_options *clients,
         argument_add(arguments, "--connect-timeout=%lu", (unsigned long)clients->connect_timeout_s);
 }
 
+static void arguments_of_level(const struct deployment *deployment, struct arguments *arguments) {
+    if (deployment->format_level != 0)
+        argument_add(arguments, "--format-level=%lu", (unsigned long)deployment->format_level);
+}
+
 static void arguments_of_sql(const struct deployment *deployment,
                              const struct deployment_node *node, struct arguments *arguments) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
@@ -107,6 +103,7 @@ static void arguments_of_sql(const struct deployment *deployment,
     if (deployment->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
     if (!deployment->is_embedded) return;
     argument_add(arguments, "--embedded");
+    arguments_of_level(deployment, arguments);
     argument_add(arguments, "--durability=%s", deployment->durability == 0 ? "sync" : "replicated");
 }
 
@@ -126,6 +123,7 @@ static void arguments_of_etcd(struct etcd_options options, struct arguments *arg
 static void arguments_of_meta(const struct deployment *deployment, struct arguments *arguments) {
     arguments_of_etcd(deployment->etcd, arguments);
     if (deployment->host.is_joined) return; /* Only the first host forms the cluster. */
+    arguments_of_level(deployment, arguments);
     argument_add(arguments, "--storage=%lu", (unsigned long)deployment->storage);
     argument_add(arguments, "--replicas=%lu", (unsigned long)deployment->replicas);
     argument_add(arguments, "--shards=%lu", (unsigned long)deployment->shards);
@@ -266,6 +264,30 @@ static void log_rename_old(const struct deployment *deployment,
     (void)renameat2(AT_FDCWD, old_path, AT_FDCWD, new_path, RENAME_NOREPLACE);
 }
 
+static void arguments_of_supervisor(const struct deployment *deployment,
+                                    const struct deployment_node *node,
+                                    struct arguments *arguments) {
+    char program[PATH_MAX];
+    program_path("tessera", program);
+    argument_add(arguments, "%.500s", program);
+    argument_add(arguments, "supervise");
+    argument_add(arguments, "%s", node->name);
+    argument_add(arguments, "--data");
+    argument_add(arguments, "%s", deployment->directory);
+    if (deployment->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
+}
+
+void process_become_supervisor(const struct deployment *deployment,
+                               const struct deployment_node *node) {
+    struct arguments *arguments = calloc(1, sizeof *arguments);
+    if (arguments == NULL) die_no_memory("the arguments of a process");
+    arguments_of_supervisor(deployment, node, arguments);
+    execv(arguments->list[0], arguments->list);
+    log_warning("cannot run %s: %s. This supervisor goes on with its old program.",
+                arguments->list[0], strerror(errno));
+    free(arguments);
+}
+
 int process_start_supervisor(const struct deployment *deployment,
                              const struct deployment_node *node,
                              const struct inherited *inherited) {
@@ -288,12 +310,7 @@ int process_start_supervisor(const struct deployment *deployment,
     }
     struct arguments *arguments = calloc(1, sizeof *arguments);
     if (arguments == NULL) die_no_memory("the arguments of a process");
-    argument_add(arguments, "%.500s", program);
-    argument_add(arguments, "supervise");
-    argument_add(arguments, "%s", node->name);
-    argument_add(arguments, "--data");
-    argument_add(arguments, "%s", deployment->directory);
-    if (deployment->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
+    arguments_of_supervisor(deployment, node, arguments);
     arguments_of_ports(&inherited->ports, arguments);
     int pid = child_start(deployment, node, arguments, inherited);
     if (pid < 0)

@@ -23,6 +23,10 @@ int process_start(const struct deployment *deployment, const struct deployment_n
 /* Starts `tessera supervise NODE` and returns its pid. On failure it logs why and returns -1. */
 int process_start_supervisor(const struct deployment *deployment,
                              const struct deployment_node *node, const struct inherited *inherited);
+/* Replaces this process by the installed `tessera supervise NODE`. Its pid, children and pending
+ * signals stay. If that fails, the function logs why and returns. */
+void process_become_supervisor(const struct deployment *deployment,
+                               const struct deployment_node *node);
 /* Sends the signal and waits for the process to exit. Returns false if it is still running after
  * the timeout. */
 bool process_end(int pid, int signal_number, uint32_t timeout_ms);

@@ -2,11 +2,12 @@
  *
  * The command stops and starts a daemon of its own host itself, which also renews the supervisor.
  * A daemon of another host gets a RESTART message from the controller, and its supervisor starts it
- * again.
+ * again. `tessera upgrade` is the same procedure for a choice of daemons.
  *
  *   (ROLLING-1) A daemon is stopped only while all other daemons are live and all replicas are in
  *       sync. If that state does not return, the command fails and stops nothing more.
- *   (ROLLING-2) The command keeps no state in the cluster, so it may be interrupted at any time.
+ *   (ROLLING-2) The command keeps no state in the cluster but a lease, which excludes a second
+ *       command and expires by itself. So it may be interrupted at any time.
  */
 #include "server/tool/rolling.h"
 
@@ -16,6 +17,7 @@
 
 #include "row/json/json_build.h"
 #include "server/tool/admin_request.h"
+#include "server/tool/restart_lease.h"
 #include "server/tool/start.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
@@ -25,6 +27,9 @@
  * found a new leader. The command allows this long for both. */
 #define SETTLE_US 1000000
 
+/* An upgrade waits this long for a healthy cluster, because it may repeat an interrupted one. */
+#define RESUME_US 20000000
+
 enum { WAIT_S_DEFAULT = 600 };
 
 struct rolling {
@@ -32,6 +37,11 @@ struct rolling {
     struct arena arena, look_arena;
     const struct json *nodes;  /* The cluster's nodes at the start of the command. */
     const struct json *leader; /* The leading controller's last status, in look_arena. */
+    /* NULL if all daemons are restarted. */
+    bool (*choose)(const struct deployment *, struct rolling_choice *);
+    struct rolling_choice choice;
+    uint32_t begun_count, chosen_count;
+    struct restart_lease lease;
 };
 
 static uint64_t number_of(const struct json *object, const char *key) {
@@ -134,8 +144,10 @@ static bool rolling_restart_node(struct rolling *rolling, const struct json *nod
     const char *host = text_of(&rolling->arena, node, "host");
     uint64_t incarnation = number_of(node_now(rolling, node), "incarnation");
     struct deployment_node local;
-    printf("  restarting %s%s%s\n", name, host[0] == '\0' ? "" : " on ", host);
+    printf("  restarting %s%s%s (%u of %u)\n", name, host[0] == '\0' ? "" : " on ", host,
+           ++rolling->begun_count, rolling->chosen_count);
     fflush(stdout);
+    if (!restart_lease_confirm(&rolling->lease)) return false;
     bool is_local = deployment_find(rolling->deployment, name, &local);
     bool has_begun = is_local ? rolling_restart_local(rolling, &local)
                               : rolling_restart_remote(rolling, name, incarnation);
@@ -143,6 +155,13 @@ static bool rolling_restart_node(struct rolling *rolling, const struct json *nod
     uint64_t role = number_of(node, "role");
     if (role == ROLE_META || (role == ROLE_SQL && !is_local)) usleep(SETTLE_US);
     return true;
+}
+
+static bool is_chosen(const struct rolling *rolling, const struct json *node) {
+    uint64_t number = number_of(node, "node");
+    if (!is_member(node_now(rolling, node))) return false;
+    return rolling->choose == NULL ||
+           (number < NODE_TOOL_FIRST && rolling->choice.is_chosen[number]);
 }
 
 static bool have_one_host(struct rolling *rolling, uint32_t a, uint32_t b) {
@@ -156,35 +175,70 @@ static bool rolling_restart_host(struct rolling *rolling, uint32_t first) {
         if (have_one_host(rolling, i, first)) return true;
     for (uint32_t i = first; i < json_array_length(rolling->nodes); i++) {
         const struct json *node = &rolling->nodes->items[i];
-        if (!have_one_host(rolling, i, first) || !is_member(node_now(rolling, node))) continue;
+        if (!have_one_host(rolling, i, first) || !is_chosen(rolling, node)) continue;
         if (!rolling_restart_node(rolling, node)) return false;
     }
     return true;
 }
 
-static bool rolling_run(struct rolling *rolling) {
-    const struct json *leader = admin_describe(rolling->deployment, &rolling->arena);
-    if (leader != NULL && number_of(leader, "replicas") < 2) {
-        log_error("this cluster keeps only one copy of each row, so it cannot serve during a "
-                  "restart. Run `tessera restart` without --rolling.");
+/* Restarts the chosen daemons, while the command holds the lease. */
+static bool rolling_restart_all(struct rolling *rolling) {
+    uint64_t until_us = clock_monotonic_us() + (rolling->choose != NULL ? RESUME_US : 0);
+    const char *obstacle;
+    while ((obstacle = rolling_obstacle(rolling)) != NULL && clock_monotonic_us() < until_us)
+        usleep(LOOK_US);
+    const struct json *leader =
+        obstacle == NULL ? admin_describe(rolling->deployment, &rolling->arena) : NULL;
+    if (leader == NULL) {
+        log_error("nothing was restarted, because %s. See `tessera status`.",
+                  obstacle != NULL ? obstacle : "no leading controller answers");
         return false;
     }
-    const char *obstacle =
-        leader == NULL ? "no leading controller answers" : rolling_obstacle(rolling);
-    if (obstacle != NULL) {
-        log_error("nothing was restarted, because %s. See `tessera status`.", obstacle);
+    if (rolling->choose != NULL && !rolling->choose(rolling->deployment, &rolling->choice))
         return false;
-    }
     rolling->nodes = json_get(leader, "nodes");
     for (uint32_t i = 0; i < json_array_length(rolling->nodes); i++)
+        rolling->chosen_count += is_chosen(rolling, &rolling->nodes->items[i]);
+    for (uint32_t i = 0; i < json_array_length(rolling->nodes); i++)
         if (!rolling_restart_host(rolling, i)) return false;
-    printf("all daemons have restarted, and all replicas are in sync\n");
+    if (rolling->choose == NULL)
+        printf("all daemons have restarted, and all replicas are in sync\n");
     return true;
 }
 
-int rolling_restart(const struct deployment *deployment) {
+/* Returns false after printing why the cluster allows no rolling restart with these programs. */
+static bool rolling_is_possible(const struct json *leader) {
+    struct format_range levels = format_range_of_program();
+    if (leader == NULL)
+        log_error("nothing was restarted, because no leading controller answers. See `tessera "
+                  "status`.");
+    else if (!format_range_has(levels, number_of(leader, "format_level")))
+        log_error("nothing was restarted, because the cluster has format level %lu, and the "
+                  "installed programs read only the levels %u to %u. Install the release that the "
+                  "daemons run.",
+                  (unsigned long)number_of(leader, "format_level"), levels.lowest, levels.highest);
+    else if (number_of(leader, "replicas") < 2)
+        log_error("this cluster keeps only one copy of each row, so it cannot serve during a "
+                  "restart. Run `tessera restart` without --rolling.");
+    else
+        return true;
+    return false;
+}
+
+static bool rolling_run(struct rolling *rolling) {
+    const char *command = rolling->choose == NULL ? "tessera restart --rolling" : "tessera upgrade";
+    if (!rolling_is_possible(admin_describe(rolling->deployment, &rolling->arena)) ||
+        !restart_lease_take(&rolling->lease, rolling->deployment, command))
+        return false;
+    bool is_done = rolling_restart_all(rolling);
+    restart_lease_give(&rolling->lease);
+    return is_done;
+}
+
+int rolling_upgrade(const struct deployment *deployment,
+                    bool (*choose)(const struct deployment *, struct rolling_choice *)) {
     struct heap heap;
-    struct rolling rolling = {.deployment = deployment};
+    struct rolling rolling = {.deployment = deployment, .choose = choose};
     heap_open(&heap);
     arena_open(&rolling.arena, &heap.source, 0);
     arena_open(&rolling.look_arena, &heap.source, 0);
@@ -193,4 +247,8 @@ int rolling_restart(const struct deployment *deployment) {
     arena_close(&rolling.arena);
     heap_close(&heap);
     return is_done ? 0 : 1;
+}
+
+int rolling_restart(const struct deployment *deployment) {
+    return rolling_upgrade(deployment, NULL);
 }

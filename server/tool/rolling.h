@@ -8,4 +8,13 @@
 /* Returns the command's exit status. */
 int rolling_restart(const struct deployment *deployment);
 
+/* The daemons that an upgrade restarts, by node number. */
+struct rolling_choice {
+    bool is_chosen[NODE_TOOL_FIRST];
+};
+/* Works like rolling_restart, but only for the daemons that `choose` marks. That function is called
+ * once the cluster is healthy, and returns false after printing a message if it cannot choose. */
+int rolling_upgrade(const struct deployment *deployment,
+                    bool (*choose)(const struct deployment *, struct rolling_choice *));
+
 #endif

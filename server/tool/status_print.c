@@ -223,6 +223,13 @@ static void etcd_print(struct status_report *report) {
     if (line != NULL) printf("\n%s\n", line);
 }
 
+static void level_print(struct status_report *report) {
+    const char *note = report_upgrade_note(report);
+    if (report_format_level(report) == 0) return;
+    printf("\nformat level: %lu\n%s%s", (unsigned long)report_format_level(report), note,
+           note[0] == '\0' ? "" : "\n");
+}
+
 static void departures_print(struct status_report *report, const struct json *hosts) {
     for (uint32_t i = 0; i < json_array_length(hosts); i++)
         printf("\n%s is leaving the cluster", report_text(report, &hosts->items[i]));
@@ -254,6 +261,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     hosts_print(report);
     states_print(report);
     usage_print(report);
+    level_print(report);
     etcd_print(report);
     if (report->deployment.port != 0) {
         deployment_listen_address(&report->deployment, report->deployment.port, address);
@@ -332,6 +340,8 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     json_add_text(&json, "health", health_name(verdict->health));
     json_add_text(&json, "reason", verdict->reason);
     json_add_text(&json, "next", verdict->next);
+    json_add_number(&json, "format_level", report_format_level(report));
+    json_add_text(&json, "upgrade", report_upgrade_note(report));
     if (!report->is_remote) {
         deployment_client_host(deployment, host);
         json_add_text(&json, "data", deployment->directory);

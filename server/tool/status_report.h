@@ -82,6 +82,20 @@ const char *report_host_daemons(struct status_report *report, const char *name);
 /* Returns whole lines about a controller or host whose loss would stop the cluster, or "". */
 const char *report_hosts_warning(struct status_report *report);
 
+/* ---- status_upgrade.c ---- */
+
+/* Returns whether a restart would make the daemon run other programs. */
+bool node_needs_upgrade(const struct node_state *node);
+/* Returns whether the daemon has another version or highest format level than this command. */
+bool node_has_other_release(const struct node_state *node);
+/* Returns the names of the daemons for which `is_meant` holds, such as "store2, sql2", or "". */
+const char *report_names(struct status_report *report,
+                         bool (*is_meant)(const struct node_state *node));
+/* Returns the cluster's format level, or 0 if no daemon knows it. */
+uint64_t report_format_level(const struct status_report *report);
+/* Returns sentences about an unfinished upgrade and its next step, or "". */
+const char *report_upgrade_note(struct status_report *report);
+
 /* ---- status_verdict.c ---- */
 
 enum health {

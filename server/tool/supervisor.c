@@ -14,6 +14,9 @@
  *   (SUPERVISOR-5) A daemon that exits after a failed fsync is not restarted, because an operator
  *       must check the disk first (D3). Nor is one whose directory was refused (N4), or whose
  *       host has left the cluster (E1).
+ *   (SUPERVISOR-6) If `tessera` has been replaced, a supervisor executes the installed program
+ *       before it starts its daemon again (E7). etcd is not restarted by an upgrade, so the
+ *       supervisor of the controller tells the one of etcd with SIGUSR2 to do the same at once.
  */
 #include "server/tool/supervisor.h"
 
@@ -27,6 +30,7 @@
 #include <unistd.h>
 
 #include "base/version.h"
+#include "server/process/program.h"
 #include "server/process/setting.h"
 #include "server/tool/etcd_member.h"
 #include "server/tool/tool.h"
@@ -130,7 +134,8 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
     snprintf(text, sizeof text, "%s%s. It restarts after %.1f s.", how, count,
              supervisor->pause_ms / 1000.0);
     supervisor_tell(supervisor, LOG_LEVEL_WARNING, text);
-    bool is_told = supervisor_wait(supervisor, -1, (int)supervisor->pause_ms) != 0;
+    int signal_number = supervisor_wait(supervisor, -1, (int)supervisor->pause_ms);
+    bool is_told = signal_number != 0 && signal_number != SIGUSR2;
     return is_told ? SUPERVISOR_IS_TOLD_TO_END : SUPERVISOR_GOES_ON;
 }
 
@@ -149,6 +154,12 @@ static enum supervisor_next supervisor_run_once(struct supervisor *supervisor,
     int signal_number = pid_fd < 0 ? 0 : supervisor_wait(supervisor, pid_fd, -1);
     if (pid_fd >= 0) close(pid_fd);
     if (signal_number == 0) return supervisor_on_end(supervisor, pid, began_us);
+    if (signal_number == SIGUSR2) {
+        /* A member that has not executed etcd yet still runs the old `tessera` too. */
+        if (program_is_replaced() && program_is_run_by(pid))
+            process_end(pid, SIGKILL, END_TIMEOUT_MS);
+        return SUPERVISOR_GOES_ON;
+    }
     /* Stop the daemon before exiting (SUPERVISOR-2). */
     if (signal_number == SIGQUIT || !process_end(pid, signal_number, END_TIMEOUT_MS))
         process_end(pid, SIGKILL, END_TIMEOUT_MS);
@@ -162,6 +173,8 @@ static int supervisor_run(struct supervisor *supervisor, struct inherited_ports 
     while ((next = supervisor_run_once(supervisor, &ports)) == SUPERVISOR_GOES_ON) {
         struct deployment deployment;
         ports = (struct inherited_ports){-1, -1}; /* Only the first start inherits the sockets. */
+        if (program_is_replaced())                /* SUPERVISOR-6 */
+            process_become_supervisor(&supervisor->deployment, &supervisor->node);
         if (deployment_read(supervisor->deployment.directory, &deployment) != STATUS_OK) continue;
         /* Safe mode is not in cluster.conf, and lasts as long as this supervisor. */
         deployment.is_safe_mode = supervisor->deployment.is_safe_mode;
@@ -181,6 +194,7 @@ static int supervisor_signals(void) {
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     sigaddset(&set, SIGQUIT);
+    sigaddset(&set, SIGUSR2);
     signal(SIGPIPE, SIG_IGN);
     if (sigprocmask(SIG_SETMASK, &set, NULL) != 0) die_errno("cannot block signals");
     int fd = signalfd(-1, &set, SFD_CLOEXEC);
@@ -211,6 +225,15 @@ static bool supervisor_lock(struct supervisor *supervisor) {
     return status == STATUS_OK;
 }
 
+/* SUPERVISOR-6 */
+static void supervisor_renew_etcd(const struct deployment *deployment) {
+    struct deployment_node etcd;
+    struct supervisor_view view;
+    if (!deployment_etcd_node(deployment, &etcd)) return;
+    supervisor_inspect(deployment, &etcd, &view);
+    if (view.pid != 0 && !program_is_run_by(view.pid)) (void)kill(view.pid, SIGUSR2);
+}
+
 int tool_supervise(int argument_count, char **arguments) {
     char name[64], directory[DEPLOYMENT_PATH_BYTES_MAX];
     uint64_t own = 0, shared = 0;
@@ -232,10 +255,11 @@ int tool_supervise(int argument_count, char **arguments) {
     struct supervisor supervisor = {.deployment = call.deployment, .node = call.node};
     snprintf(name, sizeof name, "%s-supervisor", call.node.name);
     log_set_name(name);
+    supervisor.signal_fd = supervisor_signals();
     if (!supervisor_lock(&supervisor)) return 1;
     deployment_path(&call.deployment, &call.node, "", directory);
     log_file_rotate_in(directory);
-    supervisor.signal_fd = supervisor_signals();
+    if (call.node.role == ROLE_META) supervisor_renew_etcd(&call.deployment);
     log_info("tessera " TESSERA_VERSION " is starting as the supervisor of %s (pid %d)",
              call.node.name, (int)getpid());
     return supervisor_run(&supervisor, (struct inherited_ports){own == 0 ? -1 : (int)own,

@@ -103,6 +103,7 @@ static int up_compare(const struct up *up, const struct deployment *kept) {
         (up->gave_sql && deployment->sql != kept->sql) ||
         (up->gave_hosts && deployment->hosts != MAX(kept->hosts, (uint64_t)1)) ||
         (up->gave_batch_rows && deployment->batch_rows != kept->batch_rows) ||
+        (deployment->format_level != 0 && deployment->format_level != kept->format_level) ||
         (up->gave_embedded && deployment->is_embedded != kept->is_embedded) ||
         (up->gave_durability && deployment->durability != kept->durability)) {
         log_error("%s holds a cluster that was created with other options, which its cluster.conf "

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "server/process/daemon.h"
+#include "server/process/directory_level.h"
 #include "server/tool/host.h"
 #include "server/tool/root_password.h"
 #include "server/tool/up_private.h"
@@ -15,7 +16,7 @@ static const char usage[] =
     "the cluster. With --address, other machines can join it (`tessera invite`). In a cluster of\n"
     "several hosts, the command starts only the daemons of this one.";
 
-enum { OWN_SETTING_COUNT = 6, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 5 };
+enum { OWN_SETTING_COUNT = 6, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 6 };
 enum {
     UP_SETTING_COUNT = OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT +
                        DEPLOYMENT_SETTING_COUNT + HOST_OPTION_COUNT + ETCD_SETTING_COUNT
@@ -128,6 +129,7 @@ static void up_deployment_settings(struct up *up,
          .help = DAEMON_DURABILITY_HELP,
          .was_given = &up->gave_durability,
          .daemon_group = "metad"},
+        directory_level_setting(&deployment->format_level),
         {.name = "memory",
          .kind = SETTING_SIZE,
          .value = &deployment->memory_bytes,

@@ -2,8 +2,9 @@
  *
  *     item: | u8 kind | varint size of the body | body |
  *
- *   (CHECKPOINT-ITEM-1) An unknown kind, or a body with missing or extra bytes, is CORRUPT. The
- *       decoder never skips an item.
+ *   (CHECKPOINT-ITEM-1) A body with missing bytes is CORRUPT. An unknown kind or extra bytes are
+ *       UNSUPPORTED, because a higher format level may have added them. The decoder never skips an
+ *       item.
  *   (CHECKPOINT-ITEM-2) A PREPARED item holds a complete, valid PREPARE record, and a PART item
  *       holds a valid PART record. record_decode verifies the lists in them.
  */
@@ -46,21 +47,22 @@ void item_append(struct buffer *items, const struct item *item) {
     items->size += size;
 }
 
-/* Returns whether the records and lists inside a decoded item are well formed (CHECKPOINT-ITEM-2).
- */
-static bool item_is_sound(const struct item *item) {
-    CHECK(item->kind != 0);
+static enum status item_check_record(struct slice bytes, enum record_kind kind) {
     struct record record;
-    if (item->kind == ITEM_PREPARED) {
-        return record_decode(item->prepared.record, &record) == STATUS_OK &&
-               record.kind == RECORD_PREPARE;
-    }
-    if (item->kind == ITEM_PART) {
-        return record_decode(item->part.record, &record) == STATUS_OK && record.kind == RECORD_PART;
-    }
-    if (item->kind == ITEM_LOW_WATERMARK)
-        return item->low_watermark.exceptions.size % sizeof(uint64_t) == 0;
-    return true;
+    enum status status = record_decode(bytes, &record);
+    return status == STATUS_OK && record.kind != kind ? STATUS_CORRUPT : status;
+}
+
+/* Checks that the records and lists inside a decoded item are well formed (CHECKPOINT-ITEM-2). */
+static enum status item_check(const struct item *item) {
+    CHECK(item->kind != 0);
+    if (item->kind == ITEM_PREPARED)
+        return item_check_record(item->prepared.record, RECORD_PREPARE);
+    if (item->kind == ITEM_PART) return item_check_record(item->part.record, RECORD_PART);
+    if (item->kind == ITEM_LOW_WATERMARK &&
+        item->low_watermark.exceptions.size % sizeof(uint64_t) != 0)
+        return STATUS_CORRUPT;
+    return STATUS_OK;
 }
 
 enum status item_next(struct slice *items, struct item *item_out) {
@@ -70,12 +72,14 @@ enum status item_next(struct slice *items, struct item *item_out) {
     memset(item_out, 0, sizeof(*item_out));
     item_out->kind = reader_u8(&reader);
     struct slice body = reader_slice(&reader);
-    if (reader.failed) return STATUS_CORRUPT;
+    if (reader.failed || item_out->kind == 0) return STATUS_CORRUPT;
     struct reader body_reader = reader_of(body);
     /* an unknown kind is never skipped (CHECKPOINT-ITEM-1) */
-    if (!item_body_decode(&body_reader, item_out)) return STATUS_CORRUPT;
-    if (body_reader.failed || reader_left(&body_reader) != 0) return STATUS_CORRUPT;
-    if (!item_is_sound(item_out)) return STATUS_CORRUPT;
+    if (!item_body_decode(&body_reader, item_out)) return STATUS_UNSUPPORTED;
+    if (body_reader.failed) return STATUS_CORRUPT;
+    if (reader_left(&body_reader) != 0) return STATUS_UNSUPPORTED;
+    enum status status = item_check(item_out);
+    if (status != STATUS_OK) return status;
     CHECK(reader_left(&reader) < items->size);
     *items = slice_of(reader.at, reader_left(&reader));
     return STATUS_OK;

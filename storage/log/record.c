@@ -207,8 +207,11 @@ enum status record_decode(struct slice bytes, struct record *record_out) {
     record_out->term = reader_u32(&reader);
     record_out->position = reader_u64(&reader);
     CHECK(!reader.failed); /* record_frame ensured that the header is complete */
-    if (format != RECORD_FORMAT || !record_body_decode(&reader, record_out)) return STATUS_CORRUPT;
-    if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
+    if (format == 0 || record_out->kind == 0) return STATUS_CORRUPT;
+    if (format > RECORD_FORMAT || !record_body_decode(&reader, record_out))
+        return STATUS_UNSUPPORTED;
+    if (reader.failed) return STATUS_CORRUPT;
+    if (reader_left(&reader) != 0) return STATUS_UNSUPPORTED;
     return record_is_sound(record_out) ? STATUS_OK : STATUS_CORRUPT;
 }
 

@@ -1,8 +1,8 @@
 /* recovery.c: the state machine of crash recovery.
  *
  *   listing -> probing -> loading -> replaying -> searching -> finished
- *                            |           |            |
- *                            +-----------+------------+--> refusing
+ *                 |          |           |            |
+ *                 +----------+-----------+------------+--> refusing
  *                            +-----------+------------+--> damaged
  *
  * recovery_load.c loads the checkpoint. recovery_replay.c replays the log and searches past its end
@@ -24,7 +24,7 @@
 
 static const struct machine_state states[] = {
     [RECOVERY_LISTING] = {"listing", TO(RECOVERY_PROBING) | TO(RECOVERY_DAMAGED)},
-    [RECOVERY_PROBING] = {"probing", TO(RECOVERY_LOADING)},
+    [RECOVERY_PROBING] = {"probing", TO(RECOVERY_LOADING) | TO(RECOVERY_REFUSING)},
     [RECOVERY_LOADING] = {"loading", TO(RECOVERY_REPLAYING) | TO(RECOVERY_LOADING) |
                                          TO(RECOVERY_FINISHED) | TO(RECOVERY_REFUSING) |
                                          TO(RECOVERY_DAMAGED)},
@@ -102,12 +102,17 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
             "a stored row is larger than this release supports. Run the release that wrote it.";
         break;
     case STATUS_UNSUPPORTED:
-        recovery->reason = "the redo log has a newer format than this release reads. Run the "
-                           "release that wrote it.";
+        recovery->reason = "the redo log or the checkpoint has a newer format than this release "
+                           "reads. Nothing was changed. Run the release that wrote it.";
         break;
-    default: UNREACHABLE(); /* any other status is one that recovery_lacks_room rejects */
+    default: UNREACHABLE(); /* any other status is one that recovery_is_refusal rejects */
     }
+    recovery->refusal = status;
     machine_move(&recovery->machine, RECOVERY_REFUSING);
+}
+
+bool recovery_met_newer_format(const struct recovery *recovery) {
+    return recovery->refusal == STATUS_UNSUPPORTED;
 }
 
 /* ---- listing and probing the files ---- */
@@ -168,8 +173,12 @@ static void on_probed(struct recovery *recovery, const struct disk_done *done,
     file->is_bad = true;
     if (done->status == STATUS_OK && done->bytes.size >= BATCH_HEADER_BYTES) {
         struct batch first;
-        if (batch_read_header(done->bytes, &first) == STATUS_OK && first.lsn % segment_bytes == 0 &&
-            first.lsn > 0) {
+        enum status status = batch_read_header(done->bytes, &first);
+        if (status == STATUS_UNSUPPORTED) {
+            recovery_refuse(recovery, status); /* RECOVERY-REPLAY-5 */
+            return;
+        }
+        if (status == STATUS_OK && first.lsn % segment_bytes == 0 && first.lsn > 0) {
             file->first = first;
             file->is_bad = false;
             recovery->epoch_max = MAX(recovery->epoch_max, first.epoch);
@@ -274,7 +283,7 @@ void recovery_log_done(struct recovery *recovery, struct effects *out) {
         return;
     }
     enum status status = confirm_items(recovery);
-    if (recovery_lacks_room(status)) {
+    if (recovery_is_refusal(status)) {
         recovery_refuse(recovery, status);
         return;
     }

@@ -7,6 +7,8 @@
  *   (RECOVERY-LOAD-2) The items of a block go to the sink as soon as the block is verified. If a
  *       later block is damaged, the sink discards everything.
  *   (RECOVERY-LOAD-3) If there is no checkpoint, the log must be complete from its very first LSN.
+ *   (RECOVERY-LOAD-4) An intact block with an unknown item or format is not damage. Recovery
+ *       refuses the files, instead of trying an older checkpoint.
  */
 #include "storage/log/recovery_private.h"
 
@@ -102,6 +104,7 @@ static enum status end_shard(struct recovery *recovery, const struct item_shard_
 static enum status take_head(struct recovery *recovery, const struct item_head *head) {
     const struct disk_file *file = &recovery->files[recovery->checkpoint_file].file;
     CHECK(file->kind == DISK_CHECKPOINT);
+    if (head->format > 1) return STATUS_UNSUPPORTED;
     bool fits = head->format == 1 && head->number == file->number && head->start_lsn > 0 &&
                 recovery->head.number == 0;
     if (!fits) return STATUS_CORRUPT;
@@ -159,7 +162,7 @@ static enum status take_block(struct recovery *recovery, const struct block *blo
         if (status == STATUS_END) break;
         if (status == STATUS_OK) status = take_item(recovery, &item);
     }
-    if (recovery_lacks_room(status)) return status;
+    if (recovery_is_refusal(status)) return status;
     if (status != STATUS_END) return STATUS_CORRUPT;
     recovery->block_index++;
     bool has_tail = recovery->tail.end_lsn != 0;
@@ -202,7 +205,7 @@ void recovery_on_block(struct recovery *recovery, const struct disk_done *done,
     }
     bool at_end = done->bytes.size < recovery->place.size;
     enum status status = take_blocks(recovery, done->bytes);
-    if (recovery_lacks_room(status)) {
+    if (recovery_is_refusal(status)) {
         recovery_refuse(recovery, status);
     } else if (status == STATUS_CORRUPT || (status == STATUS_END && at_end)) {
         load_failed(recovery, out); /* the file is damaged or truncated (RECOVERY-LOAD-1) */

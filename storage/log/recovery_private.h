@@ -61,6 +61,7 @@ struct recovery {
      */
     uint32_t search_file;
     const char *reason;
+    enum status refusal; /* the argument of recovery_refuse */
     struct recovery_totals totals;
 };
 
@@ -69,12 +70,13 @@ void recovery_read(struct recovery *recovery, struct effects *out);
 /* Ends recovery as damaged. The reason is `text` plus the file and offset in recovery->place. */
 void recovery_damaged(struct recovery *recovery, const char *text);
 /* Ends a recovery that found no damage but cannot go on. `status` is the error with which a
- * shard rejected data that exceeds a limit, or UNSUPPORTED for a log of a newer format. */
+ * shard rejected data that exceeds a limit, or UNSUPPORTED for files of a newer format. */
 void recovery_refuse(struct recovery *recovery, enum status status);
-/* Returns whether a status from applying an item or record means that a limit was exceeded, as
- * opposed to damage. */
-static inline bool recovery_lacks_room(enum status status) {
-    return status == STATUS_FULL || status == STATUS_BUSY || status == STATUS_TOO_LARGE;
+/* Returns whether a status from applying an item or record means that a limit was exceeded or that
+ * the format is newer, as opposed to damage. */
+static inline bool recovery_is_refusal(enum status status) {
+    return status == STATUS_FULL || status == STATUS_BUSY || status == STATUS_TOO_LARGE ||
+           status == STATUS_UNSUPPORTED;
 }
 
 /* Starts loading the newest checkpoint that is not known to be damaged. The log replay follows. */

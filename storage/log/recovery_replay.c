@@ -17,8 +17,8 @@
  *       never reported as synced, and are discarded.
  *   (RECOVERY-REPLAY-4) An unreadable sector counts as a batch that is not intact. The search reads
  *       around it.
- *   (RECOVERY-REPLAY-5) A batch of a newer format past the end is not a torn tail, because it may
- *       hold commits. Recovery refuses the log and leaves it unchanged.
+ *   (RECOVERY-REPLAY-5) An intact batch header or record of a newer format is neither a torn tail
+ *       nor damage, because it may hold commits. Recovery refuses the log and leaves it unchanged.
  */
 #include "storage/log/recovery_private.h"
 
@@ -205,11 +205,12 @@ static enum status replay_records(struct recovery *recovery, const struct batch 
             status = redo_recovered_record(recovery->options.redo, &place, &record);
         }
         if (status == STATUS_END) continue;
+        if (status == STATUS_UNSUPPORTED) return status; /* RECOVERY-REPLAY-5 */
         if (status != STATUS_OK) return STATUS_CORRUPT;
         recovery->totals.record_count++;
         if (record_is_local(&record)) bytes = SLICE_EMPTY;
         status = sink->apply_record(sink->context, &record, bytes);
-        if (recovery_lacks_room(status)) return status;
+        if (recovery_is_refusal(status)) return status;
         if (status != STATUS_OK) return STATUS_CORRUPT;
     }
     CHECK(rest.size == 0);
@@ -248,13 +249,15 @@ static enum status replay_batches(struct recovery *recovery, struct slice bytes)
     CHECK(recovery->lsn >= recovery->end_lsn);
     while (bytes.size >= BATCH_HEADER_BYTES) {
         struct batch batch;
-        if (batch_read_header(bytes, &batch) != STATUS_OK) return STATUS_END;
+        enum status status = batch_read_header(bytes, &batch);
+        if (status == STATUS_UNSUPPORTED && batch.lsn == recovery->lsn) return status;
+        if (status != STATUS_OK) return STATUS_END;
         if (!batch_fits(recovery, &batch)) return STATUS_END;
         recovery->bytes_wanted = batch_bytes(&batch);
         if (bytes.size < recovery->bytes_wanted)
             return recovery->is_at_end ? STATUS_END : STATUS_OK;
         if (!batch_is_intact(&batch, bytes)) return STATUS_END;
-        enum status status = replay_batch(recovery, &batch, bytes);
+        status = replay_batch(recovery, &batch, bytes);
         if (status != STATUS_OK) return status;
         bytes = slice_part(bytes, recovery->bytes_wanted, bytes.size - recovery->bytes_wanted);
         recovery->bytes_wanted = 0;
@@ -292,7 +295,7 @@ void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
     uint64_t lsn = recovery->lsn, wanted = recovery->bytes_wanted;
     enum status status = replay_batches(recovery, done->bytes);
     bool is_stuck = recovery->lsn == lsn && recovery->bytes_wanted <= wanted;
-    if (recovery_lacks_room(status)) {
+    if (recovery_is_refusal(status)) {
         recovery_refuse(recovery, status);
     } else if (status == STATUS_CORRUPT) {
         recovery_damaged(recovery, "the redo log is damaged: its records are out of sequence");

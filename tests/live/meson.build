@@ -31,6 +31,8 @@ live_tests = {
     'cluster/supervisor': [],
     'cluster/tessera_command': [],
     'cluster/up_clients': [],
+    'cluster/upgrade': [],
+    'cluster/upgrade_hosts': ['extended'],
     'docs/user_pages': [],
     'failures/directories': [],
     'failures/durability': ['extended'],
@@ -104,7 +106,7 @@ live_tests = {
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
     test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
-        depends: [server_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
+        depends: [server_executables, older_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
         suite: 'extended' in flags ? ['live', 'extended'] : ['live'],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
 endforeach

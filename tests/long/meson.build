@@ -26,6 +26,6 @@ foreach script : [
     'updates.py',
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
-        depends: [server_executables, sim_executable], env: live_env, workdir: source_root,
+        depends: [server_executables, older_executables, sim_executable], env: live_env, workdir: source_root,
         suite: 'long', is_parallel: false, timeout: 0)
 endforeach

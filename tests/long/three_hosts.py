@@ -25,6 +25,7 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live", "lib"))
 import ledger  # noqa: E402
+import releases  # noqa: E402
 from hosts import DISK, SQL_PORT, Hosts, has_namespaces  # noqa: E402
 from live import TOOL, Cases, Stopwatch, expect, output_of, wait_until  # noqa: E402
 from small_disk import SmallDisk  # noqa: E402
@@ -721,6 +722,37 @@ def rolling_restart(day):
     day.tolerate(SHUTDOWN)
     with day.no_aborts():
         day.members[1].tool("restart", "--rolling")
+
+
+@situation(0.1)
+def upgrade_and_back(day):
+    def change_to(release):
+        for host in day.members:
+            releases.install(release, programs[host])
+        day.members[1].tool("upgrade")
+        expect(not releases.outdated_commands(releases.NEW), "a daemon or supervisor runs a replaced program")
+
+    # The cluster begins again with the older release, which each host sees in place of the build's programs.
+    day.stop_clients()
+    programs = {host: tempfile.mkdtemp(dir=day.attic) for host in day.members}
+    for host in day.members:
+        host.power_off()
+        day.put(host, ".")
+        host.power_on()
+        releases.install(releases.OLD, programs[host])
+        host.run("mount", "--bind", programs[host], releases.NEW)
+    day.clients = []
+    day.begin()
+    day.restart_measurement()
+    day.waits = [(0, 0)]
+    day.tolerate(SHUTDOWN)
+    with day.no_aborts():
+        for release in (releases.NEW, releases.OLD, releases.NEW):
+            change_to(release)
+            expect(day.status()["format_level"] == 1, "the level has risen by itself")
+    with day.open_transaction(day.members[0]):
+        day.members[2].tool("upgrade", "--finish")
+    expect(day.status()["format_level"] == 2, "the level has not risen")
 
 
 @situation(0.1)

@@ -9,6 +9,7 @@ meta_tests = [
     'move_plan',
     'placement',
     'reachability',
+    'upgrade',
     'verdict',
 ]
 

@@ -1,6 +1,7 @@
 /* test_message.c: tests of encoding and decoding messages. */
 #include <criterion/criterion.h>
 
+#include "base/codec/crc32c.h"
 #include "base/random.h"
 #include "tests/base/chunks.h"
 #include "wire/message.h"
@@ -112,4 +113,64 @@ Test(message, it_prints_as_one_line_with_names) {
     cr_assert_not_null(strstr((char *)buffer.data, "READ 7 -> 3 shard 2"));
     cr_assert_not_null(strstr((char *)buffer.data, "table_id=9"));
     cr_assert_null(strchr((char *)buffer.data, '\n'));
+}
+
+Test(message, an_unknown_kind_is_unsupported_and_not_corrupt) {
+    struct message message = sample(), back;
+    struct slice frame = encoded(&message);
+    uint8_t *bytes = (uint8_t *)(uintptr_t)frame.data;
+    bytes[MESSAGE_FRAME_BYTES] = UINT8_MAX;
+    store_le32(bytes + 4, crc32c(0, slice_part(frame, MESSAGE_FRAME_BYTES, frame.size)));
+    cr_assert_eq(message_decode(frame, &back), STATUS_UNSUPPORTED);
+}
+
+/* ---- one field list as two releases declare it ---- */
+
+#define OLD_VOTE_FIELDS(F) F(u64, number) F(bytes, name)
+#define NEW_VOTE_FIELDS(F) OLD_VOTE_FIELDS(F) F(u32, weight, 3) F(bytes, zone, 3) F(u8, rank, 4)
+MESSAGE_STRUCT(old_vote, OLD_VOTE_FIELDS)
+MESSAGE_CODEC(old_vote, OLD_VOTE_FIELDS)
+MESSAGE_STRUCT(new_vote, NEW_VOTE_FIELDS)
+MESSAGE_CODEC(new_vote, NEW_VOTE_FIELDS)
+
+static struct reader vote_reader(const struct new_vote *vote) {
+    size_t size = new_vote_size(vote);
+    struct writer writer = writer_of(arena_alloc(&arena, size), size);
+    new_vote_encode(&writer, vote);
+    cr_assert(!writer.failed && writer.at == writer.end);
+    return reader_of(writer_written(&writer));
+}
+
+Test(message, an_older_release_reads_a_value_until_a_later_field_is_set) {
+    struct new_vote vote = {.number = 7, .name = SLICE_LITERAL("a")};
+    struct old_vote old;
+    struct reader reader = vote_reader(&vote);
+    old_vote_decode(&reader, &old);
+    cr_assert(!reader.failed && reader_left(&reader) == 0 && old.number == 7);
+    vote.weight = 1;
+    reader = vote_reader(&vote);
+    old_vote_decode(&reader, &old);
+    cr_assert_eq(reader_left(&reader), sizeof vote.weight + 1);
+}
+
+Test(message, the_fields_of_a_later_level_are_zero_if_they_were_not_sent) {
+    const struct new_vote votes[] = {{.number = 7}, {.zone = SLICE_LITERAL("z")}, {.rank = 9}};
+    const int levels[] = {0, 3, 4};
+    for (size_t i = 0; i < ARRAY_COUNT(votes); i++) {
+        struct new_vote back = {.weight = 5, .zone = SLICE_LITERAL("x"), .rank = 5};
+        struct reader reader = vote_reader(&votes[i]);
+        new_vote_decode(&reader, &back);
+        cr_assert(!reader.failed && reader_left(&reader) == 0);
+        cr_assert_eq(new_vote_level(&back), levels[i]);
+        cr_assert(back.weight == 0 && back.rank == votes[i].rank);
+        cr_assert(slice_equal(back.zone, votes[i].zone));
+    }
+}
+
+Test(message, later_fields_that_are_all_zero_are_never_encoded) {
+    const uint8_t zeros[8 + 1 + 4 + 1] = {0};
+    struct reader reader = reader_of(slice_of(zeros, sizeof zeros));
+    struct new_vote back;
+    new_vote_decode(&reader, &back);
+    cr_assert(reader.failed);
 }

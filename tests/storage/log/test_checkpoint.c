@@ -54,7 +54,7 @@ Test(checkpoint, cut_items_and_unknown_kinds_are_refused, .init = setup, .fini =
     }
     items.data[0] = 99;
     struct slice unknown = buffer_slice(&items);
-    cr_assert_eq(item_next(&unknown, &item), STATUS_CORRUPT);
+    cr_assert_eq(item_next(&unknown, &item), STATUS_UNSUPPORTED);
     struct buffer prepared = buffer_of(&arena);
     item = (struct item){.kind = ITEM_PREPARED};
     item.prepared.record = SLICE_LITERAL("not a record at all, by far");

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "base/codec/crc32c.h"
+#include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
 #include "tests/storage/log_world.h"
 
@@ -254,6 +255,54 @@ Test(recovery, a_batch_of_a_newer_format_is_refused_and_not_discarded) {
         store_le32(header + CHECKSUM_AT, crc32c(0, checked));
         cr_assert_eq(world_recover(world), RECOVERY_REFUSED);
         cr_assert_not_null(strstr(recovery_reason(world->recovery), "newer format"));
+        world_close(world);
+    }
+}
+
+Test(recovery, a_record_of_a_newer_kind_or_format_is_not_damage) {
+    enum { CHECKED_FROM = 8, KIND_AT = 8, FORMAT_AT = 9 };
+    for (size_t at = KIND_AT; at <= FORMAT_AT; at++) {
+        struct log_world *world = world_open(5, SEGMENT);
+        recover_whole(world, 5);
+        world_settle(world);
+        uint64_t offset = redo_appended_lsn(world->redo) % SEGMENT;
+        world_append(world, 0, 100);
+        world_settle(world);
+        world_kill(world);
+        uint8_t *header = fake_disk_file(world->disk, DISK_LOG, 1)->now + offset;
+        uint8_t *record = header + BATCH_HEADER_BYTES;
+        struct batch batch;
+        cr_assert_eq(batch_read_header(slice_of(header, BATCH_HEADER_BYTES), &batch), STATUS_OK);
+        record[at] = 63;
+        store_le32(record + 4,
+                   crc32c(0, slice_of(record + CHECKED_FROM, load_le32(record) - CHECKED_FROM)));
+        batch_seal(&batch, header);
+        cr_assert_eq(world_recover(world), RECOVERY_REFUSED);
+        cr_assert(recovery_met_newer_format(world->recovery));
+        world_close(world);
+    }
+}
+
+Test(recovery, a_checkpoint_with_a_newer_item_or_format_is_not_damage) {
+    for (int is_item = 0; is_item < 2; is_item++) {
+        uint64_t appended[WORLD_SHARDS], number = 100;
+        struct log_world *world = settled(77, appended);
+        world_checkpoint(world);
+        world_settle(world);
+        world_kill(world);
+        while (fake_disk_file(world->disk, DISK_CHECKPOINT, number) == NULL) number--;
+        /* The first block becomes an uncompressed one with a HEAD of format 2, or an unknown item.
+         */
+        const uint8_t items[2 + 21] = {is_item ? UINT8_MAX : ITEM_HEAD, 21, 2};
+        uint8_t *block = fake_disk_file(world->disk, DISK_CHECKPOINT, number)->now;
+        store_le32(block + 20, sizeof items);
+        store_le32(block + 24, sizeof items);
+        block[28] = 0;
+        memcpy(block + BLOCK_HEADER_BYTES, items, sizeof items);
+        store_le32(block + 4,
+                   crc32c(0, slice_of(block + 8, BLOCK_HEADER_BYTES - 8 + sizeof items)));
+        cr_assert_eq(world_recover(world), RECOVERY_REFUSED);
+        cr_assert(recovery_met_newer_format(world->recovery));
         world_close(world);
     }
 }

@@ -1,0 +1,50 @@
+"""Tests `tessera upgrade` on several hosts, and beside a second command."""
+import signal
+import subprocess
+
+from cluster.test_join import Machine
+from cluster.test_orderly_restart import are_in_sync
+from cluster.test_upgrade import levels, programs, with_release
+from etcd import needs_etcd
+from live import Cluster, wait_until
+from releases import NEW, OLD, install, outdated_commands
+
+
+def test_one_command_at_a_time_restarts_daemons():
+    with with_release(Cluster("--memory", "512M"), OLD) as cluster:
+        install(NEW, programs(cluster))
+        command = [f"{programs(cluster)}/tessera", "upgrade", "--data", cluster.data]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as first:
+            try:
+                # The command pauses after a controller's restart, so the signal meets it between two daemons.
+                pid = cluster.pid("meta1")
+                assert "restarting meta1" in first.stdout.readline()
+                assert wait_until(lambda: cluster.tool("pid", "meta1", check=False).strip() not in ("", str(pid)) and
+                                  are_in_sync(cluster), 60)
+                first.send_signal(signal.SIGSTOP)
+                output = cluster.tool("restart", "--rolling", check=False)
+                assert f"nothing was restarted, because `tessera upgrade` (pid {first.pid})" in output
+            finally:
+                first.kill()
+        cluster.tool("start")
+        assert "meta1 already runs" in cluster.tool("upgrade", timeout=300)
+        assert levels(cluster) == (1, {2})
+
+
+@needs_etcd
+def test_three_hosts_upgrade_from_one_of_them():
+    machines = [with_release(Machine(name), OLD) for name in ("first", "second", "third")]
+    with machines[0] as first, machines[1] as second, machines[2] as third:
+        invitation = first.found().invite()
+        second.join(invitation, "--sql", "1")
+        third.join(invitation, "--sql", "1")
+        assert wait_until(lambda: are_in_sync(first) and "3 of 3 members" in first.tool("status"), 60), first.tool("status")
+        install(NEW, programs(first))
+        install(NEW, programs(second))
+        assert "still run other programs than this command: meta3" in second.tool("upgrade", timeout=300, check=False)
+        assert "do not read level 2: meta3" in first.tool("upgrade", "--finish", check=False)
+        install(NEW, programs(third))
+        second.tool("upgrade", timeout=300)
+        assert not [command for machine in machines for command in outdated_commands(programs(machine))]
+        third.tool("upgrade", "--finish")
+        assert levels(first) == (2, {2})
