@@ -27,6 +27,8 @@
  *   (MEMBERSHIP-4) The SQL daemons of that host get a heartbeat too. If all storage nodes of the
  *       host are declared dead, a silent SQL daemon there gets only SQL_HOST_SILENT_US, because its
  *       locks block the clients of other hosts. This does not apply to the controller's own host.
+ *   (MEMBERSHIP-5) A spare has no peers that would report it, so the controller suspects a silent
+ *       spare of another host itself. The SQL daemons of that host may hold locks too.
  */
 #include "meta/controller_private.h"
 
@@ -352,12 +354,25 @@ static void members_beat_all(struct controller *controller) {
     }
 }
 
+/* Returns when a spare comes under suspicion, or NEVER_US for any other node (MEMBERSHIP-5). */
+static uint64_t spare_suspect_at(const struct controller *controller, const struct member *member,
+                                 const struct meta_node *node) {
+    bool is_watched = node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
+                      member->is_connected && member->suspect_since_us == NEVER_US &&
+                      !slice_equal(node->host, controller->options.node_host) &&
+                      move_group_count(&controller->state.placement) > 0;
+    return is_watched ? MAX(member->heard_us, controller->resumed_us) + SUSPECT_US : NEVER_US;
+}
+
 void members_on_deadline(struct controller *controller) {
     if (controller->beat_at_us <= controller->now_us) members_beat_all(controller);
     for (uint32_t i = 0; i < controller->member_count; i++) {
         const struct member *member = &controller->members[i];
         const struct meta_node *node = node_of(controller, member->node);
-        if (node != NULL && member_verdict_at(controller, member, node) <= controller->now_us)
+        if (node == NULL) continue;
+        if (spare_suspect_at(controller, member, node) <= controller->now_us)
+            host_suspect(controller, node);
+        if (member_verdict_at(controller, member, node) <= controller->now_us)
             controller->is_decision_wanted = true;
     }
 }
@@ -369,7 +384,9 @@ uint64_t members_deadline(const struct controller *controller) {
         const struct meta_node *node = node_of(controller, member->node);
         if (node == NULL) continue;
         uint64_t dead_us = member_verdict_at(controller, member, node);
+        uint64_t suspect_us = spare_suspect_at(controller, member, node);
         if (dead_us > controller->now_us) at_us = MIN(at_us, dead_us);
+        if (suspect_us > controller->now_us) at_us = MIN(at_us, suspect_us);
     }
     return at_us;
 }
