@@ -189,9 +189,12 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     }
     if (status != STATUS_OK) {
         effects_stop_as(controller->out, STOP_REFUSED,
-                        "the configuration store meta.sqlite is damaged, or a newer release wrote "
-                        "it. Run that release, or move meta.sqlite and meta.sqlite-wal away and "
-                        "run `tessera recover`.");
+                        placement_store_is_shared(controller)
+                            ? "the placement in etcd is damaged, or a newer release wrote it. Run "
+                              "that release, or delete etcd's data and run `tessera recover`."
+                            : "the configuration store meta.sqlite is damaged, or a newer release "
+                              "wrote it. Run that release, or move meta.sqlite and meta.sqlite-wal "
+                              "away and run `tessera recover`.");
         return;
     }
     if (hosts_own_is_removed(controller)) {

@@ -272,8 +272,8 @@ static void read_end(struct controller *controller) {
     } else if (controller->state.placement.has_dictionary) {
         effects_stop_as(
             controller->out, STOP_REFUSED,
-            "the system shard has no data dictionary, although meta.sqlite says that it "
-            "had one. Its files are older than meta.sqlite or from another cluster. "
+            "the system shard has no data dictionary, although the placement says that it "
+            "had one. Its files are older than the placement or from another cluster. "
             "Restore all files of the cluster from the same backup.");
     } else {
         store->copied_count = 0;
@@ -422,8 +422,10 @@ static void on_done(struct controller *controller, enum status status) {
     else if (status == STATUS_DENIED) /* DICTIONARY-STORE-4 */
         effects_stop_as(
             controller->out, STOP_REFUSED,
-            "meta.sqlite does not belong to the data dictionary in the system shard. It "
-            "is from another cluster, or an old copy. Put back this cluster's file.");
+            arena_printf(&controller->controller_arena,
+                         "%s does not belong to the data dictionary in the system shard. It "
+                         "is from another cluster, or an old copy. Put back this cluster's files.",
+                         placement_store_name(controller)));
     else if (status == STATUS_OUT_OF_RANGE && placement_store_is_shared(controller))
         election_on_fenced(controller);
     else if (status == STATUS_OUT_OF_RANGE)

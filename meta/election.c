@@ -25,7 +25,12 @@
 #define REGISTER_US   1000000
 /* This bridges the restart with which `tessera recover` confirms a plan. */
 #define RECOVERY_US 2000000
-#define NEVER_US    UINT64_MAX
+/* This is above the longest pause between two attempts of another controller to connect. */
+#define ASK_US           2000000
+#define TAKEOVER_READ_US 200000
+#define NEVER_US         UINT64_MAX
+
+#define OUTDATED_REASON "its meta.sqlite is an old copy, and the placement has moved to etcd since"
 
 enum { CLAIMING, LEADING, STANDBY };
 static const struct machine_state states[] = {
@@ -55,6 +60,8 @@ void election_open(struct controller *controller) {
     leader_open(&election->leader);
     arena_open(&election->configuration_arena, controller->options.source, 0);
     election->missed_since_us = controller->now_us + CONNECT_US;
+    election->has_heard_of_move = controller->options.knows_move;
+    election->asks_until_us = controller->now_us + ASK_US;
     if (controller->options.is_joined && !controller->recover.is_active) standby_begin(controller);
     placement_store_read(controller);
     effects_deadline(controller->out, election_deadline(controller));
@@ -76,6 +83,10 @@ static bool has_other_controllers(const struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (is_other_controller(controller, controller->members[i].node)) return true;
     return false;
+}
+
+static bool own_store_is_outdated(const struct controller *controller) {
+    return controller->election.has_heard_of_move && !placement_store_is_shared(controller);
 }
 
 /* Gives up leading or claiming (ELECTION-4). `reason` is NULL if there is nothing to log. */
@@ -121,18 +132,11 @@ static const struct cluster_configuration *configuration_keep(struct controller 
     arena_reset(&election->configuration_arena);
     election->configuration = (struct configuration){
         news->revision, arena_copy(&election->configuration_arena, news->configuration)};
+    election->has_heard_of_move |= decoded->is_placement_shared != 0;
     election->controller_count = 0;
     for (uint32_t i = 0; i < decoded->node_count; i++)
         election->controller_count += decoded->nodes[i].role == ROLE_META;
     return decoded;
-}
-
-static void configuration_note_move(struct controller *controller, const struct message *message) {
-    struct cluster_configuration *decoded;
-    if (!placement_store_is_shared(controller) &&
-        configuration_read(message->configuration.configuration, controller->out->arena,
-                           &decoded) == STATUS_OK)
-        controller->election.has_heard_of_move |= decoded->is_placement_shared != 0;
 }
 
 /* Lets this controller's own driver and its nodes learn of a placement that was read. */
@@ -154,6 +158,7 @@ static void vote_note(struct controller *controller, uint16_t node, const struct
     struct member *member = member_of(controller, node);
     epoch_see(controller, polled->epoch);
     if (member == NULL) return;
+    takeover_on_vote(controller, node, polled);
     struct member_vote *vote = &member->vote;
     if (vote->at_us == 0 || controller->now_us > vote->at_us + VOTE_GAP_US)
         vote->since_us = controller->now_us;
@@ -259,8 +264,7 @@ static void standby_follow_move(struct controller *controller) {
 static void standby_on_configuration(struct controller *controller, const struct message *message) {
     (void)configuration_keep(controller, &message->configuration);
     /* Without an epoch, the sender may know of a mark whose copy is still due. */
-    if (controller->election.has_heard_of_move && message->header.controller_epoch != 0 &&
-        !placement_store_is_shared(controller))
+    if (own_store_is_outdated(controller) && message->header.controller_epoch != 0)
         standby_follow_move(controller);
 }
 
@@ -269,6 +273,10 @@ static void standby_on_message(struct controller *controller, const struct messa
     case MESSAGE_PEER: standby_on_peer(controller, &message->peer); return;
     case MESSAGE_REGISTERED: standby_on_registered(controller, &message->registered); return;
     case MESSAGE_CONFIGURATION: standby_on_configuration(controller, message); return;
+    case MESSAGE_SUSPECT:
+        if (message->header.controller_epoch != 0)
+            takeover_on_report(controller, &message->suspect);
+        return;
     case MESSAGE_ADMIN: admin_reply_now(controller, message, STATUS_WRONG_PRIMARY, NULL); return;
     case MESSAGE_BEAT:
         if (message->beat.answer) return;
@@ -297,8 +305,11 @@ static void standby_work(struct controller *controller) {
     uint64_t now_us = controller->now_us;
     if (election->register_at_us <= now_us) standby_register(controller);
     if (election->tick_us <= now_us) standby_poll(controller);
-    if (controller->operation_tag != 0 || now_us < election->missed_since_us + MISSED_US) return;
+    bool wants_takeover = takeover_is_wanted(controller);
+    if (controller->operation_tag != 0) return;
+    if (!wants_takeover && now_us < election->missed_since_us + MISSED_US) return;
     uint64_t pause_us = support_of(controller) == SUPPORT_FULL ? READ_SOON_US : READ_LATER_US;
+    if (wants_takeover) pause_us = TAKEOVER_READ_US;
     if (now_us >= election->last_read_us + pause_us) placement_store_read(controller);
 }
 
@@ -315,7 +326,8 @@ static bool standby_should_claim(struct controller *controller) {
     if (own == NULL || own->departure == DEPARTURE_REMOVED) return false;
     enum support support = support_of(controller);
     bool is_quiet = controller->now_us >= election->quiet_since_us + QUIET_US; /* ELECTION-2 */
-    return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet);
+    return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet) ||
+           takeover_decide(controller);
 }
 
 static void standby_claim(struct controller *controller) {
@@ -361,6 +373,7 @@ static void leader_beat(struct controller *controller) {
 static void leader_tick(struct controller *controller) {
     struct placement_store *store = &controller->placement_store;
     leader_beat(controller);
+    takeover_report(controller);
     placement_store_probe(controller);
     if (placement_store_is_shared(controller) &&
         controller->now_us >= store->written_us + REWRITE_US && leader_must_rewrite(controller))
@@ -414,6 +427,60 @@ static void recovery_on_announced(struct controller *controller) {
     controller->operation_tag = 0;
 }
 
+/* ---- an old copy of the own store (ELECTION-8) ---- */
+
+/* This rule would hide the missing mark, which is another deliberate bug. */
+static bool ignores_move(const struct controller *controller) {
+    return controller->options.fault == CONTROLLER_IGNORES_MOVE ||
+           controller->options.fault == CONTROLLER_SKIPS_MARK;
+}
+
+static void move_note(struct controller *controller, const struct message *message) {
+    const struct message_header *header = &message->header;
+    struct cluster_configuration *decoded;
+    bool *has_heard = &controller->election.has_heard_of_move;
+    if (ignores_move(controller)) return;
+    if (header->kind == MESSAGE_POLL) *has_heard |= message->leader_poll.knows_move != 0;
+    if (placement_store_is_shared(controller)) return;
+    /* Another controller can lead only in the shared store. */
+    *has_heard |= header->kind != MESSAGE_PEER && header->controller_epoch != 0 &&
+                  is_other_controller(controller, header->from_node);
+    if (header->kind == MESSAGE_CONFIGURATION &&
+        configuration_read(message->configuration.configuration, controller->out->arena,
+                           &decoded) == STATUS_OK)
+        *has_heard |= decoded->is_placement_shared != 0;
+}
+
+static bool own_store_is_in_doubt(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    if (placement_store_is_shared(controller) || controller->election.machine.state != CLAIMING ||
+        controller->now_us >= controller->election.asks_until_us || ignores_move(controller))
+        return false;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (!is_other_controller(controller, node->node) || node->departure >= DEPARTURE_EXITING)
+            continue;
+        const struct member *member = member_of(controller, node->node);
+        if (member != NULL && member->vote.at_us == 0) return true;
+    }
+    return false;
+}
+
+/* Returns whether the placement that was read may be used. If not, another read follows. */
+static bool own_store_check(struct controller *controller) {
+    bool is_outdated = own_store_is_outdated(controller);
+    if (!is_outdated && !own_store_is_in_doubt(controller)) return true;
+    state_clear_placement(&controller->state);
+    log_floors_forget(controller);
+    if (!is_outdated) {
+        controller->retry_at_us = controller->now_us + READ_SOON_US;
+        return false;
+    }
+    if (!election_is_standby(controller)) election_yield(controller, OUTDATED_REASON);
+    standby_follow_move(controller);
+    return false;
+}
+
 /* ---- entry points for controller.c ---- */
 
 bool election_on_message(struct controller *controller, const struct message *message) {
@@ -427,7 +494,7 @@ bool election_on_message(struct controller *controller, const struct message *me
         recovery_on_announced(controller);
         return false;
     }
-    if (header->kind == MESSAGE_CONFIGURATION) configuration_note_move(controller, message);
+    move_note(controller, message);
     if (header->kind == MESSAGE_POLLED) vote_note(controller, header->from_node, &message->polled);
     if (header->kind == MESSAGE_POLL)
         vote_note(controller, header->from_node,
@@ -474,18 +541,13 @@ void election_on_read_failed(struct controller *controller) {
 bool election_on_loaded(struct controller *controller) {
     struct election *election = &controller->election;
     const struct placement *placement = &controller->state.placement;
-    if (election_is_standby(controller) && election->has_heard_of_move &&
-        !placement_store_is_shared(controller)) {
-        state_clear_placement(&controller->state);
-        log_floors_forget(controller);
-        standby_follow_move(controller);
-        return false;
-    }
-    if (placement->epoch < election->read_epoch) { /* ELECTION-6 */
+    if (!own_store_check(controller)) return false;
+    if (placement->epoch < election->read_epoch &&
+        !placement_store_predates_move(placement, election->read_epoch)) { /* ELECTION-6 */
         effects_stop_as(controller->out, STOP_REFUSED,
-                        "the configuration store is older than the one that the other daemons have "
-                        "seen. No rows were changed. Put back its newest files. If they are lost, "
-                        "run `tessera down` and `tessera recover`.");
+                        "the placement is older than the one that the other daemons have seen. No "
+                        "rows were changed. Put back its newest files. If they are lost, run "
+                        "`tessera down` and `tessera recover`.");
         return false;
     }
     election->last_read_us = controller->now_us;
@@ -538,6 +600,8 @@ void election_work(struct controller *controller) {
             recovery_announce(controller);
         return;
     }
+    if (election->machine.state == LEADING && own_store_is_outdated(controller))
+        election_yield(controller, OUTDATED_REASON);
     if (election->machine.state == LEADING && election->epoch_seen > election->epoch)
         election_yield(controller, "another one was elected");
     if (!election_is_standby(controller) && placement_store_is_shared(controller) &&

@@ -26,12 +26,18 @@
  *       before it began to read, because the store must then be an old copy (R6).
  *   (ELECTION-7) While a controller rebuilds the placement, all others that hear it are standbys
  *       and claim nothing, because no log may grow during its survey (RECOVER-1).
+ *   (ELECTION-8) An own store without the mark of the move may be an old copy. If it lists other
+ *       controllers, it is claimed only after they have all polled, or after two seconds. It is
+ *       given up as soon as another controller leads, or knows of the move.
+ *
+ * takeover.h has the one case in which a standby replaces a leader that it hears.
  */
 #ifndef META_ELECTION_H
 #define META_ELECTION_H
 
 #include "base/machine.h"
 #include "meta/state.h"
+#include "meta/takeover.h"
 #include "wire/leader.h"
 
 struct controller;
@@ -41,6 +47,7 @@ struct member_vote {
     uint64_t at_us;    /* 0 if it has said nothing. */
     uint64_t since_us; /* Since when its votes have arrived without a long gap. */
     bool misses_leader;
+    struct member_estrangement estrangement;
 };
 
 /* This outlives a change of the controller's role. */
@@ -56,7 +63,9 @@ struct election {
     /* The store's revision at that read, and since when each read has found it (ELECTION-2). */
     uint64_t quiet_revision, quiet_since_us;
     bool has_stood_by, has_logged_no_store;
-    bool has_heard_of_move; /* Another controller has said that the placement is shared. */
+    bool has_heard_of_move; /* The placement is known to be shared (ELECTION-8). */
+    uint64_t asks_until_us; /* Until when the other controllers may still say that. */
+    struct takeover takeover;
     /* A standby's registration with the leader. */
     uint64_t nonce, register_at_us;
     uint32_t incarnation;

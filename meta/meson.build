@@ -40,6 +40,7 @@ meta_sources = files(
     'state.c',
     'stored.c',
     'upgrade.c',
+    'takeover.c',
     'verdict.c',
     'wait_list.c',
 )

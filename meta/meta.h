@@ -26,6 +26,9 @@ enum controller_fault {
     CONTROLLER_RECOVERS_FIRST,
     CONTROLLER_REUSES_NUMBERS,
     CONTROLLER_SKIPS_POLL,
+    CONTROLLER_SKIPS_TAKEOVER,
+    CONTROLLER_TAKES_OVER_BLINDLY,
+    CONTROLLER_IGNORES_MOVE,
     CONTROLLER_SKIPS_MARK,
     CONTROLLER_REMOVES_FIRST,
     CONTROLLER_KEEPS_OLD_GROUP,
@@ -46,6 +49,8 @@ struct controller_options {
     /* The controller belongs to a cluster that another one has formed. It never forms one, and has
      * no store of its own. */
     bool is_joined;
+    /* The controller's host has recorded that the placement is in the shared store. */
+    bool knows_move;
     /* STORE_OWN is an etcd that all controllers share, so the placement never moves. */
     bool has_external_store;
     /* The next four options form the cluster at the first start. Later starts use the stored

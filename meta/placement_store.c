@@ -29,6 +29,16 @@ bool placement_store_is_shared(const struct controller *controller) {
            controller->placement_store.place == STORE_SHARED;
 }
 
+bool placement_store_predates_move(const struct placement *placement, uint64_t number) {
+    /* A placement that an earlier build has moved may be below the floor. */
+    return placement->is_shared && placement->incarnation_last >= PLACEMENT_MOVED_FLOOR &&
+           number < PLACEMENT_MOVED_FLOOR;
+}
+
+const char *placement_store_name(const struct controller *controller) {
+    return placement_store_is_shared(controller) ? "the placement in etcd" : "meta.sqlite";
+}
+
 bool placement_store_fails_for(const struct controller *controller, uint64_t us) {
     uint64_t since_us = controller->placement_store.failing_since_us;
     return since_us != NEVER_US && controller->now_us >= MAX(since_us, controller->resumed_us) + us;
@@ -266,6 +276,11 @@ void placement_store_decide(struct controller *controller, struct decision *deci
     struct placement *proposed = &decision->proposed;
     bool moves = store->is_move_due && !proposed->is_shared;
     store->is_move_due = false;
-    if (moves) proposed->is_shared = decision->is_placement_changed = true;
+    if (moves) { /* PLACEMENT-STORE-4 */
+        proposed->is_shared = decision->is_placement_changed = true;
+        proposed->revision = MAX(proposed->revision, (uint64_t)PLACEMENT_MOVED_FLOOR);
+        proposed->incarnation_last =
+            MAX(proposed->incarnation_last, (uint32_t)PLACEMENT_MOVED_FLOOR);
+    }
     if (moves || store->is_write_due) decision_put_leader(decision);
 }

@@ -18,13 +18,17 @@
  *       crash, and never overwrites a later decision.
  *   (PLACEMENT-STORE-3) A write with an unknown outcome may commit even after the next read. The
  *       next decision is therefore written although it may change nothing, which ends that chance.
+ *   (PLACEMENT-STORE-4) The move raises the revision and the incarnations, and with them all later
+ *       epochs, above PLACEMENT_MOVED_FLOOR. A controller that runs on an old copy of the own store
+ *       thus outranks no later one, and its numbers are no evidence against the shared store.
  */
 #ifndef META_PLACEMENT_STORE_H
 #define META_PLACEMENT_STORE_H
 
 #include "meta/state.h"
 
-#define PLACEMENT_PACKED 128
+#define PLACEMENT_PACKED      128
+#define PLACEMENT_MOVED_FLOOR 10000
 
 struct controller;
 
@@ -51,6 +55,11 @@ void placement_store_open(struct controller *controller);
 void placement_store_close(struct controller *controller);
 /* Returns whether other controllers can write the store too. */
 bool placement_store_is_shared(const struct controller *controller);
+/* Returns whether an epoch, incarnation or revision was given out by the own store, although the
+ * placement has moved (PLACEMENT-STORE-4). */
+bool placement_store_predates_move(const struct placement *placement, uint64_t number);
+/* Returns "meta.sqlite" or "the placement in etcd", for messages. */
+const char *placement_store_name(const struct controller *controller);
 /* Returns whether the store has been out of reach for `us`. A full store does not count. */
 bool placement_store_fails_for(const struct controller *controller, uint64_t us);
 

@@ -19,6 +19,7 @@
 #include "row/json/json_build.h"
 
 #define NUMBER_GAP 65536
+static_assert(NUMBER_GAP > 2 * PLACEMENT_MOVED_FLOOR, "no directory may have seen the move");
 /* The reported timestamps leave out the records that a replica has not applied yet. */
 #define TIMESTAMP_GAP ((uint64_t)1 << 32)
 #define TABLE_ID_GAP  4096
@@ -131,8 +132,10 @@ static void nodes_rebuild(struct decision *decision, const struct survey *survey
         decision_put_node(decision, node);
     }
     /* RECOVER-3 */
-    uint32_t last = MIN(survey->incarnation_max + SQL_NODES_MAX, proposed->incarnation_last);
-    for (uint32_t unseen = survey->incarnation_max + 1; unseen <= last; unseen++)
+    uint32_t seen = survey->incarnation_max;
+    if (shape->is_placement_shared) seen = MAX(seen, (uint32_t)PLACEMENT_MOVED_FLOOR);
+    uint32_t last = MIN(seen + SQL_NODES_MAX, proposed->incarnation_last);
+    for (uint32_t unseen = seen + 1; unseen <= last; unseen++)
         decision_end_incarnation(decision, unseen);
 }
 
@@ -226,6 +229,17 @@ const struct recover_plan *controller_recover_plan(const struct controller *cont
     return &controller->recover.plan;
 }
 
+/* Returns a storage node that is connected but has not reported, or 0. It reads its files. */
+static uint16_t awaited_find(const struct controller *controller) {
+    for (uint32_t i = 0; i < controller->member_count && controller->recover.is_active; i++) {
+        const struct member *member = &controller->members[i];
+        uint32_t index = (uint32_t)member->node - NODE_STORAGE_FIRST;
+        if (index < NODES_MAX && member->is_connected && controller->recover.reports[index] == NULL)
+            return member->node;
+    }
+    return 0;
+}
+
 void recover_describe(const struct controller *controller, struct json_builder *json) {
     const struct recover *recover = &controller->recover;
     if (!controller->options.is_recovering) return;
@@ -233,6 +247,7 @@ void recover_describe(const struct controller *controller, struct json_builder *
     json_add_number(&plan, "state", recover->plan.state);
     json_add_number(&plan, "id", recover->plan.id);
     json_add_number(&plan, "report_count", recover->plan.report_count);
+    json_add_number(&plan, "awaited", awaited_find(controller));
     json_add_slice(&plan, "text", recover->plan.text);
     json_add(json, "recover", &plan.value);
 }

@@ -52,8 +52,13 @@ static bool cluster_choose(struct planner *planner) {
             "No storage daemon has a directory that records its cluster. Put the directories "
             "back, or restore a backup.";
     else if (planner->placement->has_dictionary && found_id != own_id)
-        obstacle = "meta.sqlite belongs to another cluster than the storage daemons. Move it and "
-                   "meta.sqlite-wal away first.";
+        obstacle =
+            placement_store_is_shared(planner->controller)
+                ? "The placement in etcd belongs to another cluster than the storage daemons. "
+                  "Check "
+                  "that this is the cluster's etcd, and if so delete its data first."
+                : "meta.sqlite belongs to another cluster than the storage daemons. Move it and "
+                  "meta.sqlite-wal away first.";
     else if (!planner->placement->has_dictionary && is_mixed)
         obstacle = "The storage daemons have directories of different clusters. Move the foreign "
                    "ones away first.";
@@ -110,7 +115,9 @@ static bool shape_find(struct planner *planner) {
         if (survey->is_placement_current || survey->shape == NULL) survey->shape = stored;
     }
     const char *state = is_own ? "is an old copy" : "is lost";
-    buffer_printf(&planner->text, "The controller's meta.sqlite %s.\n",
+    buffer_printf(&planner->text, "The %s %s.\n",
+                  placement_store_is_shared(planner->controller) ? "placement in etcd"
+                                                                 : "controller's meta.sqlite",
                   survey->is_placement_current ? "is up to date" : state);
     planner->is_needed = !survey->is_placement_current;
     if (survey->shape == NULL)

@@ -45,12 +45,22 @@ static bool delay(struct pending_request *pending_request, const char *reason) {
 /* Stops the controller, because a storage node has shown that the placement cannot be trusted. */
 static bool placement_refuse(struct controller *controller, struct pending_request *pending_request,
                              const char *finding) {
+    const char *remedy = placement_store_is_shared(controller)
+                             ? "If etcd has lost data or was restored from a snapshot"
+                             : "Put back this cluster's newest meta.sqlite and meta.sqlite-wal. If "
+                               "they are lost";
+    const struct register_node *request = &pending_request->message->register_node;
+    struct cluster_configuration *seen;
+    if (!placement_store_is_shared(controller) &&
+        configuration_read(request->configuration, controller->out->arena, &seen) == STATUS_OK &&
+        seen->is_placement_shared)
+        remedy = "The placement has moved to etcd since. Run `tessera start` while the controller "
+                 "of another host runs. If all of etcd is lost";
     controller->stop_reason = arena_printf(
         &controller->controller_arena,
-        "meta.sqlite is %s the directory of node %u has seen. No rows were changed. Put back this "
-        "cluster's newest meta.sqlite and meta.sqlite-wal. If they are lost, run `tessera down` "
-        "and `tessera recover`, which rebuilds them from the storage daemons.",
-        finding, pending_request->message->register_node.node);
+        "%s is %s the directory of node %u has seen. No rows were changed. %s, run `tessera down` "
+        "and `tessera recover`, which rebuilds the placement from the storage daemons.",
+        placement_store_name(controller), finding, request->node, remedy);
     return delay(pending_request, NULL);
 }
 
@@ -66,6 +76,12 @@ bool verdict_is_ahead(const struct placement *placement, const struct register_n
         return request->recorded_nonce != node->recorded_nonce;
     return request->recorded_incarnation == node->incarnation &&
            request->recorded_nonce != node->nonce;
+}
+
+static bool directory_predates_move(const struct placement *placement,
+                                    const struct register_node *request) {
+    return placement_store_predates_move(placement, request->seen_revision) &&
+           placement_store_predates_move(placement, request->recorded_incarnation);
 }
 
 /* Returns whether a new process may replace the node's present one (VERDICT-2). */
@@ -115,12 +131,14 @@ bool verdict_check(struct controller *controller, const struct placement *placem
     if (is_foreign)
         return refuse(
             pending_request,
-            "this directory belongs to another cluster than the controller's meta.sqlite. "
+            "this directory belongs to another cluster than the controller. "
             "Check --data and --meta, and put back whichever files were exchanged. " EMPTY_REMEDY);
     if (fault != CONTROLLER_TRUSTS_PLACEMENT && verdict_is_ahead(placement, request)) {
-        if (node == NULL || node->revision_max != REVISION_ANY)
+        if ((node == NULL || node->revision_max != REVISION_ANY) &&
+            !directory_predates_move(placement, request))
             return placement_refuse(controller, pending_request, "older than the one that");
-        /* This controller has already compared the placement with the node's true directory. */
+        /* This controller has already compared the placement with the node's true directory, or the
+         * numbers come from an old copy of the first controller's own store. */
         return refuse(pending_request,
                       "this directory comes from a copy of the cluster that has run on its own. "
                       "Put back this daemon's own directory. " EMPTY_REMEDY);

@@ -81,6 +81,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
                                                      .etcd = uses_etcd ? &etcd : NULL,
                                                      .set_failing_members = set_failing_members,
                                                  });
+    bool has_moved = config_store_jobs_has_moved(daemon->options.certificates);
     struct controller_options controller_options = {
         .node = options->node,
         .node_name = slice_of_text(options->node_name),
@@ -91,8 +92,8 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .source = &daemon->heap.source,
         .seed = entropy_u64(),
         /* After the move, a lost or old meta.sqlite must not become a second cluster. */
-        .is_joined =
-            options->is_joined || config_store_jobs_has_moved(daemon->options.certificates),
+        .is_joined = options->is_joined || has_moved,
+        .knows_move = has_moved,
         .has_external_store = uses_etcd,
         .storage_node_count = (uint16_t)options->storage_count,
         .replica_count = (uint16_t)options->replicas,

@@ -146,6 +146,10 @@ void sim_config_store_copy(struct sim_config_store *to, const struct sim_config_
     entries_copy(&to->places[STORE_SHARED], &from->places[STORE_SHARED]);
 }
 
+void sim_config_store_copy_own(struct sim_config_store *to, const struct sim_config_store *from) {
+    entries_copy(&to->places[STORE_OWN], &from->places[STORE_OWN]);
+}
+
 void sim_config_store_make_external(struct sim_config_store *store) { store->remote = STORE_OWN; }
 
 void sim_config_store_interrupt(struct sim_config_store *store, uint64_t until_us) {

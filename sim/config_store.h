@@ -10,6 +10,8 @@ struct sim_config_store *sim_config_store_open(struct sim *sim);
 void sim_config_store_close(struct sim_config_store *store);
 /* Replaces the contents of `to` by a copy of those of `from`. */
 void sim_config_store_copy(struct sim_config_store *to, const struct sim_config_store *from);
+/* Does the same for STORE_OWN alone. */
+void sim_config_store_copy_own(struct sim_config_store *to, const struct sim_config_store *from);
 /* Makes STORE_OWN the remote place, instead of STORE_SHARED. */
 void sim_config_store_make_external(struct sim_config_store *store);
 /* Makes the remote place unreachable for all controllers until this time. */

@@ -53,6 +53,10 @@ void elections_open(struct elections *elections, struct sim_cluster *sim_cluster
         sim_config_store_interrupt(store_of(elections), UINT64_MAX);
 }
 
+void elections_close(struct elections *elections) {
+    if (elections->old_store != NULL) sim_config_store_close(elections->old_store);
+}
+
 /* ---- random faults ---- */
 
 void elections_begin(struct elections *elections) {
@@ -60,6 +64,8 @@ void elections_begin(struct elections *elections) {
     if (!is_active(elections)) return;
     sim_config_store_interrupt(store_of(elections), 0);
     if (sim_cluster_options(elections->sim_cluster)->has_external_store) return;
+    elections->old_store = sim_config_store_open(sim);
+    sim_config_store_copy_own(elections->old_store, store_of(elections));
     /* Each crash follows an operation on the shared store, or strikes during the next one. */
     for (uint64_t left = random_below(&elections->random, MOVE_CRASHES_MAX); left > 0; left--) {
         uint64_t count = sim_counts(sim)->shared_operations, end_us = sim_now(sim) + MOVE_WAIT_US;
@@ -268,6 +274,108 @@ static void survey_beside_standbys(struct elections *elections) {
     (void)await_calm(elections);
 }
 
+static uint64_t host_stores(const struct sim_cluster *sim_cluster, uint32_t host) {
+    uint64_t stores = 0;
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        if (sim_cluster_host_of(sim_cluster, sim_cluster_process_of_store(sim_cluster, i)) == host)
+            stores |= BIT(i);
+    return stores;
+}
+
+static bool host_has_all_rows(struct sim_cluster *sim_cluster, uint32_t host) {
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
+    for (uint32_t group = 0; group < (uint32_t)options->store_count / options->replica_count;
+         group++)
+        if ((sim_cluster_group(sim_cluster, group) & host_stores(sim_cluster, host)) == 0)
+            return false;
+    return true;
+}
+
+static void sever_hosts(struct elections *elections, uint32_t one, uint32_t other) {
+    const struct sim_cluster *sim_cluster = elections->sim_cluster;
+    for (uint32_t a = 0; a < sim_cluster_process_count(sim_cluster); a++)
+        for (uint32_t b = 0; b < sim_cluster_process_count(sim_cluster); b++)
+            if (sim_cluster_host_of(sim_cluster, a) == one &&
+                sim_cluster_host_of(sim_cluster, b) == other)
+                sim_sever(elections->sim, a, b);
+}
+
+static void check_all_serve(struct sim_cluster *sim_cluster) {
+    struct cluster_reason reason;
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->sql_node_count; i++)
+        if (!cluster_reaches_all_data(sim_cluster_cluster(sim_cluster, i), &reason))
+            history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION,
+                              "a partial partition is not resolved: %s", reason.text);
+}
+
+/* SIM-ELECTION-7. Controller N is on host N - 1. */
+static void part_from_leading_host(struct elections *elections) {
+    struct sim_cluster *sim_cluster = elections->sim_cluster;
+    struct history *history = sim_cluster_history(sim_cluster);
+    uint16_t leader = sim_cluster_leader(sim_cluster);
+    uint32_t leading = leader - 1u, step = (uint32_t)random_range(&elections->random, 1, 2);
+    uint32_t apart = (leading + step) % CONTROLLER_COUNT;
+    uint32_t third = (leading + 2 * step) % CONTROLLER_COUNT;
+    uint64_t near_stores = host_stores(sim_cluster, leading);
+    bool is_blind = near_stores != 0 && random_chance(&elections->random, 0.3);
+    bool has_work = host_stores(sim_cluster, apart) != 0 ||
+                    apart < sim_cluster_options(sim_cluster)->sql_node_count;
+    bool must_change = !is_blind && has_work && host_has_all_rows(sim_cluster, third);
+    if (!outage_is_in_sync(sim_cluster)) return;
+    if (is_blind)
+        sim_sever(
+            elections->sim, sim_cluster_process_of_controller(sim_cluster, (uint16_t)(third + 1)),
+            sim_cluster_process_of_store(sim_cluster, (uint32_t)__builtin_ctzll(near_stores)));
+    sever_hosts(elections, leading, apart);
+    run_for(elections, FAILOVER_US);
+    if (sim_cluster_leader(sim_cluster) != (must_change ? third + 1 : leader))
+        history_violation(history, FOUND_ELECTION,
+                          "controller %u leads while hosts %u and %u are apart",
+                          sim_cluster_leader(sim_cluster), leading, apart);
+    uint32_t epoch = epoch_of_leader(elections);
+    run_for(elections, FAILOVER_US);
+    if (must_change) check_all_serve(sim_cluster);
+    sim_cluster_quiet(sim_cluster);
+    run_for(elections, STABLE_US);
+    if (epoch_of_leader(elections) != epoch)
+        history_violation(history, FOUND_ELECTION, "the leader changes again in one partition");
+    faults_end(elections);
+}
+
+/* SIM-ELECTION-8 */
+static void restore_first_controller(struct elections *elections) {
+    struct sim_cluster *sim_cluster = elections->sim_cluster;
+    struct sim *sim = elections->sim;
+    struct sim_config_store *marked = sim_config_store_open(sim);
+    uint32_t count = sim_cluster_process_count(sim_cluster),
+             standbys = count - (CONTROLLER_COUNT - 1);
+    uint64_t writes = sim_counts(sim)->writes_after_move;
+    bool is_alone = random_chance(&elections->random, 0.5);
+    sim_cluster_quiet(sim_cluster);
+    sim_kill(sim, 0);
+    run_for(elections, random_below(&elections->random, FAILOVER_US));
+    sim_config_store_copy_own(marked, store_of(elections));
+    sim_config_store_copy_own(store_of(elections), elections->old_store);
+    for (uint32_t process = 1; is_alone && process < count; process++) {
+        if (process < standbys)
+            sim_sever(sim, 0, process);
+        else if (sim_state(sim, process) == SIM_UP)
+            sim_kill(sim, process);
+    }
+    sim_start(sim, 0);
+    run_for(elections, YIELD_US);
+    outage_start_all(sim_cluster);
+    run_for(elections, FAILOVER_US);
+    faults_end(elections);
+    if (!is_alone && sim_counts(sim)->writes_after_move != writes)
+        history_violation(sim_cluster_history(sim_cluster), FOUND_MOVE,
+                          "an old copy of the first store is used beside the shared one");
+    (void)await_calm(elections);
+    /* The later phases restart the controller alone, and its host has no record of the move. */
+    sim_config_store_copy_own(store_of(elections), marked);
+    sim_config_store_close(marked);
+}
+
 static void check_move(struct elections *elections) {
     struct history *history = sim_cluster_history(elections->sim_cluster);
     if (sim_cluster_options(elections->sim_cluster)->has_external_store) return;
@@ -293,6 +401,12 @@ void elections_finish(struct elections *elections) {
             cut_standbys(elections);
     }
     check_move(elections);
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
+    if (elections->old_store != NULL && random_chance(&elections->random, 0.25))
+        restore_first_controller(elections);
+    else if (options->host_count == CONTROLLER_COUNT && options->founder_count == 0 &&
+             await_calm(elections))
+        part_from_leading_host(elections);
     sim_cluster_quiet(sim_cluster);
     run_for(elections, FAILOVER_US);
     sim_cluster_retire_standbys(sim_cluster);

@@ -10,6 +10,12 @@
  *   (SIM-ELECTION-5) A controller that is left alone with the store becomes the leader.
  *   (SIM-ELECTION-6) A controller that starts a recovery gets the report of every storage node, and
  *       no other one leads meanwhile.
+ *   (SIM-ELECTION-7) When only the leader's host and one other are apart, and the third has a copy
+ *       of all rows, its standby leads within a second, and all SQL daemons reach all rows within
+ *       two. It does not take over if it misses a live node. The leader then stays the same.
+ *   (SIM-ELECTION-8) A first controller that starts with a copy of its store from before the move
+ *       does not write to it while it reaches the others. It stops no other daemon, even after it
+ *       has led alone for a while.
  */
 #ifndef SIM_ELECTION_H
 #define SIM_ELECTION_H
@@ -25,12 +31,14 @@ struct elections {
     struct sim *sim;
     struct random random;
     struct election_counts counts;
+    struct sim_config_store *old_store; /* The own store before the move, or NULL. */
 };
 
 /* Gives some seeds three controllers. It draws from a generator of its own. */
 void elections_draw(struct sim_cluster_options *options, enum scenario scenario);
 /* The remaining functions do nothing in a cluster with one controller. */
 void elections_open(struct elections *elections, struct sim_cluster *sim_cluster);
+void elections_close(struct elections *elections);
 /* Starts the shared store, which lets the placement move. */
 void elections_begin(struct elections *elections);
 /* May inject a fault into the leader or the store. Call it between the other random faults. */

@@ -564,5 +564,6 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     if (options->prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);
     result_out->elections = run.elections.counts;
+    elections_close(&run.elections);
     sim_cluster_close(run.sim_cluster);
 }

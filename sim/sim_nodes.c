@@ -4,6 +4,9 @@
 static enum controller_fault controller_fault_of(enum planted_fault fault) {
     static const enum controller_fault faults[FAULT_COUNT] = {
         [FAULT_SKIP_POLL] = CONTROLLER_SKIPS_POLL,
+        [FAULT_SKIP_TAKEOVER] = CONTROLLER_SKIPS_TAKEOVER,
+        [FAULT_BLIND_TAKEOVER] = CONTROLLER_TAKES_OVER_BLINDLY,
+        [FAULT_IGNORE_MOVE] = CONTROLLER_IGNORES_MOVE,
         [FAULT_SKIP_MARK] = CONTROLLER_SKIPS_MARK,
         [FAULT_TRUST_DIRECTORY] = CONTROLLER_TRUSTS_DIRECTORY,
         [FAULT_IGNORE_FLOORS] = CONTROLLER_IGNORES_FLOORS,

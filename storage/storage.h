@@ -93,6 +93,9 @@ enum planted_fault {
     FAULT_FORGET_CARRIED_ROWS,  /* a hand-over omits the pending row versions (E2) */
     FAULT_OBEY_OLD_EPOCH,       /* a node follows a controller that has been deposed (N3) */
     FAULT_SKIP_POLL,            /* a standby that misses the leader asks no other node (N3) */
+    FAULT_SKIP_TAKEOVER,        /* a leader stays although a standby reaches more nodes (N3a) */
+    FAULT_BLIND_TAKEOVER,       /* a standby takes over although it misses a live node (N3a) */
+    FAULT_IGNORE_MOVE,          /* a controller uses an old copy of its own store unasked (N1) */
     FAULT_SKIP_MARK,            /* the placement moves without a mark in the old store (N1) */
     FAULT_COUNT
 };

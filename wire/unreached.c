@@ -14,6 +14,7 @@ void unreached_open(struct unreached_tracker *tracker, uint16_t own_node) {
 
 void unreached_on_configuration(struct unreached_tracker *tracker, uint64_t now_us) {
     tracker->tick_us = MIN(tracker->tick_us, now_us + TICK_US);
+    tracker->ticks_since_report = UNREACHED_REPEAT_US / TICK_US; /* UNREACHED-2 */
 }
 
 void unreached_on_peer(struct unreached_tracker *tracker, const struct peer *peer,
@@ -23,7 +24,7 @@ void unreached_on_peer(struct unreached_tracker *tracker, const struct peer *pee
     node->is_open = peer->peer_state == PEER_OPEN;
     node->was_open = true;
     node->missing_ticks = 0;
-    unreached_on_configuration(tracker, now_us);
+    tracker->tick_us = MIN(tracker->tick_us, now_us + TICK_US);
 }
 
 /* Counts one tick for a storage node, and returns whether it is live and has no connection. */

@@ -6,7 +6,7 @@
  *       more time than one whose connection has closed.
  *   (UNREACHED-2) A report is sent when the list changes, and is repeated every UNREACHED_REPEAT_US
  *       while the list is not empty. A report may therefore be lost, and a healthy cluster sends
- *       none.
+ *       none. A new configuration makes the repetition due, because it may come from a new leader.
  *   (UNREACHED-3) Time is counted in ticks that this node has executed, so a stall of this node is
  *       no evidence against another.
  */

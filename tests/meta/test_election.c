@@ -65,6 +65,8 @@ Test(election, a_deposed_leader_registers_with_its_successor_and_refuses_the_too
 
 Test(election, a_store_with_an_earlier_epoch_than_a_leader_had_stops_the_controller) {
     open_pair();
+    world.options.has_external_store = true;
+    meta_world_restart(&world);
     hear_other_leader(100);
     meta_world_pass(&world, 2000000);
     cr_assert_not_null(world.stopped);
