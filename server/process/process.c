@@ -130,8 +130,14 @@ static void arguments_of_meta(const struct deployment *deployment, struct argume
     argument_add(arguments, "--durability=%s", deployment->durability == 0 ? "sync" : "replicated");
 }
 
+static bool recovery_is_running(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, PROCESS_RECOVERY_LOCK_FILE, path);
+    return file_lock_holder(path) != 0;
+}
+
 /* Adds the addresses of the controllers. The one of this host is reached through its socket. */
-static void arguments_of_controllers(const struct deployment *deployment,
+static void arguments_of_controllers(const struct deployment *deployment, uint8_t role,
                                      struct arguments *arguments) {
     char known[HOST_CONTROLLERS_BYTES], path[DEPLOYMENT_PATH_BYTES_MAX], list[ARGUMENT_BYTES_MAX];
     struct deployment_node own = {0};
@@ -140,6 +146,7 @@ static void arguments_of_controllers(const struct deployment *deployment,
         deployment_socket(deployment, &own, "peer.sock", path);
     bool has_others = deployment_controllers(deployment, known);
     if (own.node == 0 && !has_others) return;
+    if (has_others && role == ROLE_STORAGE && recovery_is_running(deployment)) known[0] = '\0';
     for (uint16_t node = NODE_META_FIRST; node <= (has_others ? HOST_CONTROLLERS_MAX : 1); node++) {
         struct slice address = node == own.node
                                    ? slice_of_text(path)
@@ -187,7 +194,7 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     arguments_of_network(deployment, node, arguments);
     /* A controller with --meta never forms a cluster. */
     if (node->role != ROLE_META || deployment->host.is_joined)
-        arguments_of_controllers(deployment, arguments);
+        arguments_of_controllers(deployment, node->role, arguments);
 }
 
 /* Runs in the forked child. It redirects the output, keeps only the inherited sockets open, and

@@ -4,6 +4,10 @@
 
 #include "server/process/deployment.h"
 
+/* `tessera recover` locks this file in the cluster's directory. A storage daemon that starts
+ * meanwhile is told only of its own host's controller, so that it cannot register elsewhere. */
+#define PROCESS_RECOVERY_LOCK_FILE "recovering"
+
 /* The destination of a child's stdout: the node's log, the parent's stdout, or /dev/null. Its
  * stderr always goes to the node's log. */
 enum process_output { PROCESS_LOGS, PROCESS_INHERITS_STDOUT, PROCESS_SILENT };

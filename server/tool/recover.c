@@ -25,10 +25,8 @@
 
 #define LOOK_NS  20000000
 #define QUIET_US 5000000
-/* The storage daemons of other hosts need this long to restart and report. */
+/* A storage daemon of another host counts as absent if it has not connected in this time. */
 #define SETTLE_US 3000000
-/* The controllers of other hosts need this long to connect, and to learn of the recovery. */
-#define YIELD_US 3000000
 /* The longest wait for daemons that neither report nor read their files. */
 #define TIMEOUT_US 60000000
 
@@ -41,6 +39,8 @@ struct tool_recover {
     struct heap heap;
     struct arena arena; /* Holds the last status replies, and with them the text of the plan. */
     struct recover_plan plan;
+    /* A storage daemon of any host that is connected but has not reported, or an empty text. */
+    char awaited[16];
 };
 
 /* Lists the daemons that take part. Returns false after a message if any daemon is running. */
@@ -114,6 +114,10 @@ static bool recover_fetch_plan(struct tool_recover *recover) {
     const struct json *plan =
         json_get(recover_ask(recover, &recover->starts[0], "meta"), "recover");
     const struct json *text = json_get(plan, "text");
+    struct deployment_node awaited = {.node = (uint16_t)json_as_number(json_get(plan, "awaited")),
+                                      .role = ROLE_STORAGE};
+    if (awaited.node != 0) deployment_name_node(&awaited);
+    memcpy(recover->awaited, awaited.name, sizeof recover->awaited);
     if (text == NULL || text->kind != JSON_STRING) return false;
     recover->plan = (struct recover_plan){
         .state = (enum recover_state)json_as_number(json_get(plan, "state")),
@@ -123,13 +127,14 @@ static bool recover_fetch_plan(struct tool_recover *recover) {
     return recover->plan.id != 0;
 }
 
-/* Returns the first daemon that is still reading its files, or NULL. */
-static const struct start *recover_find_reader(struct tool_recover *recover) {
+/* Returns the name of a daemon that is still reading its files, or NULL. */
+static const char *recover_find_reader(struct tool_recover *recover) {
     for (uint32_t i = 0; i < recover->count; i++) {
         const struct json *store = recover_ask(recover, &recover->starts[i], "store");
-        if (json_is_text(json_get(store, "state"), "recovering")) return &recover->starts[i];
+        if (json_is_text(json_get(store, "state"), "recovering"))
+            return recover->starts[i].node.name;
     }
-    return NULL;
+    return recover->awaited[0] != '\0' ? recover->awaited : NULL;
 }
 
 /* Waits until the plan covers every storage daemon that runs, and until it is carried out if it has
@@ -154,17 +159,18 @@ static bool recover_await_plan(struct tool_recover *recover, uint32_t confirmed_
         if (recover_fetch_plan(recover)) {
             const struct recover_plan *plan = &recover->plan;
             if (plan->state == RECOVER_DONE) return true;
-            if (plan->id != last_id) settled_us = clock_monotonic_us() + settle_us;
+            if (plan->id != last_id || recover->awaited[0] != '\0')
+                settled_us = clock_monotonic_us() + settle_us;
             last_id = plan->id;
             if (plan->report_count >= running && plan->id != confirmed_id &&
                 clock_monotonic_us() >= settled_us)
                 return true;
         }
         if (clock_monotonic_us() >= say_at_us) {
-            const struct start *reader = recover_find_reader(recover);
+            const char *reader = recover_find_reader(recover);
             say_at_us = clock_monotonic_us() + QUIET_US;
             if (reader != NULL) end_us = say_at_us + TIMEOUT_US;
-            if (reader != NULL) printf("  %s is still reading its files\n", reader->node.name);
+            if (reader != NULL) printf("  %s is still reading its files\n", reader);
             fflush(stdout);
         }
         if (sigtimedwait(&signals, NULL, &pause) > 0) return false;
@@ -204,9 +210,6 @@ static int recover_run(struct tool_recover *recover, struct recover_flags flags,
                        const char **result_out) {
     *result_out = "Nothing was changed.";
     if (!recover_start_etcd(recover) || !recover_start_controller(recover, 0)) return 1;
-    /* A controller of another host may lead until it has connected to this one. A storage daemon
-     * that registered there would exit, and the plan would do without its files. */
-    if (recover->deployment.host.address[0] != '\0') usleep(YIELD_US);
     for (uint32_t i = 1; i < recover->count; i++)
         if (!recover_start(recover, &recover->starts[i])) return 1;
     if (!recover_await_plan(recover, 0)) return 1;
@@ -245,15 +248,31 @@ static bool recover_check_host(const struct deployment *deployment) {
     return false;
 }
 
+/* A controller of another host may lead until it has heard of the recovery. A storage daemon that
+ * registered there could be refused, and the plan would do without its files. This lock prevents
+ * that until the command exits. */
+static bool recover_lock(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    int lock_fd, pid = 0;
+    if (deployment->host.address[0] == '\0') return true;
+    deployment_path(deployment, NULL, PROCESS_RECOVERY_LOCK_FILE, path);
+    enum status status = file_lock(path, &lock_fd, &pid);
+    if (status == STATUS_BUSY)
+        log_error("another `tessera recover` is running (pid %d). Let it finish.", pid);
+    else if (status != STATUS_OK)
+        log_error("cannot lock %s: %s", path, file_status_text(status));
+    return status == STATUS_OK;
+}
+
 int tool_recover(int argument_count, char **arguments) {
     struct recover_flags flags = {0};
     struct node_call call = {
         .name = "tessera recover",
         .usage =
             "tessera recover [--data DIR] [--dry-run] [--accept-loss] [--etcd]\n\n"
-            "Repairs a cluster that cannot start, because the controller's meta.sqlite is lost\n"
-            "or old, or because a replica that it needs is lost. The cluster must be down. The\n"
-            "command prints its plan, and asks first if acknowledged commits may be lost.",
+            "Repairs a cluster that cannot start, because the placement in meta.sqlite or etcd\n"
+            "is lost or old, or because a replica that it needs is lost. This host must be down.\n"
+            "The command prints its plan, and asks first if acknowledged commits may be lost.",
         .takes = CALL_WITHOUT_NODE,
         .own = {{.name = "dry-run",
                  .kind = SETTING_FLAG,
@@ -280,7 +299,7 @@ int tool_recover(int argument_count, char **arguments) {
     heap_open(&recover->heap);
     arena_open(&recover->arena, &recover->heap.source, 0);
     int exit_status = 1;
-    if (recover_list_nodes(recover)) {
+    if (recover_list_nodes(recover) && recover_lock(&recover->deployment)) {
         char path[DEPLOYMENT_PATH_BYTES_MAX];
         const char *result;
         starts_hold_signals();
