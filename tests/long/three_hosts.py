@@ -38,7 +38,10 @@ SITUATIONS = {}
 
 class Client(ledger.Client):
     """A ledger client that records its longest wait, in real seconds and on a Stopwatch. A wait lasts through
-    retries, and ends with a commit or with an error that the situation tolerates."""
+    retries, and ends with a commit or with an error that the situation tolerates.
+
+    Each explicit transaction also locks a row that all clients share, and reads. A host that fails thus often leaves
+    a lock behind for which the clients of the other hosts wait."""
 
     def __init__(self, host, number):
         super().__init__(SQL_PORT, number, pause=0.02)
@@ -47,6 +50,17 @@ class Client(ledger.Client):
 
     def reset(self):
         self.lost, self.is_judged, self.longest, self.watch = (), True, (0, 0), Stopwatch()
+
+    def write(self, first, way):
+        if way == 0:
+            return super().write(first, way)
+        with self.connection.cursor() as cursor:
+            cursor.execute("BEGIN")
+            cursor.execute("UPDATE turn SET taken = taken + 1")
+            cursor.execute("INSERT INTO pair VALUES (%s, %s)", (first, first))
+            cursor.execute("SELECT COUNT(*) FROM pair WHERE id BETWEEN %s AND %s", (first, first + 1))
+            cursor.execute("INSERT INTO pair VALUES (%s, %s)", (first + 1, first))
+            cursor.execute("COMMIT")
 
     def once(self, way):
         count, was_connected = len(self.acknowledged), self.connection is not None
@@ -66,6 +80,7 @@ class Day:
         self.disks = [stack.enter_context(SmallDisk("ext4", DISK_MIB)) for _ in range(4)]
         self.hosts = stack.enter_context(Hosts(4))
         self.attic = self.hosts.directory
+        self.is_spent = False  # The next situation needs a new cluster.
         self.members, self.clients, self.waits = list(self.hosts)[:3], [], []
         for host, disk in zip(self.hosts, self.disks):
             host.power_off()
@@ -78,6 +93,8 @@ class Day:
         first.found("--shards", "2")
         with first.network():
             ledger.create(SQL_PORT)
+        first.query("CREATE TABLE ledger.turn (id INT PRIMARY KEY, taken BIGINT NOT NULL)")
+        first.query("INSERT INTO ledger.turn VALUES (1, 0)")
         others[0].join(first.invite())
         first.tool("down")
         self.copy_of_two_hosts = self.copy(first, ".")
@@ -193,6 +210,36 @@ class Day:
     def node(self, host, kind):
         return os.path.basename(glob.glob(f"{host.directory}/data/{kind}[0-9]*")[0])
 
+    def lead_from(self, host):
+        """Gives a host the leading controller, and waits until the primaries are spread. The controller is a new
+        leader in any case, so it remembers no earlier partition."""
+        self.excuse()
+        for other in [*self.others(host), host]:
+            other.tool("stop", self.node(other, "meta"))
+        host.tool("start", self.node(host, "meta"))
+        expect(wait_until(lambda: re.search(rf"^{host.address} .* meta\d\*", host.tool("status", check=False), re.M), 60),
+               f"{host.name} does not lead")
+        for other in self.others(host):
+            other.tool("start", self.node(other, "meta"))
+        self.settle()
+        expect(wait_until(lambda: len(self.primaries()) == 2 or time.sleep(0.4), 60), "the primaries are not spread")
+        self.expect_commits("before the fault", 2.5, self.running_clients())  # A standby waits for two seconds (N3a).
+        self.restart_measurement()
+
+    def primaries(self):
+        """Returns the hosts that have a primary."""
+        return {self.host_at(node["host"]) for node in self.status()["nodes"]
+                if any(shard["role"] == "primary" for shard in (node["detail"] or {}).get("store", {}).get("shards", ()))}
+
+    @contextlib.contextmanager
+    def lock_of(self, host):
+        """Lets a session of this host hold the row that all clients need. The caller then cuts the host off."""
+        connection = host.connect(database="ledger")
+        connection.query("BEGIN")
+        connection.query("UPDATE turn SET taken = taken + 1")
+        with contextlib.closing(connection):
+            yield
+
     def power_off(self, host):
         self.stop_clients(host)
         host.power_off()
@@ -269,7 +316,8 @@ def situation(limit):
 # ---- power ----
 
 def lose_power(day, host, seconds=2):
-    day.power_off(host)
+    with day.lock_of(host):
+        day.power_off(host)
     day.expect_commits(f"while {host.name} is off", seconds)
     day.others(host)[0].query("CREATE DATABASE IF NOT EXISTS d")
     day.others(host)[1].query("DROP DATABASE d")
@@ -281,6 +329,13 @@ def lose_power(day, host, seconds=2):
 def power_loss_of_each_host(day):
     for host in day.members:
         lose_power(day, host)
+
+
+@situation(1)
+def power_loss_of_a_host_without_rows(day):
+    """No replica misses this host, but its SQL daemon holds a lock."""
+    day.lead_from(hosts_with_rows(day)[0])
+    lose_power(day, next(host for host in day.members if host not in hosts_with_rows(day)))
 
 
 @situation(1)
@@ -380,21 +435,44 @@ def deaf_leader(day):
     partition(day, [host], *((day.hosts.drop, other, host) for other in day.others(host)))
 
 
-def partition_each_pair(day, fault):
-    """One host of the pair may lose its service (docs/operating/network.md), so only the other one is judged."""
-    for third in day.members:
-        pair = day.others(third)
-        print(f"     {pair[0].name} and {pair[1].name} are apart, {day.leader().name} leads, and the rows are on",
-              *(host.name for host in hosts_with_rows(day)), end=": ")
+def part_two_hosts(day, fault, pair):
+    """All hosts must go on, unless the pair has the only copies of the rows. One of the pair must then say that it
+    cannot serve (docs/operating/network.md)."""
+    [third] = set(day.members) - set(pair)
+    must_all_serve = third in hosts_with_rows(day)
+    print(f"     {pair[0].name} and {pair[1].name} are apart, {day.leader().name} leads, and the rows are on",
+          *(host.name for host in hosts_with_rows(day)), end=": ", flush=True)
+    if must_all_serve:
+        day.tolerate(ledger.LOST, *pair)  # A commit that was on its way may have an unknown outcome.
+    else:
         day.excuse(*pair)
-        fault(*(host.number for host in pair))
-        day.expect_commits(f"on {third.name} while the others are apart", 6)
-        day.hosts.heal()
-        day.expect_commits("after the partition", 1, day.running_clients())
-        day.settle()
-        print(*(f"{client.host.name} waits {client.longest[0]:.2f} s" for client in day.running_clients()), sep=", ")
-        day.waits.append(min(client.longest for client in day.running_clients(*pair)))
-        day.restart_measurement()
+    fault(*(host.number for host in pair))
+    day.expect_commits("while two hosts are apart", 5)
+    if not must_all_serve:
+        loser = min(day.running_clients(*pair), key=lambda client: client.last_ok)
+        [winner] = set(day.running_clients(*pair)) - {loser}
+        winner.is_judged = True
+        day.expect_commits("on two hosts")
+        try:
+            loser.host.query("SELECT COUNT(*) FROM ledger.pair")
+            raise AssertionError(f"{loser.host.name} reads although it does not write")
+        except pymysql.err.OperationalError as error:
+            expect(re.search("is cut off|cannot be reached from", str(error)), str(error))
+    day.hosts.heal()
+    day.expect_commits("after the partition", 1, day.running_clients())
+    day.settle()
+    print(*(f"{client.host.name} waits {client.longest[0]:.2f} s" for client in day.running_clients()), sep=", ")
+    day.restart_measurement()
+
+
+def partition_each_pair(day, fault):
+    """Tries each position of the leader and of the rows, apart from mirror images."""
+    one, other = hosts_with_rows(day)
+    [spare] = set(day.members) - {one, other}
+    for leader, pair in ((one, (one, spare)), (spare, (one, spare)), (other, (spare, one)), (one, (other, one)),
+                         (spare, (one, other))):
+        day.lead_from(leader)
+        part_two_hosts(day, fault, pair)
 
 
 @situation(2)
@@ -659,8 +737,30 @@ def first_host_from_before_the_third(day):
     host = day.hosts[1]
     day.power_off(host)
     day.put(host, ".", day.copy_of_two_hosts)
-    output_of(["touch", f"{host.directory}/data/certificates/placement-in-etcd"])
     day.power_on(host)
+    day.settle()
+    lose_power(day, day.others(host)[0])
+
+
+@situation(1)
+def first_host_from_before_the_third_starts_alone(day):
+    """The old copy runs as a cluster of its own until the network is repaired."""
+    host = day.hosts[1]
+    day.power_off(host)
+    day.put(host, ".", day.copy_of_two_hosts)
+    day.hosts.cut(1, 2, 3)
+    host.power_on()
+    for _ in range(3):
+        host.tool("restart", "--timeout=3", check=False)
+    pids = [other.tool("pid", day.node(other, kind)) for other in day.others(host) for kind in ("meta", "store", "sql")]
+    day.hosts.heal()
+    day.expect_commits("beside the old copy", 5)
+    expect(pids == [other.tool("pid", day.node(other, kind)) for other in day.others(host) for kind in ("meta", "store", "sql")],
+           "a daemon of a healthy host has exited")
+    host.tool("down")
+    for name in ("store1", "store2"):
+        day.put(host, name)
+    day.up(host)
     day.settle()
     lose_power(day, day.others(host)[0])
 
@@ -690,6 +790,19 @@ def lost_host(day):
     day.replace(host)
     day.settle()
     lose_power(day, day.members[0])
+
+
+@situation(1)
+def fourth_host_becomes_a_voter(day):
+    lost, fourth = day.leader(), day.hosts[4]
+    fourth.join(lost.invite())
+    day.members = [*day.others(lost), fourth]
+    day.start_client(fourth)
+    day.power_off(lost)
+    day.members[0].tool("leave", lost.address)
+    day.settle()
+    lose_power(day, day.members[0])
+    day.is_spent = True
 
 
 # ---- planned changes ----
@@ -861,6 +974,9 @@ def main():
                 day = None
                 stack.close()
                 raise
+            if day.is_spent:
+                day = None
+                stack.close()
             expect(is_prompt, f"a client has waited for more than {SITUATIONS[name][1]} s")
 
         for name in names:
