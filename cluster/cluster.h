@@ -77,6 +77,9 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: a write that violates a constraint
      * which is being added does not report that (V12). */
     uint8_t hides_violations;
+    /* Enables a deliberate bug that the simulator must detect: a range that spans several runs of
+     * ids is not sent to the shard of its last run (K1). */
+    uint8_t skips_last_run;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -277,6 +280,9 @@ struct txn_options {
     uint64_t session_floor;
     /* If not NULL, it receives the fault for cluster_explain. It must outlive the transaction. */
     struct cluster_fault *fault_out;
+    /* If not NULL, this counter is raised for each request that reads or writes rows in a shard. It
+     * must outlive the transaction's last read or write. */
+    uint64_t *request_count;
 };
 
 struct txn;
@@ -582,6 +588,17 @@ void scan_set_demand(struct scan *scan, uint32_t row_count);
  * an earlier batch. */
 void scan_reject(struct scan *scan, const struct scan_row *row);
 void scan_close(struct scan *scan);
+
+/* Returns the number of shards over which the table is spread. It is 0 for a temporary table, and
+ * before the first configuration has arrived. */
+uint32_t cluster_shard_count(const struct cluster *cluster, const struct table *table);
+/* Returns the number of shards that have to read the spec's keys or ranges of its index (K1), and
+ * sends nothing. cluster_shard_count must not be 0 for the table. */
+uint32_t scan_count_shards(struct cluster *cluster, const struct scan_spec *spec,
+                           struct arena *arena);
+/* Returns how many leading parts of the index a search must fix to have a single shard. Returns 0
+ * if the index does not contain the shard key. */
+uint32_t table_routing_part_count(const struct table *table, uint32_t index, struct arena *arena);
 
 /* Returns whether txn_lock_entries works for the index. The index must be unique and not
  * multi-valued, and the table must not be temporary. */

@@ -105,7 +105,8 @@ enum status alter_check(const struct table_definition *now, const struct table_d
     const struct index_definition from = alter_index_moved(table_primary(now), now, target, arena);
     const struct index_definition *to = table_primary(target);
     if (from.part_count != to->part_count ||
-        now->partition_part_count != target->partition_part_count)
+        now->partition_part_count != target->partition_part_count ||
+        now->shard_run_bits != target->shard_run_bits)
         return STATUS_UNSUPPORTED;
     return memcmp(from.parts, to->parts, from.part_count * sizeof *from.parts) == 0
                ? STATUS_OK

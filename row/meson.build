@@ -19,6 +19,7 @@ row_sources = files(
     'program/run.c',
     'format/row.c',
     'format/row_layout.c',
+    'format/shard_key.c',
     'format/stub.c',
     'table/dictionary_table.c',
     'table/table.c',

@@ -10,6 +10,7 @@
 
 #include "base/map.h"
 #include "cluster/cluster.h"
+#include "row/format/shard_key.h"
 
 struct route_shard {
     uint16_t shard;
@@ -68,9 +69,11 @@ static inline struct route_shard route_to_replica(const struct route_shard *shar
 /* Returns whether every shard has a primary. */
 bool route_is_complete(const struct route *route);
 const struct route_map *route_map_of(const struct route *route, const struct table *table);
-/* Returns the index in map->shards of the shard that stores the rows with this partition key. */
-static inline uint32_t route_place(const struct route_map *map, struct slice partition_key) {
-    return map->shard_count == 1 ? 0 : map->place_of_bucket[key_bucket(partition_key)];
+/* Returns the index in map->shards of the shard that stores the rows with this shard key. `layout`
+ * is the table's partition_key. */
+static inline uint32_t route_place(const struct route_map *map, const struct key_layout *layout,
+                                   struct slice key) {
+    return map->shard_count == 1 ? 0 : map->place_of_bucket[shard_key_bucket(layout, key)];
 }
 
 #endif

@@ -66,6 +66,13 @@ static uint32_t part_positions_before(const struct scan_part *part, uint32_t pos
     return low;
 }
 
+/* Returns whether the cursor lies inside a key or range that was sent to this part's shard. */
+static bool part_has_entry(const struct scan_part *part, struct scan_cursor cursor) {
+    if (cursor.entry.size == 0 || part->ordinals == NULL) return cursor.entry.size > 0;
+    const uint32_t at = part_positions_before(part, cursor.position);
+    return at < part->position_count && part->ordinals[at] == cursor.position;
+}
+
 /* Returns the scan cursor just after the first `count` keys or ranges that were sent to this part's
  * shard. */
 static struct scan_cursor part_cursor_after(const struct scan_part *part, uint32_t count) {
@@ -79,7 +86,7 @@ static struct scan_cursor part_cursor_after(const struct scan_part *part, uint32
 static struct slice part_pack_cursor(const struct scan_part *part, struct scan_cursor cursor) {
     struct buffer packed = buffer_of(part->scan->txn->cluster->out->arena);
     pack_u32(&packed, part_positions_before(part, cursor.position));
-    if (cursor.entry.size > 0) buffer_append(&packed, cursor.entry);
+    if (part_has_entry(part, cursor)) buffer_append(&packed, cursor.entry);
     return buffer_slice(&packed);
 }
 
@@ -108,7 +115,7 @@ static bool part_is_in_round(const struct scan_part *part) {
     if (locking->round == ROUND_WAIT) return part == locking->blocked;
     uint32_t end = part_positions_before(part, locking->until.position);
     return part_positions_before(part, locking->from.position) <
-           end + (locking->until.entry.size > 0);
+           end + part_has_entry(part, locking->until);
 }
 
 static uint32_t round_count_parts(const struct scan *scan) {
@@ -138,12 +145,13 @@ static bool part_has_stopped(const struct scan_part *part) {
 static struct scan_cursor part_reached(const struct scan_part *part) {
     const struct scan_cursor until = part->scan->locking.until;
     if (!part_has_stopped(part))
-        return until.entry.size > 0
+        return part_has_entry(part, until)
                    ? until
                    : part_cursor_after(part, part_positions_before(part, until.position));
     const uint32_t position = load_le32(part->resume.data);
-    if (part->resume.size == sizeof position) return part_cursor_after(part, position);
-    return (struct scan_cursor){position,
+    if (part->resume.size == sizeof position || position >= part->position_count)
+        return part_cursor_after(part, position);
+    return (struct scan_cursor){part->ordinals == NULL ? position : part->ordinals[position],
                                 slice_part(part->resume, sizeof position, part->resume.size)};
 }
 

@@ -53,6 +53,7 @@ static void part_request(const struct overflow *overflow, struct slice points, s
         .positions = arena_copy(txn->cluster->out->arena, points),
     };
     txn->read_count++;
+    txn_count_request(txn);
 }
 
 /* Requests one piece of a long row's separately stored values, and retries until a primary returns

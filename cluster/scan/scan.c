@@ -266,6 +266,7 @@ static enum status part_request(struct scan_part *part) {
     part_fill_read(part, entry, message);
     if (scan_is_locking(scan)) part_fill_lock(part, &message->read);
     txn->read_count++;
+    txn_count_request(txn);
     arena_reset(&part->part_arena);
     /* Keep the cursor, in case the request must be repeated (SCAN-3). */
     part->resume = arena_copy(&part->part_arena, message->read.resume);

@@ -1,27 +1,24 @@
-/* split.c: divides the keys or key ranges of a scan among the shards that must read them.
+/* split.c: divides the keys or key ranges of a scan among the shards that must read them (K1).
  *
- * Rows are distributed by a hash of their partition key. A primary key lookup goes to a single
- * shard if the partition key is the whole primary key or a fixed-width prefix of it. Ranges and
- * lookups in secondary indexes go to every shard, because secondary index entries are stored with
- * their rows.
+ * Rows are distributed by a hash of their shard key, and secondary index entries are stored with
+ * their rows. A key or range of any index goes to one shard if it fixes the whole shard key. A
+ * short range of a numeric shard key goes to the shards of its values or runs
+ * (row/format/shard_key.h). If any key or range of a scan can have rows in every shard, all shards
+ * get the whole list.
  *
  * Each partition of a PARTITION BY table is a separate table that is spread over the same shards.
  * The split is therefore repeated for each partition that may have rows.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
+#include "cluster/temp_table/temp_table.h"
 
-/* Returns how many leading bytes of a primary key form the partition key. Returns SIZE_MAX if it is
- * the whole key, and 0 if its length varies. */
-static size_t partition_prefix(const struct table *table) {
-    const struct table_definition *definition = table->definition;
-    if (definition->partition_part_count == definition->indexes[0].part_count) return SIZE_MAX;
-    return table->partition_key->fixed_bytes;
-}
-
-static struct slice partition_of(struct slice key, size_t prefix) {
-    return prefix >= key.size ? key : slice_part(key, 0, prefix);
-}
+/* A range with more values or runs than this for each shard would reach nearly all shards anyway.
+ */
+#define BUCKETS_PER_SHARD_MAX 2
+/* A range that has several shards is copied for each. If the additional copies of a scan exceed
+ * this size, all shards share the whole list instead. */
+#define COPIES_BYTES_MAX MIB
 
 static const struct scan_split *split_everywhere(const struct route_map *map,
                                                  const struct split_spec *spec, struct arena *arena,
@@ -35,85 +32,169 @@ static const struct scan_split *split_everywhere(const struct route_map *map,
     return splits;
 }
 
-/* The number and the encoded size of the lookup keys that go to one shard. */
-struct split_count {
-    uint32_t points;
-    size_t bytes;
+/* Reads the keys or ranges of a scan one by one, and finds the shards of each. */
+struct router {
+    const struct route_map *map;
+    const struct split_spec *spec;
+    struct arena *arena;
+    struct shard_search search;
+    struct reader reader;
+    bool skips_last_run;   /* See cluster_options. */
+    struct slice position; /* The current key or range, as it is packed. */
+    /* The shards of the current key or range, as distinct indexes into map->shards, in ascending
+     * order. */
+    uint16_t *places;
+    uint32_t place_count, place_capacity;
 };
 
-static const struct scan_split *split_fill(const struct route_map *map,
-                                           const struct split_spec *spec, const uint16_t *places,
-                                           struct split_count *counts, struct arena *arena) {
-    uint32_t *split_at = arena_array(arena, uint32_t, map->shard_count);
-    uint32_t split_count = 0;
-    for (uint32_t i = 0; i < map->shard_count; i++)
-        if (counts[i].points > 0) split_at[i] = split_count++;
-    struct scan_split *splits = arena_array(arena, struct scan_split, split_count);
-    struct buffer *buffers = arena_array(arena, struct buffer, split_count);
-    uint32_t **ordinals = arena_array(arena, uint32_t *, split_count);
-    for (uint32_t i = 0; i < map->shard_count; i++) {
-        if (counts[i].points == 0) continue;
-        uint32_t at = split_at[i];
-        buffers[at] = buffer_of(arena);
-        buffer_reserve(&buffers[at], counts[i].bytes);
-        ordinals[at] = arena_array(arena, uint32_t, counts[i].points);
-        splits[at] = (struct scan_split){.shard = map->shards[i]};
+static uint32_t router_find_buckets(struct router *router) {
+    if (router->spec->position_kind == POSITION_POINTS) {
+        struct slice key = SLICE_EMPTY;
+        CHECK(unpack_point(&router->reader, &key));
+        return shard_search_key(&router->search, key, router->places) ? 1 : 0;
     }
-    struct reader reader = reader_of(spec->positions);
-    struct slice key;
-    for (uint32_t i = 0; unpack_point(&reader, &key); i++) {
-        uint32_t at = split_at[places[i]];
-        pack_point(&buffers[at], key);
-        ordinals[at][splits[at].position_count++] = i;
+    struct pack_range packed = {0};
+    CHECK(unpack_range(&router->reader, &packed));
+    /* An open lower bound counts as closed, which can only add shards. */
+    struct key_range range = {packed.lower, packed.upper};
+    if (packed.flags & RANGE_LOWER_NONE) range.lower = SLICE_EMPTY;
+    if (packed.flags & RANGE_UPPER_NONE)
+        range.upper = SLICE_EMPTY;
+    else if ((packed.flags & RANGE_UPPER_OPEN) == 0)
+        range.upper = key_successor(packed.upper, router->arena);
+    uint32_t count =
+        shard_search_range(&router->search, &range, router->place_capacity, router->places);
+    return router->skips_last_run && count > 1 ? count - 1 : count;
+}
+
+/* Moves on to the next key or range. Returns false if it can have rows in every shard. */
+static bool router_next(struct router *router) {
+    const struct slice positions = router->spec->positions;
+    const size_t from = positions.size - reader_left(&router->reader);
+    const uint32_t bucket_count = router_find_buckets(router);
+    router->position =
+        slice_part(positions, from, positions.size - reader_left(&router->reader) - from);
+    /* This insertion sort replaces the buckets by their shards, in the same array. */
+    uint16_t *places = router->places;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < bucket_count; i++) {
+        const uint16_t place = router->map->place_of_bucket[places[i]];
+        uint32_t at = count;
+        while (at > 0 && places[at - 1] > place) at--;
+        if (at > 0 && places[at - 1] == place) continue;
+        for (uint32_t moved = count++; moved > at; moved--) places[moved] = places[moved - 1];
+        places[at] = place;
     }
-    for (uint32_t i = 0; i < split_count; i++) {
-        splits[i].positions = buffer_slice(&buffers[i]);
-        splits[i].ordinals = ordinals[i];
-    }
+    router->place_count = count;
+    return count > 0;
+}
+
+/* Splits a scan of one key or range. Returns NULL if all shards must read it. */
+static const struct scan_split *split_one(struct router *router, struct scan_split *one,
+                                          uint32_t *count_out) {
+    if (!router_next(router)) return NULL;
+    const uint32_t count = router->place_count;
+    struct scan_split *splits =
+        count == 1 ? one : arena_array(router->arena, struct scan_split, count);
+    for (uint32_t i = 0; i < count; i++)
+        splits[i] = (struct scan_split){.shard = router->map->shards[router->places[i]],
+                                        .positions = router->position,
+                                        .position_count = 1};
+    *count_out = count;
     return splits;
 }
 
-static const struct scan_split *split_points(const struct route_map *map,
-                                             const struct split_spec *spec, struct arena *arena,
-                                             uint32_t *count_out) {
-    size_t prefix = partition_prefix(spec->table);
-    uint16_t *places = arena_array(arena, uint16_t, spec->position_count);
-    struct split_count *counts = arena_array(arena, struct split_count, map->shard_count);
-    memset(counts, 0, map->shard_count * sizeof *counts);
-    struct reader reader = reader_of(spec->positions);
-    struct slice key;
-    uint32_t used = 0, count = 0;
-    while (unpack_point(&reader, &key)) {
-        CHECK(count < spec->position_count);
-        uint32_t place = route_place(map, partition_of(key, prefix));
-        if (counts[place].points++ == 0) used++;
-        counts[place].bytes += varint_size(key.size) + key.size;
-        places[count++] = (uint16_t)place;
+/* The keys or ranges that go to one shard. */
+struct split_list {
+    uint32_t count;
+    size_t bytes;
+    struct buffer positions;
+    uint32_t *ordinals;
+};
+
+/* Counts the keys or ranges of each shard, and their bytes. Returns false if all shards must get
+ * the whole list. */
+static bool lists_measure(struct router *router, struct split_list *lists) {
+    size_t copies_bytes = 0;
+    for (uint32_t i = 0; i < router->spec->position_count; i++) {
+        if (!router_next(router)) return false;
+        copies_bytes += (router->place_count - 1) * (router->position.size + sizeof(uint32_t));
+        if (copies_bytes > COPIES_BYTES_MAX) return false;
+        for (uint32_t p = 0; p < router->place_count; p++) {
+            lists[router->places[p]].count++;
+            lists[router->places[p]].bytes += router->position.size;
+        }
     }
-    CHECK(!reader.failed && count == spec->position_count);
-    *count_out = used;
-    return split_fill(map, spec, places, counts, arena);
+    return true;
+}
+
+static void lists_fill(struct router *router, struct split_list *lists) {
+    for (uint32_t i = 0; i < router->map->shard_count; i++) {
+        struct split_list *list = &lists[i];
+        if (list->count == 0) continue;
+        list->positions = buffer_of(router->arena);
+        buffer_reserve(&list->positions, list->bytes);
+        list->ordinals = arena_array(router->arena, uint32_t, list->count);
+        list->count = 0;
+    }
+    router->reader = reader_of(router->spec->positions);
+    for (uint32_t i = 0; i < router->spec->position_count; i++) {
+        CHECK(router_next(router));
+        for (uint32_t p = 0; p < router->place_count; p++) {
+            struct split_list *list = &lists[router->places[p]];
+            buffer_append(&list->positions, router->position);
+            list->ordinals[list->count++] = i;
+        }
+    }
+}
+
+/* Splits a scan of several keys or ranges. Returns NULL if all shards must get the whole list. */
+static const struct scan_split *split_many(struct router *router, uint32_t *count_out) {
+    const struct route_map *map = router->map;
+    struct split_list *lists = arena_alloc_zeroed(router->arena, map->shard_count * sizeof *lists);
+    if (!lists_measure(router, lists)) return NULL;
+    lists_fill(router, lists);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < map->shard_count; i++) count += lists[i].count > 0;
+    struct scan_split *splits = arena_array(router->arena, struct scan_split, count);
+    *count_out = count;
+    for (uint32_t i = 0, at = 0; i < map->shard_count; i++)
+        if (lists[i].count > 0)
+            splits[at++] = (struct scan_split){.shard = map->shards[i],
+                                               .positions = buffer_slice(&lists[i].positions),
+                                               .position_count = lists[i].count,
+                                               .ordinals = lists[i].ordinals};
+    return splits;
+}
+
+/* The entries of a full-text or multi-valued index do not have the layout of its columns. */
+static bool search_open(struct shard_search *search, const struct table *table, uint32_t index,
+                        struct arena *arena) {
+    return !index_has_key_list(&table->definition->indexes[index]) &&
+           shard_search_open(search, table->partition_key, table->index_keys[index], arena);
 }
 
 static const struct scan_split *split_shards(struct cluster *cluster, const struct split_spec *spec,
                                              struct arena *arena, struct scan_split *one,
                                              uint32_t *count_out) {
     const struct route_map *map = route_map_of(&cluster->route, spec->table);
-    bool is_hashed = spec->position_kind == POSITION_POINTS && spec->index == 0 &&
-                     partition_prefix(spec->table) != 0;
-    if (map->shard_count == 1 || !is_hashed) {
-        *count_out = map->shard_count;
-        return split_everywhere(map, spec, arena, one);
+    const struct scan_split *splits = NULL;
+    struct router router;
+    if (map->shard_count > 1 && search_open(&router.search, spec->table, spec->index, arena)) {
+        router.map = map;
+        router.spec = spec;
+        router.arena = arena;
+        router.reader = reader_of(spec->positions);
+        router.skips_last_run = cluster->options.skips_last_run;
+        router.place_capacity =
+            spec->position_kind == POSITION_POINTS ? 1 : BUCKETS_PER_SHARD_MAX * map->shard_count;
+        router.places = arena_alloc(arena, router.place_capacity * sizeof *router.places);
+        splits = spec->position_count == 1 ? split_one(&router, one, count_out)
+                                           : split_many(&router, count_out);
     }
-    if (spec->position_count != 1) return split_points(map, spec, arena, count_out);
-    struct reader reader = reader_of(spec->positions);
-    struct slice key = SLICE_EMPTY;
-    CHECK(unpack_point(&reader, &key));
-    uint32_t place = route_place(map, partition_of(key, partition_prefix(spec->table)));
-    *one = (struct scan_split){
-        .shard = map->shards[place], .positions = spec->positions, .position_count = 1};
-    *count_out = 1;
-    return one;
+    if (splits != NULL) return splits;
+    *count_out = map->shard_count;
+    return split_everywhere(map, spec, arena, one);
 }
 
 /* ---- partitions ---- */
@@ -183,16 +264,19 @@ const struct scan_split *scan_split(struct cluster *cluster, const struct split_
     uint32_t shard_count = route_map_of(&cluster->route, spec->table)->shard_count, count = 0;
     struct scan_split *splits =
         arena_array(arena, struct scan_split, (size_t)set.count * shard_count);
+    const struct scan_split *shards = NULL;
+    uint32_t part_count = 0;
     for (uint32_t i = 0; i < set.count; i++) {
         const struct partition_points *own = points == NULL ? NULL : &points[set.places[i]];
         struct split_spec part = *spec;
-        uint32_t part_count;
         if (own != NULL && own->count == 0) continue;
         if (own != NULL) {
             part.positions = buffer_slice(&own->positions);
             part.position_count = own->count;
         }
-        const struct scan_split *shards = split_shards(cluster, &part, arena, one, &part_count);
+        /* Partitions that read the same list have the same shards. */
+        if (own != NULL || shards == NULL)
+            shards = split_shards(cluster, &part, arena, one, &part_count);
         for (uint32_t s = 0; s < part_count; s++) {
             splits[count] = shards[s];
             if (own != NULL) splits[count].ordinals = ordinals_in_spec(own, &shards[s], arena);
@@ -201,4 +285,26 @@ const struct scan_split *scan_split(struct cluster *cluster, const struct split_
     }
     *count_out = count;
     return splits;
+}
+
+/* ---- for EXPLAIN ---- */
+
+uint32_t cluster_shard_count(const struct cluster *cluster, const struct table *table) {
+    if (table_is_temporary(table) || cluster->route.configuration == NULL) return 0;
+    return route_map_of(&cluster->route, table)->shard_count;
+}
+
+uint32_t scan_count_shards(struct cluster *cluster, const struct scan_spec *spec,
+                           struct arena *arena) {
+    const struct split_spec split = {spec->table,     spec->index,          spec->position_kind,
+                                     spec->positions, spec->position_count, NULL};
+    struct scan_split one;
+    uint32_t count = 0;
+    if (spec->position_count > 0) (void)split_shards(cluster, &split, arena, &one, &count);
+    return count;
+}
+
+uint32_t table_routing_part_count(const struct table *table, uint32_t index, struct arena *arena) {
+    struct shard_search search;
+    return search_open(&search, table, index, arena) ? search.part_count : 0;
 }

@@ -81,6 +81,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     entry->lock_round = change->lock_round;
     struct arena *out = txn->cluster->out->arena;
     struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, part->shard);
+    txn_count_request(txn);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->change = (struct change){
         .incarnation = txn->incarnation,

@@ -226,4 +226,9 @@ static inline bool txn_is_autocommit(const struct txn *txn) {
     return txn->options.kind == TXN_AUTOCOMMIT;
 }
 
+/* Counts a READ, WRITE or CHANGE request for the session's status variables. */
+static inline void txn_count_request(const struct txn *txn) {
+    if (txn->options.request_count != NULL) ++*txn->options.request_count;
+}
+
 #endif

@@ -184,7 +184,9 @@ static struct slice batch_add_long(struct write_batch *batch, const struct write
 }
 
 static void batch_add(struct write_batch *batch, uint32_t index, const struct batch_op *op) {
-    uint32_t place = route_place(batch->map, op->partition);
+    const struct key_layout *shard_key = index == 0 ? batch->spec->table->partition_key
+                                                    : batch->entry->index_tables[index].partition;
+    uint32_t place = route_place(batch->map, shard_key, op->partition);
     struct write_group **open = &batch->at->open[index * batch->map->shard_count + place];
     if (*open == NULL || (*open)->op_count == GROUP_OPS_MAX || (*open)->ops.size > GROUP_BYTES_MAX)
         *open = group_add(batch, &batch->at->targets[index], batch->map->shards[place]);
@@ -422,6 +424,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     if (status != STATUS_OK) return status;
     entry->lock_round = batch->lock_round;
     struct message *message = rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard);
+    txn_count_request(txn);
     message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
     message->write = (struct write){
         .incarnation = txn->incarnation,

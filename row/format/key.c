@@ -80,7 +80,9 @@ struct key_layout *key_layout_of_partition(const struct table_definition *table,
                                            const struct row_layout *row, struct arena *arena) {
     struct key_layout *layout = key_layout_of_index(table, 0, row, KEY_INDEX_PARTS, arena);
     CHECK(table->partition_part_count >= 1 && table->partition_part_count <= layout->part_count);
-    return layout_new(row, layout->parts, table->partition_part_count, arena);
+    layout = layout_new(row, layout->parts, table->partition_part_count, arena);
+    layout->run_bits = table->shard_run_bits;
+    return layout;
 }
 
 /* --- parts --- */
@@ -212,6 +214,19 @@ enum status key_append_value(const struct column_type *type, const struct value 
 static const struct row_column *part_column(const struct key_layout *layout, uint32_t part) {
     CHECK(part < layout->part_count);
     return &layout->row->columns[layout->parts[part].column];
+}
+
+size_t key_part_size(const struct key_layout *layout, uint32_t part, struct slice bytes) {
+    const struct row_column *column = part_column(layout, part);
+    const uint8_t mask = layout->parts[part].flags & INDEX_PART_DESCENDING ? 0xff : 0;
+    const size_t marker = column->is_nullable ? 1 : 0;
+    if (bytes.size == 0) return 0;
+    if (marker > 0 && (bytes.data[0] ^ mask) == NULL_MARK) return 1;
+    if (column->read < READ_BINARY)
+        return marker + column->width <= bytes.size ? marker + column->width : 0;
+    uint16_t collation = column->read == READ_JSON ? COLLATION_BINARY : column->collation;
+    size_t size = collation_sort_key_size(collation, slice_part(bytes, marker, bytes.size), mask);
+    return size == 0 ? 0 : marker + size;
 }
 
 bool key_can_drop_null_markers(const struct key_layout *layout) {

@@ -30,6 +30,8 @@ struct key_layout {
     uint32_t part_count;
     uint32_t fixed_bytes; /* the key size if all parts are NOT NULL and of fixed width, else 0 */
     const struct key_part *parts;
+    /* For a shard key, the table's shard_run_bits (shard_key.h). It is 0 in other layouts. */
+    uint8_t run_bits;
 };
 
 /* key_layout_of_index builds the key layout of a table's index; `row` is the table's row layout.
@@ -54,6 +56,10 @@ MUST_USE enum status key_of_values(const struct key_layout *layout, const struct
                                    uint32_t count, struct buffer *out);
 /* Returns whether any key column of the row is NULL. Such a row has no entry in a unique index. */
 bool key_row_has_null(const struct key_layout *layout, struct slice row);
+
+/* Returns the size of part number `part`, with which `bytes` begins. Returns 0 if `bytes` ends
+ * before that part does. The bytes need not come from a valid key. */
+size_t key_part_size(const struct key_layout *layout, uint32_t part, struct slice bytes);
 
 /* Appends the key part of a single value of the given type, for grouping or sorting by an
  * expression. NULL sorts first in ascending order. Returns INVALID if the value does not fit the
@@ -120,8 +126,8 @@ MUST_USE enum status key_range_like(const struct key_layout *layout, const struc
  * of the first partition_part_count parts of the primary key. */
 struct key_layout *key_layout_of_partition(const struct table_definition *table,
                                            const struct row_layout *row, struct arena *arena);
-/* Returns the hash bucket of a row, from 0 to BUCKET_COUNT - 1. Each bucket belongs to one shard.
- */
+/* Hashes bytes to a bucket, from 0 to BUCKET_COUNT - 1. Use shard_key_bucket for the bucket of a
+ * row, because it also applies the table's run length. */
 uint32_t key_bucket(struct slice partition_key);
 /* Hashes a key for the hash index. key_bucket uses the high half of the same hash, so the low bits
  * still vary among the keys of one bucket. */

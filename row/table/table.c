@@ -5,6 +5,7 @@
  */
 #include "row/table/table.h"
 
+#include "base/format_level.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
 
@@ -63,6 +64,19 @@ int32_t table_row_id_column(const struct table_definition *table) {
     uint8_t options = table->columns[table->column_count - 1].options;
     bool is_row_id = (options & (COLUMN_HIDDEN | COLUMN_GENERATED)) == COLUMN_HIDDEN;
     return is_row_id ? table->column_count - 1 : -1;
+}
+
+bool table_may_have_runs(const struct table_definition *table) {
+    const uint16_t column = table_primary(table)->parts[0].column;
+    return table->partition_part_count == 1 &&
+           column_kind_is_integer(table->columns[column].type.kind);
+}
+
+uint32_t table_format_level(const struct table_definition *table) {
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].is_global) return FORMAT_LEVEL_ROUTING;
+    return table->shard_run_bits != 0 || table->names_run_length ? FORMAT_LEVEL_ROUTING
+                                                                 : FORMAT_LEVEL_FIRST;
 }
 
 uint32_t table_visible_column_count(const struct table_definition *table) {
@@ -330,6 +344,8 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
         if ((index->parts[i].flags & INDEX_PART_ARRAY) && index_array_part(index) != i)
             return false;
     }
+    if (index->is_global && (index->kind != INDEX_ORDERED || index_is_multi_valued(index)))
+        return false;
     if (index_has_key_list(index) &&
         table->columns[index_list_column(index)].type.kind != COLUMN_LONGBLOB)
         return false;
@@ -341,7 +357,7 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
 static bool spatial_key_legal(const struct table_definition *table,
                               const struct index_definition *key) {
     if (key->kind != INDEX_SPATIAL || key->id == 0 || key->part_count != 1) return false;
-    if (!name_legal(key->name) || !text_legal(key->comment)) return false;
+    if (key->is_global || !name_legal(key->name) || !text_legal(key->comment)) return false;
     uint16_t column = key->parts[0].column;
     return column < table->column_count && column_type_is_spatial(&table->columns[column].type);
 }
@@ -423,6 +439,14 @@ static bool partitioning_legal(const struct table_definition *table) {
     return table_stored_count(table) <= TABLE_STORED_MAX;
 }
 
+static bool shard_key_legal(const struct table_definition *table) {
+    if (table->partition_part_count < 1 ||
+        table->partition_part_count > table_primary(table)->part_count)
+        return false;
+    return table->shard_run_bits == 0 ||
+           (table->shard_run_bits <= TABLE_RUN_BITS_MAX && table_may_have_runs(table));
+}
+
 enum status table_check(const struct table_definition *table) {
     bool counts_legal = table->column_count >= 1 && table->column_count <= TABLE_COLUMN_COUNT_MAX &&
                         table->index_count >= 1 && table->index_count <= TABLE_INDEX_COUNT_MAX;
@@ -449,7 +473,5 @@ enum status table_check(const struct table_definition *table) {
     for (uint32_t i = 0; i < table->foreign_key_count; i++) {
         if (!foreign_key_legal(table, &table->foreign_keys[i])) return STATUS_INVALID;
     }
-    bool prefix_legal = table->partition_part_count >= 1 &&
-                        table->partition_part_count <= table->indexes[0].part_count;
-    return prefix_legal && partitioning_legal(table) ? STATUS_OK : STATUS_INVALID;
+    return shard_key_legal(table) && partitioning_legal(table) ? STATUS_OK : STATUS_INVALID;
 }

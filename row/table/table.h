@@ -136,6 +136,9 @@ struct index_definition {
     uint8_t is_invisible;
     uint8_t names_btree; /* declared with USING BTREE, which SHOW CREATE TABLE repeats */
     uint8_t is_implicit; /* created for a foreign key, and dropped when another index serves it */
+    /* An ORDERED index that was declared GLOBAL. It has an internal table, like a UNIQUE one (K3).
+     */
+    uint8_t is_global;
     uint16_t part_count;
     const struct index_part *parts;
     /* For a UNIQUE index: the id of the internal table that holds its entries. Otherwise 0. */
@@ -333,6 +336,11 @@ struct table_successor {
     struct slice conversion;
 };
 
+/* The shard_run_bits of a new table whose primary key is an AUTO_INCREMENT column, and the most
+ * that any table may have. */
+#define TABLE_RUN_BITS_DEFAULT 8
+#define TABLE_RUN_BITS_MAX     16
+
 struct table_definition {
     uint64_t id; /* never reused */
     uint64_t schema_version;
@@ -360,6 +368,11 @@ struct table_definition {
     /* The number of leading primary key parts that choose a row's bucket, and so its shard. It is
      * at least 1. */
     uint16_t partition_part_count;
+    /* The number of low bits that the hash of the shard key leaves out, so that runs of consecutive
+     * values share a shard (K2). It is 0 unless table_may_have_runs. */
+    uint8_t shard_run_bits;
+    /* The option SHARD_RUN_LENGTH has set shard_run_bits, and SHOW CREATE TABLE repeats it. */
+    uint8_t names_run_length;
     const struct column_definition *columns;
     const struct index_definition *indexes; /* indexes[0] is the primary key */
     /* The SPATIAL keys, which only DDL, SHOW and index hints use. The id of a SPATIAL key is the
@@ -422,6 +435,11 @@ int32_t table_row_id_column(const struct table_definition *table);
 static inline const struct index_definition *table_primary(const struct table_definition *table) {
     return &table->indexes[0];
 }
+/* Returns whether the shard key is one integer column, which shard_run_bits requires. */
+bool table_may_have_runs(const struct table_definition *table);
+/* Returns the lowest format level of a cluster that may store this definition (E7). It is 2 if the
+ * table has runs of ids, the option SHARD_RUN_LENGTH or a GLOBAL index, and otherwise 1. */
+uint32_t table_format_level(const struct table_definition *table);
 /* Returns the number of columns that are not COLUMN_HIDDEN. They come first in `columns`, and
  * include INVISIBLE ones. */
 uint32_t table_visible_column_count(const struct table_definition *table);

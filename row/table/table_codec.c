@@ -7,11 +7,13 @@
  * it returns only definitions that pass table_check. A change that adds fields raises the format
  * number and keeps reading the older formats.
  */
+#include "base/format_level.h"
 #include "row/format/row_private.h"
 
-/* The newest format number. Format 5 added storage options, and a table without them is still
- * written in format 4. */
-#define TABLE_FORMAT        5
+/* The newest format number. Format 5 added storage options. Format 6 added the run length of the
+ * shard key and GLOBAL indexes. A table is written in the oldest format that can hold it, so that
+ * the programs of an earlier format level can read every table that uses nothing newer (E7). */
+#define TABLE_FORMAT        6
 #define TABLE_FORMAT_OLDEST 4
 /* This bit in the serialised table options says that the physical order of the columns follows
  * them (struct table_slots). */
@@ -65,7 +67,8 @@ static void put_index(struct buffer *out, const struct index_definition *index) 
     put_varint(out, index->id);
     put_varint(out, index->kind);
     put_varint(out, index->state);
-    put_varint(out, index->is_invisible + 2u * index->names_btree + 4u * index->is_implicit);
+    put_varint(out, index->is_invisible + 2u * index->names_btree + 4u * index->is_implicit +
+                        8u * index->is_global);
     put_varint(out, index->index_table_id);
     put_text(out, index->comment);
     put_varint(out, index->part_count);
@@ -145,8 +148,14 @@ static void put_successor(struct buffer *out, const struct table_successor *succ
     put_text(out, successor->conversion);
 }
 
+static uint32_t format_of(const struct table_definition *table) {
+    if (table_format_level(table) >= FORMAT_LEVEL_ROUTING) return 6;
+    return table->storage_options.size > 0 ? 5 : TABLE_FORMAT_OLDEST;
+}
+
 void table_encode(const struct table_definition *table, struct buffer *out) {
-    put_varint(out, table->storage_options.size > 0 ? TABLE_FORMAT : TABLE_FORMAT_OLDEST);
+    const uint32_t format = format_of(table);
+    put_varint(out, format);
     put_varint(out, table->id);
     put_varint(out, table->schema_version);
     put_varint(out, table->creation_version);
@@ -155,7 +164,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_text(out, table->database);
     put_text(out, table->name);
     put_text(out, table->comment);
-    if (table->storage_options.size > 0) put_text(out, table->storage_options);
+    if (format >= 5) put_text(out, table->storage_options);
     put_varint(out, table->auto_increment);
     put_varint(out, table->created_epoch_s);
     put_varint(out, table->options | (table->slots != NULL ? HAS_SLOTS : 0) |
@@ -163,6 +172,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_varint(out, table->collation);
     put_varint(out, table->collation_weights_version);
     put_varint(out, table->partition_part_count);
+    if (format >= 6) put_varint(out, 2u * table->shard_run_bits + table->names_run_length);
     put_constraints(out, table);
     put_varint(out, table->column_count);
     for (uint32_t i = 0; i < table->column_count; i++) put_column(out, &table->columns[i]);
@@ -252,10 +262,11 @@ static void take_index(struct decoder *decoder, struct index_definition *index) 
     index->id = (uint32_t)take_number(decoder, UINT32_MAX);
     index->kind = (uint8_t)take_number(decoder, UINT8_MAX);
     index->state = (uint8_t)take_number(decoder, UINT8_MAX);
-    uint64_t flags = take_number(decoder, 7);
+    uint64_t flags = take_number(decoder, 15);
     index->is_invisible = (flags & 1) != 0;
     index->names_btree = (flags & 2) != 0;
     index->is_implicit = (flags & 4) != 0;
+    index->is_global = (flags & 8) != 0;
     index->index_table_id = take_number(decoder, UINT64_MAX);
     index->comment = take_text(decoder);
     index->part_count = take_count(decoder, INDEX_PART_COUNT_MAX);
@@ -401,13 +412,16 @@ static void take_head(struct decoder *decoder, struct table_definition *table, u
     table->name = take_text(decoder);
     table->comment = take_text(decoder);
     if (format >= 5) table->storage_options = take_text(decoder);
-    if (format >= 5 && table->storage_options.size == 0) reader_fail(&decoder->reader);
     table->auto_increment = take_number(decoder, UINT64_MAX);
     table->created_epoch_s = take_number(decoder, UINT64_MAX);
     table->options = (uint32_t)take_number(decoder, UINT32_MAX);
     table->collation = (uint16_t)take_number(decoder, UINT16_MAX);
     table->collation_weights_version = (uint16_t)take_number(decoder, UINT16_MAX);
     table->partition_part_count = (uint16_t)take_number(decoder, INDEX_PART_COUNT_MAX);
+    if (format < 6) return;
+    uint64_t runs = take_number(decoder, UINT8_MAX);
+    table->shard_run_bits = (uint8_t)(runs / 2);
+    table->names_run_length = (uint8_t)(runs % 2);
 }
 
 enum status table_read_head(struct slice bytes, struct table_head *head_out) {
@@ -425,6 +439,7 @@ enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     (void)reader_varint(&reader);
     head_out->options = (uint32_t)reader_varint(&reader) & ~HAS_SLOTS;
     for (int skipped = 3; skipped > 0; skipped--) (void)reader_varint(&reader);
+    if (format >= 6) (void)reader_varint(&reader); /* skip the run length */
     head_out->check_count = (uint32_t)reader_varint(&reader);
     head_out->foreign_key_count = (uint32_t)reader_varint(&reader);
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
@@ -474,7 +489,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     take_successor(&decoder, table);
     take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;
-    if (table_check(table) != STATUS_OK) return STATUS_CORRUPT;
+    if (table_check(table) != STATUS_OK || format != format_of(table)) return STATUS_CORRUPT;
     *out = table;
     return STATUS_OK;
 }

@@ -84,6 +84,7 @@ static struct slice stored_form(const struct table_definition *table, struct are
     struct table_definition form = {.collation_weights_version = table->collation_weights_version,
                                     .bucket_map_version = table->bucket_map_version,
                                     .partition_part_count = table->partition_part_count,
+                                    .shard_run_bits = table->shard_run_bits,
                                     .column_count = table->column_count,
                                     .index_count = table->index_count,
                                     .check_count = table->check_count,

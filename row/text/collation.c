@@ -597,6 +597,34 @@ void collation_sort_key(uint16_t id, struct slice text, struct buffer *out) {
     key_of_text(id, text, KEY_ENDS, out);
 }
 
+static size_t size_of_padded(const struct collation *collation, struct slice key, uint8_t mask) {
+    const uint32_t bytes = weight_bytes(collation);
+    const int32_t pad = pad_weight(collation);
+    size_t at = 0;
+    while (at + bytes < key.size) {
+        int32_t weight = key.data[at++] ^ mask;
+        if (bytes == 2) weight = weight << 8 | (key.data[at++] ^ mask);
+        if (weight != pad) continue;
+        const uint8_t side = key.data[at++] ^ mask;
+        if (side == RUN_END) return at;
+        if (at == key.size) return 0;
+        const uint8_t count = key.data[at++] ^ mask ^ (side == RUN_GREATER ? 0xff : 0);
+        if (count == RUN_COUNT_LONG) at += 4;
+    }
+    return 0;
+}
+
+/* The terminators are those of COLLATION-2. */
+size_t collation_sort_key_size(uint16_t id, struct slice bytes, uint8_t mask) {
+    const struct collation *collation = collation_known(id);
+    if (collation->pad_space) return size_of_padded(collation, bytes, mask);
+    const bool is_bytes = collation->order == COLLATION_ORDER_BYTES;
+    uint32_t levels = is_bytes ? 1 : collation->levels;
+    for (size_t at = 0; at + 2 <= bytes.size; at += is_bytes ? 1 : 2)
+        if (bytes.data[at] == mask && bytes.data[at + 1] == mask && --levels == 0) return at + 2;
+    return 0;
+}
+
 /* Implements WEIGHT_STRING for the _bin collations of ucs2, utf16 and utf32. MySQL shows their code
  * points, in two bytes for ucs2 and in three otherwise. */
 static bool code_point_weights(struct weights_reader *reader, uint8_t charset, struct buffer *out) {

@@ -184,6 +184,9 @@ uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed);
 /* Appends a sort key whose memcmp order is the collation's order. Equal strings have identical
  * keys. No key is a prefix of another, so more key parts may follow it. */
 void collation_sort_key(uint16_t id, struct slice text, struct buffer *out);
+/* Returns the size of the sort key with which `bytes` begins, or 0 if `bytes` ends before the key
+ * does. Each byte is XORed with `mask` first, which is 0xff for the key of a descending index. */
+size_t collation_sort_key_size(uint16_t id, struct slice bytes, uint8_t mask);
 /* Returns the abbreviated key of a string, which is the first 64 bits of its weights. A smaller
  * abbreviated key implies a smaller string, but equal ones need a full comparison. The work budget
  * may be NULL and must have no limit. */

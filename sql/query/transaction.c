@@ -100,6 +100,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
         .lock_wait_ms = session->settings->lock_wait_ms,
         .session_floor = transaction->floor,
         .fault_out = &transaction->fault,
+        .request_count = &session->counts.shard_requests,
     };
     transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);

@@ -36,6 +36,7 @@ struct transaction_counts {
  * demand. All members must be uint64_t, because work_counts_add treats the struct as an array. */
 struct work_counts {
     uint64_t questions;
+    uint64_t shard_requests; /* The requests that have read or written rows in a shard. */
     struct exec_counts executed;
     struct transaction_counts transactions;
     uint64_t tallies[TALLY_COUNT + 1]; /* Statement counts, indexed by enum tally. */
