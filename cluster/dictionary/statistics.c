@@ -15,8 +15,13 @@
  * selectivity of a range counts the buckets inside it, and interpolates linearly in the two buckets
  * at its ends. The same shards return sample rows, for conditions on columns without an index.
  *
+ * A table with runs of ids (K2) is not spread that evenly. A small one has rows in only a few shards,
+ * and one shard sees only some stretches of the ids, and of every column that grows with them. The
+ * histograms of such a table's shards are therefore merged into one, weighted by their rows.
+ *
  * The entries of dropped tables are reused, because every TRUNCATE creates a new table id.
  */
+#include "base/yielding_sort.h"
 #include "cluster/cluster_private.h"
 #include "cluster/dictionary/schema.h"
 #include "cluster/temp_table/temp_table.h"
@@ -29,6 +34,10 @@
 #define FIRST_WAIT_US       20000
 /* No new refresh starts while this many requests are unanswered. */
 #define PENDING_MAX 4096
+/* For a table with runs of ids, these are the most shards whose histograms are merged, and the most
+ * keys in the result. */
+#define MERGED_SHARDS_MAX 32
+#define MERGED_KEYS_MAX   129
 
 /* The cached statistics of one table. */
 struct statistics_entry {
@@ -47,6 +56,10 @@ struct statistics_round {
     struct table_statistics gathered;
     struct arena gathered_arena; /* Holds the contents of the replies. */
     uint32_t pending;            /* The number of unanswered requests. */
+    /* For a table with runs of ids in several shards, the replies of the shards that have rows.
+     * They are combined when all have arrived. It is NULL for other tables. */
+    const struct statistics_reply **replies;
+    uint32_t request_count, reply_count;
 };
 struct statistics_request {
     struct rpc rpc;
@@ -56,6 +69,7 @@ struct statistics_request {
     /* The array position at which this shard's histograms and sample rows are stored. They are
      * discarded if it is SAMPLED_SHARDS or more. */
     uint32_t sampled;
+    uint32_t number; /* The position of this request among those of its round. */
     struct statistics_round *round;
 };
 
@@ -120,6 +134,7 @@ static void round_request(struct cluster *cluster, struct statistics_round *roun
         rpcs[i] =
             (struct statistics_request){.index = stored->index,
                                         .sampled = sampled_place(table->definition, stored, map, i),
+                                        .number = round->request_count++,
                                         .round = round};
         rpc->owner = RPC_OF_STATISTICS;
         rpc->arena = &round->gathered_arena;
@@ -154,6 +169,10 @@ static void entry_refresh(struct cluster *cluster, struct statistics_entry *entr
     round->gathered.sampled_count = definition->index_count;
     round->gathered.samples = arena_array(&round->gathered_arena, struct key_sample,
                                           definition->index_count * SAMPLED_SHARDS);
+    const size_t shard_count = route_map_of(&cluster->route, table)->shard_count;
+    if (definition->shard_run_bits > 0 && shard_count > 1)
+        round->replies = arena_alloc_zeroed(
+            &round->round_arena, shard_count * table_stored_count(definition) * sizeof(void *));
     entry->round = round;
     entry->refreshed_us = cluster->now_us;
     struct stored_table stored = {0};
@@ -196,22 +215,151 @@ static void counts_gather(struct table_statistics *all,
     }
 }
 
+/* ---- tables with runs of ids ---- */
+
+/* A key of one shard's histogram, and the number of that shard's rows for which it stands. */
+struct weighted_key {
+    struct slice key;
+    double rows;
+};
+
+static int weighted_key_compare(const void *a, const void *b, void *of) {
+    (void)of;
+    return slice_compare(((const struct weighted_key *)a)->key,
+                         ((const struct weighted_key *)b)->key);
+}
+
+/* Merges the histograms of one index, of which samples[i] comes from round->replies[i]. */
+static struct key_sample samples_merge(struct statistics_round *round,
+                                       const struct key_sample *samples) {
+    struct arena *arena = &round->round_arena;
+    const uint32_t stride = (round->reply_count + MERGED_SHARDS_MAX - 1) / MERGED_SHARDS_MAX;
+    struct yielding_sort sort = {.compare = weighted_key_compare, .arena = arena};
+    uint32_t count = 0;
+    double rows = 0, below = 0;
+    for (uint32_t i = 0; i < round->reply_count; i += stride) count += samples[i].count;
+    if (count == 0) return (struct key_sample){0};
+    struct weighted_key *all = arena_array(arena, struct weighted_key, count);
+    sort.items = arena_array(arena, const void *, count);
+    for (uint32_t i = 0; i < round->reply_count; i += stride) {
+        for (uint32_t k = 0; k < samples[i].count; k++, sort.count++) {
+            all[sort.count] = (struct weighted_key){
+                samples[i].keys[k], (double)round->replies[i]->rows / samples[i].count};
+            sort.items[sort.count] = &all[sort.count];
+            rows += all[sort.count].rows;
+        }
+    }
+    enum status status = yielding_sort(&sort);
+    CHECK(status == STATUS_OK); /* A sort without a waiter cannot be cancelled. */
+    const uint32_t key_count = MIN(count, (uint32_t)MERGED_KEYS_MAX);
+    struct slice *keys = arena_array(&round->gathered_arena, struct slice, key_count);
+    for (uint32_t i = 0, at = 0; i < key_count; i++) {
+        const double wanted = i == 0 ? 0 : rows * (i + 0.5) / key_count;
+        const struct weighted_key *found = sort.items[at];
+        while (at + 1 < count && (below + found->rows <= wanted || i + 1 == key_count)) {
+            below += found->rows;
+            found = sort.items[++at];
+        }
+        keys[i] = found->key;
+    }
+    return (struct key_sample){keys, key_count};
+}
+
+/* Returns an index entry without the primary key that follows the index's own columns. */
+static struct slice entry_columns(const struct key_layout *layout, struct slice entry) {
+    size_t at = 0;
+    for (uint32_t i = 0; i < layout->part_count && at < entry.size; i++) {
+        size_t size = key_part_size(layout, i, slice_part(entry, at, entry.size));
+        if (size == 0) return entry;
+        at += size;
+    }
+    return slice_part(entry, 0, at);
+}
+
+/* Returns whether two shards seem to have different values in an index, as they do if the values
+ * grow with the ids. Their histograms then differ in the first, the middle and the last key. */
+static bool samples_are_apart(const struct key_layout *layout, const struct key_sample *a,
+                              const struct key_sample *b) {
+    if (a->count == 0 || b->count == 0) return false;
+    for (uint32_t half = 0; half <= 2; half++)
+        if (slice_equal(entry_columns(layout, a->keys[(a->count - 1) * half / 2]),
+                        entry_columns(layout, b->keys[(b->count - 1) * half / 2])))
+            return false;
+    return true;
+}
+
+/* Adds up the distinct keys of an index if most shards have values of their own. */
+static void distinct_add_apart(struct statistics_round *round, const struct key_layout *layout,
+                               uint32_t index, const struct key_sample *samples) {
+    uint64_t sum = 0;
+    uint32_t apart_count = 0;
+    for (uint32_t i = 0; i < round->reply_count; i++) {
+        const struct slice distinct = round->replies[i]->distinct;
+        if (distinct.size < 8 * ((size_t)index + 1)) return;
+        sum += load_le64(distinct.data + 8 * (size_t)index);
+        apart_count += i > 0 && samples_are_apart(layout, &samples[i - 1], &samples[i]);
+    }
+    if (2 * apart_count >= round->reply_count) round->gathered.distinct[index] = sum;
+}
+
+/* Combines the replies for a table with runs of ids. `table` is NULL if it has been dropped. */
+static void replies_merge(struct statistics_round *round, const struct table *table) {
+    struct table_statistics *all = &round->gathered;
+    /* The replies keep the order of the requests, so that the result does not depend on timing. */
+    for (uint32_t i = 0; i < round->request_count; i++)
+        if (round->replies[i] != NULL) round->replies[round->reply_count++] = round->replies[i];
+    const uint32_t count = round->reply_count;
+    if (table == NULL || count == 0) return;
+    const uint32_t stride = (count + SAMPLED_SHARDS - 1) / SAMPLED_SHARDS;
+    struct reader *readers = arena_array(&round->round_arena, struct reader, count);
+    for (uint32_t i = 0; i < count; i++) {
+        readers[i] = reader_of(round->replies[i]->samples);
+        if (i % stride == 0) all->sample_rows[i / stride] = round->replies[i]->sample_rows;
+    }
+    for (uint32_t index = 0; index < MIN(all->sampled_count, table->definition->index_count);
+         index++) {
+        struct arena_mark mark = arena_mark(&round->round_arena);
+        struct key_sample *samples =
+            arena_alloc_zeroed(&round->round_arena, count * sizeof *samples);
+        for (uint32_t i = 0; i < count; i++)
+            if (reader_left(&readers[i]) > 0)
+                sample_read(&readers[i], &round->round_arena, &samples[i]);
+        /* The histograms of a unique index come from its index table, which is spread evenly. */
+        if (table->definition->indexes[index].kind != INDEX_UNIQUE) {
+            all->samples[index * SAMPLED_SHARDS] = samples_merge(round, samples);
+            distinct_add_apart(round, table->index_keys[index], index, samples);
+        }
+        arena_release(&round->round_arena, &mark);
+    }
+}
+
+/* ---- replies ---- */
+
+static void reply_gather(struct statistics_round *round, const struct statistics_request *request) {
+    const struct statistics_reply *reply = &request->rpc.answer.statistics_reply;
+    round->gathered.bytes += reply->bytes_used;
+    if (request->index == 0) counts_gather(&round->gathered, reply);
+    if (request->index == 0 && round->replies != NULL) {
+        if (reply->rows > 0) round->replies[request->number] = reply;
+        return;
+    }
+    if (request->index == 0 && request->sampled < SAMPLED_SHARDS)
+        round->gathered.sample_rows[request->sampled] = reply->sample_rows;
+    samples_gather(round, request->index, request->sampled, reply->samples);
+}
+
 void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
     struct statistics_request *own = CONTAINER_OF(rpc, struct statistics_request, rpc);
     struct statistics_round *round = own->round;
     struct statistics_entry *entry = round->entry;
     CHECK(round->pending > 0 && cluster->statistics_pending > 0);
-    const struct statistics_reply *statistics_reply = &rpc->answer.statistics_reply;
     if (rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_STATISTICS_REPLY &&
-        statistics_reply->status == STATUS_OK) {
-        round->gathered.bytes += statistics_reply->bytes_used;
-        if (own->index == 0) counts_gather(&round->gathered, statistics_reply);
-        if (own->index == 0 && own->sampled < SAMPLED_SHARDS)
-            round->gathered.sample_rows[own->sampled] = statistics_reply->sample_rows;
-        samples_gather(round, own->index, own->sampled, statistics_reply->samples);
-    }
+        rpc->answer.statistics_reply.status == STATUS_OK)
+        reply_gather(round, own);
     cluster->statistics_pending--;
     if (--round->pending > 0) return;
+    if (round->replies != NULL)
+        replies_merge(round, schema_table_by_id(cluster->schemas.newest, entry->table_id));
     struct arena before = entry->known_arena;
     entry->known = round->gathered;
     entry->known_arena = round->gathered_arena;
