@@ -64,7 +64,7 @@ enum status info_keywords(struct info_row *row) {
     const struct keyword *keywords = keyword_list(&count);
     enum status status = STATUS_OK;
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
-        if (keywords[i].class == KEYWORD_FUNCTION) continue;
+        if (keywords[i].class == KEYWORD_FUNCTION || keywords[i].class == KEYWORD_OWN) continue;
         info_text(row, slice_of(keywords[i].text, keywords[i].size));
         info_int(row, keywords[i].class == KEYWORD_RESERVED);
         status = info_emit(row);

@@ -34,7 +34,7 @@ static bool is_keyword(struct slice name) {
     uint32_t hash = KEYWORD_HASH_START;
     for (size_t i = 0; i < name.size; i++) hash = keyword_hash_step(hash, name.data[i]);
     const struct keyword *keyword = keyword_find(name.data, name.size, hash);
-    return keyword != NULL && keyword->class != KEYWORD_FUNCTION;
+    return keyword != NULL && keyword->class != KEYWORD_FUNCTION && keyword->class != KEYWORD_OWN;
 }
 
 /* Appends a name, with quotes only if it needs them or is a keyword. */

@@ -171,6 +171,7 @@ enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses
     struct session *session = alter->table.session;
     const struct table *old = schema_table_by_id(session->schema, alter->old->id);
     if (old == NULL) return STATUS_OLD_SCHEMA;
+    ddl_run_length_choose(session, definition);
     struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
     ddl_virtuals_store(columns, definition->column_count);
     for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();

@@ -66,6 +66,7 @@ struct ddl_table {
     uint64_t explicit_null;
     /* How many columns, at the end of the list, come from the query of CREATE TABLE .. SELECT. */
     uint32_t selected_count;
+    bool resets_run_length; /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
 };
 
 /* Returns whether the table is temporary. Such a table is private to its session, so its constraint
@@ -121,6 +122,15 @@ const char *ddl_text(const struct ddl_table *table, struct slice text);
 /* Applies a table option such as ENGINE, CHARSET or COMMENT. Fails with ER_NOT_SUPPORTED_YET (1235)
  * for an option whose effect Tessera cannot provide. */
 MUST_USE enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option);
+/* Applies the option SHARD_RUN_LENGTH (run_length.c). */
+MUST_USE enum status ddl_run_length_option(struct ddl_table *table,
+                                           const struct ast_option *option);
+/* Gives a table whose rows are yet to be written the default run length, unless it has the option.
+ */
+void ddl_run_length_choose(struct session *session, struct table_definition *definition);
+/* Settles the run length of a definition whose shard key is final, and checks that it suits it. */
+MUST_USE enum status ddl_run_length_finish(struct ddl_table *table,
+                                           struct table_definition *definition);
 /* Checks ROW_FORMAT, TABLESPACE and the other options of MySQL's storage engines. */
 MUST_USE enum status ddl_storage_option(struct ddl_table *table, const struct ast_option *option);
 MUST_USE enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name);

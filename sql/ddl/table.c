@@ -130,6 +130,7 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
     case AST_OPTION_ENGINE: return option_engine(table, option->value);
     case AST_OPTION_AUTO_INCREMENT: definition->auto_increment = option->number; return STATUS_OK;
     case AST_OPTION_AUTO_ID_CACHE: return option_auto_id_cache(table, option->number);
+    case AST_OPTION_SHARD_RUN_LENGTH: return ddl_run_length_option(table, option);
     case AST_OPTION_CHARSET:
     case AST_OPTION_COLLATE: return option_collation(table, option);
     case AST_OPTION_COMMENT:
@@ -298,6 +299,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     status = ddl_checks_finish(table, definition);
     if (status == STATUS_OK) status = ddl_foreign_keys_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
+    if (status == STATUS_OK) status = ddl_run_length_finish(table, definition);
     if (status != STATUS_OK) return status;
     if (table_check(definition) != STATUS_OK)
         return diagnostics_unsupported(table->diagnostics, "a table definition like this");

@@ -73,6 +73,7 @@ struct exec_context {
     uint64_t cte_rounds_max;     /* the variable cte_max_recursion_depth */
     uint64_t safe_updates;       /* the variable sql_safe_updates */
     uint8_t checks_foreign_keys; /* the variable foreign_key_checks */
+    uint8_t explains_shards;     /* the variable tessera_explain_shards */
     /* Returns whether the account has any privilege on the table. Error messages reveal details of
      * other tables only if it has. */
     bool (*may_see)(void *session, const struct table_definition *table);

@@ -119,6 +119,8 @@ static void print_scan(struct tree *tree, const struct plan_scan *scan) {
     if (scan->is_gathered) buffer_printf(&tree->out, ", batched over outer rows");
     if (scan->is_top) buffer_printf(&tree->out, ", with pushed order and limit");
     if (scan->limit != NULL) buffer_printf(&tree->out, ", with pushed limit");
+    const char *shards = explain_fan_out(tree->execution, scan);
+    if (shards != NULL) buffer_printf(&tree->out, ", shards: %s", shards);
     if (scan->filter_count > 0) {
         buffer_printf(&tree->out, ", filter: ");
         print_list(tree, scan->filter, scan->filter_count, " and ");

@@ -140,6 +140,8 @@ static void print_scan(struct report *report, const struct plan_node *node,
     put_number(report, "rows_examined_per_scan", scan->path->rows);
     put_number(report, "rows_produced_per_join", node->rows);
     put_truth(report, "using_pushed_aggregates", scan->is_grouped);
+    const char *shards = explain_fan_out(report->execution, scan);
+    if (shards != NULL) put_text(report, "shards", slice_of_text(shards));
     print_columns(report, scan->bound);
 }
 

@@ -1,5 +1,6 @@
 sources = files(
     'explain.c',
+    'fan_out.c',
     'json.c',
     'table.c',
 )

@@ -30,6 +30,10 @@ const char *explain_access_type(const struct plan_scan *scan, enum explain_side 
 /* Returns key_len, the size of the used index parts as MySQL counts it. It is 0 for a full scan. */
 uint32_t explain_key_bytes(const struct access_path *path);
 
+/* Returns how many shards the scan asks, as a text such as "1 of 8", and adds a note if it asks all
+ * of many (fan_out.c). Returns NULL if the table has one shard or tessera_explain_shards is off. */
+const char *explain_fan_out(struct execution *execution, const struct plan_scan *scan);
+
 /* Finds the partitions that a scan reads with the statement's current values. Sets *out to NULL if
  * the table is not partitioned. */
 MUST_USE enum status explain_partitions(struct execution *execution, const struct plan_scan *scan,

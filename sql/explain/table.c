@@ -106,6 +106,9 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
         if (node->scan->path->skips) extra_add(&extra, "Using index for skip scan");
         if (node->scan->is_grouped) extra_add(&extra, "Using pushed aggregates");
         if (node->scan->is_top) extra_add(&extra, "Using pushed limit");
+        const char *shards = explain_fan_out(list->execution, node->scan);
+        if (shards != NULL)
+            extra_add(&extra, arena_printf(list->execution->arena, "Shards: %s", shards));
     } else if (node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED ||
                node->kind == PLAN_CTE_WORK || node->kind == PLAN_CTE_REUSE ||
                node->kind == PLAN_JSON) {

@@ -129,6 +129,7 @@ int build_number_option(const struct token *word) {
     static const struct word_value words[] = {
         {TOKEN_AUTO_INCREMENT, AST_OPTION_AUTO_INCREMENT},
         {TOKEN_AUTO_ID_CACHE, AST_OPTION_AUTO_ID_CACHE},
+        {TOKEN_SHARD_RUN_LENGTH, AST_OPTION_SHARD_RUN_LENGTH},
         {TOKEN_MAX_ROWS, AST_OPTION_MAX_ROWS},
         {TOKEN_MIN_ROWS, AST_OPTION_MIN_ROWS},
         {TOKEN_AVG_ROW_LENGTH, AST_OPTION_AVG_ROW_LENGTH},

@@ -43,7 +43,7 @@ bool keyword_is_unreserved(struct slice word) {
     uint32_t hash = KEYWORD_HASH_START;
     for (size_t i = 0; i < word.size; i++) hash = keyword_hash_step(hash, word.data[i]);
     const struct keyword *keyword = keyword_find(word.data, word.size, hash);
-    return keyword != NULL && keyword->class == KEYWORD_OPEN;
+    return keyword != NULL && (keyword->class == KEYWORD_OPEN || keyword->class == KEYWORD_OWN);
 }
 
 const struct keyword *keyword_list(size_t *count_out) {

@@ -15,6 +15,8 @@ enum keyword_class {
     /* A function name, which is special only before '('. INFORMATION_SCHEMA.KEYWORDS omits these.
      */
     KEYWORD_FUNCTION,
+    /* Not reserved, and no keyword in MySQL. INFORMATION_SCHEMA.KEYWORDS omits these too. */
+    KEYWORD_OWN,
 };
 
 struct keyword {

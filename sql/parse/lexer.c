@@ -124,15 +124,19 @@ static bool enter_executable(struct lexer *lexer) {
     return true;
 }
 
-/* Enters TiDB's feature comment for AUTO_ID_CACHE, if one starts here. SHOW CREATE TABLE writes the
- * option in that form so that MySQL ignores it. */
+/* Enters a feature comment in TiDB's form, if one starts here. SHOW CREATE TABLE writes the options
+ * that MySQL lacks in that form, so that MySQL ignores them. */
 static bool enter_feature_comment(struct lexer *lexer) {
-    const struct slice mark = SLICE_LITERAL("T![auto_id_cache]");
-    if ((size_t)(lexer->end - lexer->at) < mark.size) return false;
-    if (!slice_equal(slice_of(lexer->at, mark.size), mark)) return false;
-    lexer->at += mark.size;
-    lexer->saw_executable = lexer->in_executable = true;
-    return true;
+    static const char *const marks[] = {"T![auto_id_cache]", "T![shard_run_length]"};
+    for (size_t i = 0; i < ARRAY_COUNT(marks); i++) {
+        const struct slice mark = slice_of_text(marks[i]);
+        if ((size_t)(lexer->end - lexer->at) < mark.size) continue;
+        if (!slice_equal(slice_of(lexer->at, mark.size), mark)) continue;
+        lexer->at += mark.size;
+        lexer->saw_executable = lexer->in_executable = true;
+        return true;
+    }
+    return false;
 }
 
 static bool takes_hint(uint16_t kind) {

@@ -105,6 +105,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .cte_rounds_max = settings->cte_rounds_max,
         .safe_updates = settings->safe_updates,
         .checks_foreign_keys = settings->checks_foreign_keys,
+        .explains_shards = settings->explains_shards,
         .may_see = may_see,
         .auto_increment_increment = settings->auto_increment_increment,
         .auto_increment_offset = settings->auto_increment_offset,

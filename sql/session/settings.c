@@ -156,12 +156,19 @@ static void load_rules(struct session *session) {
         rules_off_in(value_slice(&known)) | rules_off_in(value_slice(&own));
 }
 
+static void load_sharding(struct session *session) {
+    struct settings *settings = &store_of(session)->settings;
+    settings->explains_shards = number_of(session, VARIABLE_tessera_explain_shards) != 0;
+    settings->shard_run_length = (uint32_t)number_of(session, VARIABLE_tessera_shard_run_length);
+}
+
 static void settings_load(struct session *session) {
     struct settings *settings = &store_of(session)->settings;
     load_modes(session);
     load_charsets(session);
     load_transaction(session);
     load_rules(session);
+    load_sharding(session);
     settings->keep_bytes = number_of(session, VARIABLE_tmp_table_size);
     session->memory.bytes_max = number_of(session, VARIABLE_connection_memory_limit);
     settings->null_is_inserted_id = number_of(session, VARIABLE_sql_auto_is_null) != 0;

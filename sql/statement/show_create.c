@@ -228,6 +228,9 @@ static void put_options(struct buffer *out, const struct table_definition *defin
     if (definition->auto_id_cache != 0)
         buffer_printf(out, " /*T![auto_id_cache] AUTO_ID_CACHE=%u */",
                       (unsigned)definition->auto_id_cache);
+    if (definition->names_run_length)
+        buffer_printf(out, " /*T![shard_run_length] SHARD_RUN_LENGTH=%u */",
+                      1u << definition->shard_run_bits);
     storage_option_print_tuning(definition, out);
     if (definition->comment.size == 0) return;
     append(out, " COMMENT=");

@@ -1,0 +1,174 @@
+/* explain/fan_out.c: the number of shards that a scan asks, and advice if it asks all (K4).
+ *
+ * If the bounds of a scan are constants, they are evaluated and routed as an execution would do it.
+ * The bounds of the inner side of a join depend on the outer row, so only their form is examined.
+ */
+#include "sql/explain/private.h"
+
+/* With fewer shards than this, asking all of them costs too little to deserve a note. */
+#define MANY_SHARDS 5
+
+/* ---- counting ---- */
+
+static uint32_t arm_count_of(const struct access_path *path) { return MAX(path->arm_count, 1u); }
+
+static const struct access_path *arm_of(const struct access_path *path, uint32_t arm) {
+    return path->arm_count == 0 ? path : path->arms[arm];
+}
+
+/* EXPLAIN must not run a stored function, so a bound that calls one does not count as known. */
+static bool bound_is_known(const struct expr *bound) {
+    return bound == NULL ||
+           (bound->flags & (EXPR_STATEMENT_CONSTANT | EXPR_WAITS)) == EXPR_STATEMENT_CONSTANT;
+}
+
+static bool arm_is_known(const struct access_path *arm) {
+    for (uint32_t i = 0; i < arm->part_count; i++) {
+        for (uint32_t k = 0; k < arm->parts[i].interval_count; k++) {
+            const struct access_interval *interval = &arm->parts[i].intervals[k];
+            if (!bound_is_known(interval->low) || !bound_is_known(interval->high) ||
+                !bound_is_known(interval->only_if))
+                return false;
+        }
+    }
+    return true;
+}
+
+/* Returns how many leading parts of the index every arm of the path compares for equality. */
+static uint32_t equal_part_count(const struct access_path *path) {
+    uint32_t least = UINT32_MAX;
+    for (uint32_t i = 0; i < arm_count_of(path); i++) {
+        const struct access_path *arm = arm_of(path, i);
+        uint32_t count = 0;
+        while (!path->skips && count < arm->part_count && arm->parts[count].is_points) count++;
+        least = MIN(least, count);
+    }
+    return least;
+}
+
+/* Evaluates the path's keys or ranges into `spec`. Returns false if they are not known before the
+ * execution. The warnings of the bounds are discarded, because they belong to the execution. */
+static bool positions_find(struct execution *execution, const struct access_path *path,
+                           struct scan_spec *spec) {
+    for (uint32_t i = 0; i < arm_count_of(path); i++)
+        if (!arm_is_known(arm_of(path, i))) return false;
+    struct diagnostics discarded;
+    struct eval_context eval = *execution->eval;
+    struct access_positions positions;
+    diagnostics_open(&discarded, execution->arena, 1);
+    eval.diagnostics = &discarded;
+    if (access_positions(path, &eval, execution->arena, &positions) != STATUS_OK) return false;
+    *spec = (struct scan_spec){.table = path->table,
+                               .index = path->index,
+                               .position_kind = positions.kind,
+                               .positions = positions.packed,
+                               .position_count = positions.count};
+    return true;
+}
+
+struct fan_out {
+    uint32_t count, total;
+    const char *unit; /* This follows the numbers if `count` is not for the whole scan. */
+};
+
+static struct fan_out fan_out_of(struct execution *execution, const struct plan_scan *scan,
+                                 uint32_t total) {
+    const struct access_path *path = scan->path;
+    const uint32_t needed = table_routing_part_count(path->table, path->index, execution->arena);
+    struct scan_spec spec;
+    if (needed == 0 || path->skips || scan->loose != NULL)
+        return (struct fan_out){total, total, ""};
+    if (positions_find(execution, path, &spec))
+        return (struct fan_out){
+            scan_count_shards(execution->context->cluster, &spec, execution->arena), total, ""};
+    if (equal_part_count(path) >= needed) return (struct fan_out){1, total, " per key"};
+    return (struct fan_out){total, total, ""};
+}
+
+/* ---- advice ---- */
+
+static void put_column(struct buffer *out, const struct table_definition *table, uint32_t place) {
+    const struct column_definition *column = &table->columns[place];
+    buffer_append(out, column->options & COLUMN_HIDDEN && column->default_text.size > 0
+                           ? column->default_text
+                           : column->name);
+}
+
+/* Appends the first `count` columns of an index, in parentheses. */
+static void put_parts(struct buffer *out, const struct table_definition *table, uint32_t index,
+                      uint32_t count) {
+    for (uint32_t i = 0; i < count; i++) {
+        buffer_printf(out, i == 0 ? "(" : ", ");
+        put_column(out, table, table->indexes[index].parts[i].column);
+    }
+    buffer_printf(out, ")");
+}
+
+/* Returns a column of the scanned table that a condition compares with a constant for equality, or
+ * -1. */
+static int32_t compared_column(const struct plan_scan *scan) {
+    for (uint32_t i = 0; i < scan->pushed_count + scan->filter_count; i++) {
+        const struct expr *condition =
+            i < scan->pushed_count ? scan->pushed[i] : scan->filter[i - scan->pushed_count];
+        if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) continue;
+        for (uint32_t side = 0; side < 2; side++) {
+            const struct expr *column = condition->args[side];
+            if (column->kind == EXPR_COLUMN && column->table == scan->bound &&
+                bound_is_known(condition->args[1 - side]))
+                return (int32_t)column->column;
+        }
+    }
+    return -1;
+}
+
+/* Appends the change of the table that would let the scan ask fewer shards, if there is one. */
+static void put_advice(struct buffer *out, const struct plan_scan *scan) {
+    const struct access_path *path = scan->path;
+    const struct table_definition *table = path->table->definition;
+    const uint32_t equal_count = access_is_inverted(path) ? 0 : equal_part_count(path);
+    const int32_t column = path->kind == ACCESS_FULL ? compared_column(scan) : -1;
+    if (path->index == 0 && equal_count > 0 && equal_count < table->partition_part_count) {
+        buffer_printf(out, " PARTITION BY KEY ");
+        put_parts(out, table, 0, equal_count);
+        buffer_printf(out, " would keep the rows of each such key in one shard.");
+    } else if (path->index != 0 && path->kind == ACCESS_RANGE && equal_count > 0) {
+        buffer_printf(out, " A GLOBAL index on ");
+        put_parts(out, table, path->index, equal_count);
+        buffer_printf(out, " would ask only the shards that have the rows.");
+    } else if (column >= 0) {
+        buffer_printf(out, " A GLOBAL index on (");
+        put_column(out, table, (uint32_t)column);
+        buffer_printf(out, ") would ask only the shards that have the rows.");
+    } else if (path->index == 0 && path->kind == ACCESS_RANGE && equal_count == 0 &&
+               table->shard_run_bits == 0 && table_may_have_runs(table)) {
+        buffer_printf(out, " SHARD_RUN_LENGTH = %u would keep a short range in one or two shards.",
+                      1u << TABLE_RUN_BITS_DEFAULT);
+    }
+}
+
+static void note_all_shards(struct execution *execution, const struct plan_scan *scan,
+                            uint32_t total) {
+    const struct table_definition *table = scan->path->table->definition;
+    struct buffer text = buffer_of(execution->arena);
+    buffer_printf(&text, "The access to '%.*s' asks all %u shards", (int)scan->bound->alias.size,
+                  (const char *)scan->bound->alias.data, (unsigned)total);
+    if (table_row_id_column(table) >= 0) {
+        buffer_printf(&text, ", because the table has no primary key to serve as its shard key.");
+    } else {
+        buffer_printf(&text, ", because it is not limited to a few values of the shard key ");
+        put_parts(&text, table, 0, table->partition_part_count);
+        buffer_printf(&text, ".");
+    }
+    put_advice(&text, scan);
+    const struct condition note = {CONDITION_NOTE, ER_UNKNOWN_ERROR, "HY000", buffer_slice(&text)};
+    diagnostics_raise(execution->eval->diagnostics, &note);
+}
+
+const char *explain_fan_out(struct execution *execution, const struct plan_scan *scan) {
+    const uint32_t total = cluster_shard_count(execution->context->cluster, scan->path->table);
+    if (total <= 1 || !execution->context->explains_shards) return NULL;
+    const struct fan_out fan_out = fan_out_of(execution, scan, total);
+    if (fan_out.count == total && total >= MANY_SHARDS) note_all_shards(execution, scan, total);
+    return arena_printf(execution->arena, "%u of %u%s", (unsigned)fan_out.count, (unsigned)total,
+                        fan_out.unit);
+}
