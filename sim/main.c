@@ -55,6 +55,7 @@ static const struct {
     [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, SCENARIO_LOCK_ORDER},
     [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, SCENARIO_LOCK_ORDER},
     [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, SCENARIO_LOCK_ORDER},
+    [FAULT_SKIP_LAST_RUN] = {"skip-last-run", FOUND_ROUTING, SCENARIO_ROUTING},
     [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, SCENARIO_REBUILD},
@@ -320,6 +321,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "xa") == 0) return SCENARIO_XA;
     if (strcmp(name, "named-locks") == 0) return SCENARIO_NAMED_LOCKS;
     if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
+    if (strcmp(name, "routing") == 0) return SCENARIO_ROUTING;
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
@@ -348,6 +350,7 @@ static const char usage[] =
     "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
     "                  limits. xa, named-locks, lock-order, columns, migrations, rebuild: that\n"
     "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
+    "                  routing: like lock-order, on a table with short runs of ids.\n"
     "                  power: all replicas lose power with `replicated` durability.\n"
     "                  restarts: planned moves of primaries in every seed.\n"
     "                  disks: a full or stalled disk in every seed.\n"

@@ -459,7 +459,9 @@ static void make_tables(struct oltp_client *client) {
         size_t size = strlen(rows);
         snprintf(rows + size, sizeof rows - size, "%s(%d, %d)", i > 0 ? ", " : "", i, BANK_START);
     }
+    /* With runs of ids, such small tables would each be in one shard (K2). */
     bool is_made =
+        sql_run(&answer, "SET tessera_shard_run_length = 1") &&
         sql_run(&answer, "CREATE DATABASE IF NOT EXISTS shop") && sql_run(&answer, "USE shop") &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS goods (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
                          "code INT NOT NULL, kind INT NOT NULL, amount INT NOT NULL, "

@@ -61,10 +61,26 @@ void order_history_on_step(struct order_history *history, struct history *verdic
 
 /* ---- Statements that lock keys within a span ---- */
 
+/* Appends a condition for up to four ranges of `column` within the span. */
+static void append_ranges(struct buffer *text, struct random *random, struct span span,
+                          const char *column) {
+    const uint32_t step = (span.high - span.low) / 4 + 1;
+    for (uint32_t low = span.low; low <= span.high; low += step + 1)
+        buffer_printf(text, "%s%s BETWEEN %u AND %u", low == span.low ? "(" : " OR ", column, low,
+                      low + (uint32_t)random_below(random, MIN(step, span.high - low + 1)));
+    buffer_printf(text, ")");
+}
+
 /* Appends an index hint and a condition that the index serves: a range or a list of keys. Both
  * indexes have the same order. Without the hint, so small a table could be scanned as a whole. */
-static void append_search(struct buffer *text, struct random *random, struct span span,
+static void append_search(struct buffer *text, struct sql_client *sql_client, struct span span,
                           const char *set_clause) {
+    struct random *random = &sql_client->random;
+    if (order_client_of(sql_client)->run_length != 0 && random_chance(random, 0.5)) {
+        buffer_printf(text, " FORCE INDEX (PRIMARY) %s WHERE ", set_clause);
+        append_ranges(text, random, span, "id");
+        return;
+    }
     bool is_primary = random_chance(random, 0.7);
     buffer_printf(text, " FORCE INDEX (%s) %s WHERE %s", is_primary ? "PRIMARY" : "by_place",
                   set_clause, is_primary ? "id" : "place");
@@ -115,15 +131,15 @@ static bool lock_span(struct sql_client_answer *answer, struct span span) {
         append_join(&text, random, span);
     } else if (form < 3) {
         buffer_printf(&text, "SELECT id FROM ladder");
-        append_search(&text, random, span, "");
+        append_search(&text, answer->sql_client, span, "");
         if (form == 0) buffer_printf(&text, " LIMIT %u", (uint32_t)random_range(random, 1, 5));
         buffer_printf(&text, random_chance(random, 0.7) ? " FOR UPDATE" : " FOR SHARE");
     } else if (form < 6) {
         buffer_printf(&text, "UPDATE ladder");
-        append_search(&text, random, span, "SET value = value + 1");
+        append_search(&text, answer->sql_client, span, "SET value = value + 1");
     } else if (form == 6) {
         buffer_printf(&text, "DELETE ladder FROM ladder");
-        append_search(&text, random, span, "");
+        append_search(&text, answer->sql_client, span, "");
         buffer_printf(&text, " AND id %% 2 = 1");
     } else if (form == 7) {
         buffer_printf(&text, "INSERT INTO ladder");
@@ -257,6 +273,26 @@ static bool roll_back_abandoned(struct order_client *client) {
     return branch == 0;
 }
 
+/* Reads some ranges twice in one statement, once routed and once from all shards (ORDER-CLIENT-3).
+ */
+static void compare_routed(struct sql_client *sql_client) {
+    static const char sum[] = "SELECT CAST(SUM(id + 1000 * value + 1) AS SIGNED) FROM ladder";
+    struct sql_client_answer answer = sql_answer_new(sql_client);
+    struct buffer text = buffer_of(&sql_client->arena);
+    const uint32_t low = (uint32_t)random_below(&sql_client->random, KEY_END);
+    const struct span span = {low, low + (uint32_t)random_below(&sql_client->random, KEY_END / 2)};
+    struct random same = sql_client->random;
+    buffer_printf(&text, "SELECT (%s FORCE INDEX (PRIMARY) WHERE ", sum);
+    append_ranges(&text, &sql_client->random, span, "id");
+    buffer_printf(&text, "), (%s WHERE ", sum);
+    append_ranges(&text, &same, span, "id + 0");
+    buffer_printf(&text, ")");
+    if (sql_run_text(&answer, buffer_slice(&text)) && answer.numbers[0] != answer.numbers[1])
+        history_violation(sql_client->options.common.history, FOUND_ROUTING,
+                          "ranges in the keys %u to %u have the sum %ld, but %ld in all shards",
+                          span.low, span.high, (long)answer.numbers[0], (long)answer.numbers[1]);
+}
+
 /* ---- The client ---- */
 
 static void note_table_id(struct order_client *client) {
@@ -274,13 +310,18 @@ static void make_tables(struct order_client *client) {
     buffer_printf(&insert, "INSERT INTO ladder VALUES (0, 0, 0)");
     for (uint32_t key = 2; key <= KEY_END; key += 2)
         buffer_printf(&insert, ", (%u, %u, 0)", key, key);
-    bool is_made =
-        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS ordered") &&
-        sql_run(&answer, "USE ordered") &&
-        sql_run(&answer, "CREATE TABLE IF NOT EXISTS ladder (id INT PRIMARY KEY, "
-                         "place INT NOT NULL, value INT NOT NULL, KEY by_place (place))") &&
-        sql_run(&answer, "SET innodb_lock_wait_timeout = 1") &&
-        sql_run(&answer, "SELECT id FROM ladder LIMIT 1");
+    const char *option =
+        client->run_length == 0
+            ? ""
+            : arena_printf(&client->sql_client.arena, " SHARD_RUN_LENGTH = %u", client->run_length);
+    bool is_made = sql_run(&answer, "CREATE DATABASE IF NOT EXISTS ordered") &&
+                   sql_run(&answer, "USE ordered") &&
+                   sql_run(&answer,
+                           "CREATE TABLE IF NOT EXISTS ladder (id INT PRIMARY KEY, "
+                           "place INT NOT NULL, value INT NOT NULL, KEY by_place (place))%s",
+                           option) &&
+                   sql_run(&answer, "SET innodb_lock_wait_timeout = 1") &&
+                   sql_run(&answer, "SELECT id FROM ladder LIMIT 1");
     if (!is_made) return;
     note_table_id(client);
     client->sql_client.has_tables =
@@ -295,6 +336,8 @@ static void order_turn(struct sql_client *sql_client) {
             client->history->is_audited = roll_back_abandoned(client);
     } else if (!sql_client->has_tables) {
         make_tables(client);
+    } else if (client->run_length != 0 && random_chance(&sql_client->random, 0.2)) {
+        compare_routed(sql_client);
     } else if (!client->is_scanner) {
         lock_ascending(client);
     } else if (roll_back_abandoned(client)) {

@@ -11,6 +11,8 @@
  *       them, until its transaction ends. For a prepared transaction, this also holds across a
  *       failover. Steps are scaled down, so that a scan escalates its locks after a few rows
  *       (RANGE-LOCK-6).
+ *   (ORDER-CLIENT-3) If the table has runs of ids, ranges of the primary key go only to some shards
+ *       (K1). They return the same rows as a scan of all shards at the same snapshot.
  */
 #ifndef SIM_ORDER_CLIENT_H
 #define SIM_ORDER_CLIENT_H
@@ -44,6 +46,9 @@ struct order_client {
     struct sql_client sql_client;
     struct order_history *history;
     uint32_t sql_node; /* The index of the client's SQL daemon. */
+    /* The table's SHARD_RUN_LENGTH, or 0 for none. With it, statements also search for several
+     * ranges at once, of which each shard gets only some. */
+    uint32_t run_length;
     bool is_scanner;
     /* The last XA branch that XA RECOVER returned and that no client is using, or 0. */
     uint32_t abandoned_branch;

@@ -99,8 +99,9 @@ static void add_order_clients(struct random *random, enum scenario scenario,
                               struct sim_cluster_options *sim_cluster) {
     bool has_others = sim_cluster->oltp_client_count > 0 || sim_cluster->has_ddl_clients ||
                       sim_cluster->has_xa_clients || sim_cluster->has_lock_clients;
-    if (scenario == SCENARIO_NARROW ? has_others || !random_chance(random, 0.1)
-                                    : scenario != SCENARIO_LOCK_ORDER)
+    if (scenario == SCENARIO_NARROW
+            ? has_others || !random_chance(random, 0.1)
+            : scenario != SCENARIO_LOCK_ORDER && scenario != SCENARIO_ROUTING)
         return;
     sim_cluster->has_order_clients = true;
     sim_cluster->sql_node_count = ORDER_SQL_NODES_MAX;
@@ -109,6 +110,7 @@ static void add_order_clients(struct random *random, enum scenario scenario,
     sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 3);
     sim_cluster->step_rows = doubled(random, 4, 3);
     sim_cluster->faults.slow_unlock_rate = 50 * (uint32_t)random_below(random, 4);
+    if (scenario == SCENARIO_ROUTING) sim_cluster->order_run_length = doubled(random, 4, 3);
 }
 
 /* Adds the clients that change columns. A step handles few rows, so that faults strike in the

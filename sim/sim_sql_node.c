@@ -159,6 +159,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         sql_node->order_clients[i] = (struct order_client){.history = &sim_cluster->order_history,
                                                            .sql_node = sql_node->node->index,
+                                                           .run_length = options->order_run_length,
                                                            .is_scanner = i == 0};
         order_client_open(&sql_node->order_clients[i], &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] =
@@ -186,6 +187,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
                                       .part_bytes = node->sim_cluster->options.value_part_bytes};
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
+    options.skips_last_run = node->sim_cluster->options.fault == FAULT_SKIP_LAST_RUN;
     options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
     options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;
     options.hides_violations = node->sim_cluster->options.fault == FAULT_HIDE_VIOLATIONS;

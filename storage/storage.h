@@ -69,6 +69,7 @@ enum planted_fault {
     FAULT_UNSYNCED_DICTIONARY,
     FAULT_KEEP_DROPPED,       /* a backup never frees the values of dropped columns (V8) */
     FAULT_IGNORE_PINS,        /* a schema change does not wait for statements with old plans (V3) */
+    FAULT_SKIP_LAST_RUN,      /* a range is not sent to the shard of its last run of ids (K1) */
     FAULT_SKIP_MIRROR,        /* a pushed-down write is not mirrored in an online rebuild (V10) */
     FAULT_SKIP_ROW_COUNTS,    /* an online rebuild ends without comparing the row counts (V10) */
     FAULT_ABANDON_JOB,        /* a statement leaves its job if the controller stays away (V11) */

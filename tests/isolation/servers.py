@@ -4,6 +4,7 @@ import hashlib
 import os
 import select
 import time
+import zlib
 
 from case import Wait
 from client import Connection, SqlError
@@ -158,6 +159,9 @@ def has_cycle(edges):
     return False
 
 
+RUN_LENGTHS = (1, 4, 16)
+
+
 class Tessera(Server):
     name = "Tessera"
     has_brief_metadata_waits = True
@@ -165,6 +169,16 @@ class Tessera(Server):
     def __init__(self, ports):
         super().__init__(ports)
         self.reports_row_waits = self.shows_a_wait()
+
+    def prepare(self, case):
+        """Gives the tables of a new schema short runs of ids, because each would otherwise be in one shard. The length
+        follows from the schema, so that a case repeats."""
+        if case.schema != self.schema:
+            length = RUN_LENGTHS[zlib.crc32(" ".join(case.schema).encode()) % len(RUN_LENGTHS)]
+            for connection in (self.monitors[0], *self.connections.values()):
+                with contextlib.suppress(SqlError):  # An old build has no runs.
+                    connection.query(f"SET tessera_shard_run_length = {length}")
+        super().prepare(case)
 
     def shows_a_wait(self):
         """Returns whether the process list shows a statement that waits for a row lock. An old build of Tessera does

@@ -88,6 +88,7 @@ live_tests = {
     'sql/grammar': [],
     'sql/manual': [],
     'sql/plan_cost': [],
+    'sql/routing': [],
     'sql/spatial': [],
     'transactions/bank': ['extended'],
     'transactions/contention': ['alone'],

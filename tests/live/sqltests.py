@@ -21,6 +21,8 @@ from live import EMBEDDED, PROGRAMS, REPLICATED, ROOT, Cluster, cpu_seconds, mar
 SUITE = os.path.join(ROOT, "tests", "suite")
 FILES = sorted(glob.glob(os.path.join(SUITE, "*", "*.test")))
 LAYOUT = REPLICATED if os.environ.get("SERVERS") == "pool" else EMBEDDED
+# The expected plans are those of one shard, and short runs of ids spread the small tables over all shards.
+SHARDED_SETTINGS = "SET GLOBAL tessera_explain_shards = OFF, GLOBAL tessera_shard_run_length = 2"
 PROTOCOLS = ("text", "prepared")
 
 
@@ -82,6 +84,8 @@ def server_of(options):
             yield port, None
     else:
         with Cluster(*LAYOUT) as cluster:
+            if LAYOUT != EMBEDDED:
+                cluster.mysql(SHARDED_SETTINGS)
             yield cluster.port, cluster
 
 

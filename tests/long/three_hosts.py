@@ -517,7 +517,7 @@ def stalled_disk_of_the_etcd_leader(day):
 def fill_disks(day, *hosts):
     """Fills the disks, and writes until the cluster refuses."""
     first = day.members[0]
-    first.query("CREATE TABLE ledger.ballast (id INT PRIMARY KEY AUTO_INCREMENT, filler LONGTEXT)")
+    first.query("CREATE TABLE ledger.ballast (id INT PRIMARY KEY AUTO_INCREMENT, filler LONGTEXT) /*T![shard_run_length] SHARD_RUN_LENGTH = 1 */")
     day.tolerate({1114})
     for host in hosts:
         host.disk.fill()

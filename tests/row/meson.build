@@ -17,6 +17,7 @@ row_tests = [
     'format/row',
     'text/search',
     'format/key',
+    'format/shard_key',
     'type/value',
     'type/arithmetic',
     'type/convert',

@@ -16,7 +16,7 @@ from live import BUILD, Cluster, wait_until
 
 ACCOUNTS = 50
 ER_LOCK_DEADLOCK = 1213
-TABLES = f"""CREATE DATABASE h; USE h; CREATE TABLE journal (id INT AUTO_INCREMENT PRIMARY KEY);
+TABLES = f"""CREATE DATABASE h; USE h; CREATE TABLE journal (id INT AUTO_INCREMENT PRIMARY KEY) SHARD_RUN_LENGTH = 1;
 CREATE TABLE account (bank INT, id INT, money INT, notes VARCHAR(1000), PRIMARY KEY (bank, id)) PARTITION BY KEY (bank);
 INSERT INTO account VALUES {",".join(f"(1, {i}, 0, REPEAT('a', 1000))" for i in range(ACCOUNTS))}"""
 COUNT = "SELECT SUM(money), MAX(money) FROM h.account WHERE bank = 1 AND notes NOT LIKE '%ab%'"

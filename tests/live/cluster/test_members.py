@@ -114,7 +114,7 @@ def test_a_running_and_a_dead_host_leave(check):
 
 def test_replicas_spread_to_a_new_host_whose_memory_then_limits_the_rows():
     with Cluster("--memory", "768M") as cluster:
-        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT)")
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) SHARD_RUN_LENGTH = 1")
         insert = "INSERT INTO d.t (v) VALUES " + ", ".join(["(REPEAT('x', 8000))"] * 125) + ";"
         cluster.mysql(insert * 30)
         time.sleep(1)  # The controller learns the size of the rows from the next heartbeat.

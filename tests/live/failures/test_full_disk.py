@@ -41,7 +41,7 @@ def load(cluster, table, mebibytes):
 def create_tables(cluster):
     run(cluster, "CREATE DATABASE d")
     for table in ("kept", "big", "other"):
-        run(cluster, f"CREATE TABLE d.{table} (id INT AUTO_INCREMENT PRIMARY KEY, v BLOB)")
+        run(cluster, f"CREATE TABLE d.{table} (id INT AUTO_INCREMENT PRIMARY KEY, v BLOB) SHARD_RUN_LENGTH = 1")
     assert load(cluster, "kept", 2) is None and load(cluster, "other", 1) is None
     return run(cluster, "SELECT COUNT(*), SUM(CRC32(v)) FROM d.kept")
 

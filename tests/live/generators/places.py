@@ -14,7 +14,7 @@ from live import tmp_table_size
 SCHEMA = """
 CREATE DATABASE f
 USE f
-CREATE TABLE t (id INT PRIMARY KEY AUTO_INCREMENT, a INT, b VARCHAR(20), c DECIMAL(12,3), d DATETIME, e DOUBLE, j JSON, KEY (a), KEY (b), KEY (d), FULLTEXT KEY (b))
+CREATE TABLE t (id INT PRIMARY KEY AUTO_INCREMENT, a INT, b VARCHAR(20), c DECIMAL(12,3), d DATETIME, e DOUBLE, j JSON, KEY (a), KEY (b), KEY (d), FULLTEXT KEY (b)) /*T![shard_run_length] SHARD_RUN_LENGTH = 2 */
 CREATE TABLE u (id INT PRIMARY KEY, a INT, b VARCHAR(20) COLLATE utf8mb4_bin, n ENUM('x','y'), s SET('p','q'), g BIT(9), h BLOB, y YEAR, w TIME(3), k VARCHAR(9) CHARACTER SET utf16, z VARCHAR(9) CHARACTER SET gbk, UNIQUE KEY (a, b), KEY (k), KEY (z))
 INSERT INTO t VALUES (1,1,'one',1.5,'2024-02-29 12:00:00',1e10,'{"x": [1, 2]}'),(2,2,'two',-2.25,'1999-12-31',-0.5,'[]'),(3,NULL,NULL,NULL,NULL,NULL,NULL),(4,2,'Two',0,'2024-01-01',0,'"a"')
 INSERT INTO u VALUES (1,1,'one','x','p',1,x'FF00',2024,'10:00:00.5','é','中'),(2,2,'two','y','p,q',511,'',1999,'-838:59:59','','x'),(3,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL)

@@ -77,7 +77,7 @@ def run_while(port, sql, act):
 
 
 def fill(cluster):
-    cluster.mysql("CREATE DATABASE test; CREATE TABLE test.t (id INT PRIMARY KEY AUTO_INCREMENT, a BIGINT, UNIQUE KEY a (a))")
+    cluster.mysql("CREATE DATABASE test; CREATE TABLE test.t (id INT PRIMARY KEY AUTO_INCREMENT, a BIGINT, UNIQUE KEY a (a)) SHARD_RUN_LENGTH = 2")
     with connect(cluster.port) as connection, connection.cursor() as cursor:
         for first in range(0, ROWS, 5000):
             cursor.execute("INSERT INTO t (a) VALUES " + ",".join(f"({n})" for n in range(first, first + 5000)))

@@ -4,13 +4,15 @@ import re
 
 import pytest
 
-from live import Cluster
-from sqltests import FILES, LAYOUT, SUITE, Runner
+from live import EMBEDDED, Cluster
+from sqltests import FILES, LAYOUT, SHARDED_SETTINGS, SUITE, Runner
 
 
 @pytest.fixture(scope="module")
 def runner(tmp_path_factory):
     with Cluster(*LAYOUT) as cluster:
+        if LAYOUT != EMBEDDED:
+            cluster.mysql(SHARDED_SETTINGS)
         yield Runner(tmp_path_factory.mktemp("sqltest"), cluster.port, cluster)
 
 

@@ -11,7 +11,7 @@ from live import Cluster, wait_until
 WAITERS = 1200
 ROWS = 8
 TABLES = f"""CREATE DATABASE c; USE c; CREATE TABLE t (id INT PRIMARY KEY, v INT); CREATE TABLE other (id INT PRIMARY KEY, v INT);
-CREATE TABLE log (id INT AUTO_INCREMENT PRIMARY KEY, a INT, KEY (a), KEY (a, id), KEY (id, a));
+CREATE TABLE log (id INT AUTO_INCREMENT PRIMARY KEY, a INT, KEY (a), KEY (a, id), KEY (id, a)) SHARD_RUN_LENGTH = 1;
 INSERT INTO t VALUES {",".join(f"({i}, 0)" for i in range(ROWS))}; INSERT INTO other SELECT * FROM t"""
 
 

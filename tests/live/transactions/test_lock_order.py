@@ -192,7 +192,7 @@ def test_a_statement_restart_is_invisible(ports):
     with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
         fill(a, "t", 10)
         fill(a, "other", 10)
-        a("CREATE TABLE copy (n INT PRIMARY KEY AUTO_INCREMENT, v INT)")
+        a("CREATE TABLE copy (n INT PRIMARY KEY AUTO_INCREMENT, v INT) /*T![shard_run_length] SHARD_RUN_LENGTH = 1 */")
         a("CREATE TRIGGER copied AFTER INSERT ON copy FOR EACH ROW BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET @failed = 1; "
           "UPDATE other SET v = -v WHERE id = NEW.v; END")
         for sql in "INSERT INTO copy (v) SELECT v FROM t", "UPDATE t STRAIGHT_JOIN other USING (id) SET t.v = 0 WHERE @n := @n + t.id":

@@ -40,7 +40,7 @@ def connect(port):
 
 def fresh(cluster):
     cluster.mysql("CREATE DATABASE IF NOT EXISTS hotel; USE hotel; DROP TABLE IF EXISTS stay; "
-            "CREATE TABLE stay (id INT AUTO_INCREMENT PRIMARY KEY, room INT, night INT, KEY (room, night))")
+            "CREATE TABLE stay (id INT AUTO_INCREMENT PRIMARY KEY, room INT, night INT, KEY (room, night)) SHARD_RUN_LENGTH = 1")
 
 
 class BlockedStatement(threading.Thread):

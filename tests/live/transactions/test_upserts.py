@@ -40,7 +40,7 @@ def connect(port):
 
 
 def fresh(cluster, columns, options=""):
-    cluster.mysql(f"CREATE DATABASE IF NOT EXISTS d; USE d; DROP TABLE IF EXISTS t; CREATE TABLE t ({columns}) {options}")
+    cluster.mysql(f"CREATE DATABASE IF NOT EXISTS d; USE d; DROP TABLE IF EXISTS t; CREATE TABLE t ({columns}) SHARD_RUN_LENGTH = 1 {options}")
 
 
 def into(keys):
