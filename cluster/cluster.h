@@ -80,6 +80,10 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: a range that spans several runs of
      * ids is not sent to the shard of its last run (K1). */
     uint8_t skips_last_run;
+    /* These enable deliberate bugs in lookups through an index table, which the simulator must
+     * detect (K3). The first skips the shards with the transaction's own rows, the second reads at
+     * a snapshot that is older than the index, and the third overlooks that a key has moved. */
+    uint8_t omits_own_shards, trusts_old_snapshots, trusts_old_entries;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -603,6 +607,10 @@ uint32_t table_routing_part_count(const struct table *table, uint32_t index, str
 /* Returns whether txn_lock_entries works for the index. The index must be unique and not
  * multi-valued, and the table must not be temporary. */
 bool table_has_entries(const struct table *table, uint32_t index);
+/* Returns whether a lookup of complete keys in this index first reads the index table, and then
+ * asks only the shards that have the rows (K3). Otherwise it asks all shards. */
+bool cluster_uses_index_table(const struct cluster *cluster, const struct table *table,
+                              uint32_t index);
 struct entry_spec {
     const struct table *table;
     uint32_t index;

@@ -19,6 +19,7 @@ cluster_sources = files(
     'temp_table/temp_table_index.c',
     'temp_table/temp_table_scan.c',
     'txn/lock_order.c',
+    'scan/index_lookup.c',
     'scan/lock_scan.c',
     'txn/lock_wait.c',
     'txn/low_watermark.c',

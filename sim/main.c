@@ -62,6 +62,9 @@ static const struct {
     [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, SCENARIO_REBUILD},
     [FAULT_ABANDON_JOB] = {"abandon-job", FOUND_JOB, SCENARIO_MIGRATIONS},
     [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
+    [FAULT_OMIT_OWN_SHARDS] = {"omit-own-shards", FOUND_INDEX, SCENARIO_LOOKUPS},
+    [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, SCENARIO_LOOKUPS},
+    [FAULT_TRUST_OLD_ENTRY] = {"trust-old-entry", FOUND_INDEX, SCENARIO_LOOKUPS},
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
     [FAULT_IGNORE_UNREACHED] = {"ignore-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
@@ -323,6 +326,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
     if (strcmp(name, "routing") == 0) return SCENARIO_ROUTING;
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
+    if (strcmp(name, "lookups") == 0) return SCENARIO_LOOKUPS;
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
     if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
@@ -352,6 +356,7 @@ static const char usage[] =
     "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
     "                  routing: like lock-order, on a table with short runs of ids.\n"
     "                  power: all replicas lose power with `replicated` durability.\n"
+    "                  lookups: keys move between shards while clients look them up.\n"
     "                  restarts: planned moves of primaries in every seed.\n"
     "                  disks: a full or stalled disk in every seed.\n"
     "                  controllers: three controllers in every seed.\n"

@@ -17,6 +17,7 @@ sim_sources = files(
     'job_crash.c',
     'link_cut.c',
     'lock_client.c',
+    'lookup_client.c',
     'members.c',
     'members_checker.c',
     'migration_checker.c',

@@ -170,6 +170,16 @@ static void add_rebuild_clients(struct random random, enum scenario scenario,
     sim_cluster->oltp_client_count = 0;
 }
 
+/* Adds the clients of SCENARIO_LOOKUPS, and enough shards that they use the index tables. */
+static void add_lookup_clients(struct sim_cluster_options *sim_cluster) {
+    const uint32_t groups = sim_cluster->store_count / sim_cluster->replica_count;
+    sim_cluster->has_lookup_clients = true;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+    sim_cluster->shards_per_group = (uint16_t)(6 / groups);
+}
+
 /* Draws the hosts of SCENARIO_MEMBERS. The first storage nodes are on one host or on several. Each
  * later host has one node for each group. */
 static void draw_hosts(struct random *random, struct sim_cluster_options *sim_cluster) {
@@ -270,6 +280,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_column_clients(side_random, scenario, &sim_cluster);
     add_migration_clients(side_random, scenario, &sim_cluster);
     add_rebuild_clients(side_random, scenario, &sim_cluster);
+    if (scenario == SCENARIO_LOOKUPS) add_lookup_clients(&sim_cluster);
     if (has_restarts) add_contention(&sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too

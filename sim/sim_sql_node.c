@@ -8,6 +8,7 @@
  *       Their unfinished commits stay HISTORY_PENDING in the history.
  */
 #include "sim/atomicity_client.h"
+#include "sim/lookup_client.h"
 #include "sim/sim_cluster_private.h"
 
 /* The wall clock time that sessions see when a simulation begins. */
@@ -32,6 +33,7 @@ struct sql_node_machine {
     struct column_client column_clients[COLUMN_CLIENT_COUNT];
     struct migration_client migration_clients[MIGRATION_CLIENTS];
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
+    struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -100,6 +102,15 @@ static void sql_node_open_rebuild_clients(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_lookup_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < LOOKUP_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        lookup_client_open(&sql_node->lookup_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lookup_clients[i];
+    }
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
@@ -108,7 +119,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     bool has_others = options->has_ddl_clients || options->has_xa_clients ||
                       options->has_lock_clients || options->has_order_clients ||
                       options->has_column_clients || options->has_migration_clients ||
-                      options->has_rebuild_clients;
+                      options->has_rebuild_clients || options->has_lookup_clients;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
@@ -166,6 +177,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
             &sql_node->order_clients[i].sql_client;
     }
     if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
+    if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
 }
 
@@ -191,6 +203,9 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
     options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;
     options.hides_violations = node->sim_cluster->options.fault == FAULT_HIDE_VIOLATIONS;
+    options.omits_own_shards = node->sim_cluster->options.fault == FAULT_OMIT_OWN_SHARDS;
+    options.trusts_old_snapshots = node->sim_cluster->options.fault == FAULT_TRUST_OLD_SNAPSHOT;
+    options.trusts_old_entries = node->sim_cluster->options.fault == FAULT_TRUST_OLD_ENTRY;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
     options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);

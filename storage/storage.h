@@ -74,6 +74,9 @@ enum planted_fault {
     FAULT_SKIP_ROW_COUNTS,    /* an online rebuild ends without comparing the row counts (V10) */
     FAULT_ABANDON_JOB,        /* a statement leaves its job if the controller stays away (V11) */
     FAULT_HIDE_VIOLATIONS,    /* a write does not report that it violates a new constraint (V12) */
+    FAULT_OMIT_OWN_SHARDS,    /* a lookup skips the shards with its transaction's rows (K3) */
+    FAULT_TRUST_OLD_SNAPSHOT, /* a lookup reads an index table from before its backfill (K3) */
+    FAULT_TRUST_OLD_ENTRY,    /* a lookup without a snapshot overlooks that its key moved (K3) */
     FAULT_IGNORE_UNREACHED,   /* a primary stays although other hosts cannot reach it (N5) */
     FAULT_BALANCE_UNREACHED,  /* balancing moves a primary back to such a node (N5) */
     FAULT_TRUST_DIRECTORY,    /* the controller ignores the incarnation in a directory (N4a) */

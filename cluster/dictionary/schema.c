@@ -21,6 +21,20 @@ void schemas_open(struct schemas *schemas, struct chunk_source *source) {
 
 /* ---- tables ---- */
 
+static const struct key_layout *row_partition_of(const struct table *table,
+                                                 const struct index_table *index_table,
+                                                 struct arena *arena) {
+    const struct key_layout *key = table->partition_key;
+    struct key_part parts[INDEX_PART_COUNT_MAX];
+    for (uint32_t i = 0; i < key->part_count; i++) {
+        uint16_t column = 0;
+        while (index_table->base_columns[column] != key->parts[i].column) column++;
+        parts[i] = key->parts[i];
+        parts[i].column = column;
+    }
+    return key_layout_of_parts(index_table->layout, parts, key->part_count, arena);
+}
+
 static void index_table_open(struct schema_table *entry, uint32_t index, struct arena *arena) {
     struct index_table *index_table = &entry->index_tables[index];
     struct table_definition *definition =
@@ -30,6 +44,9 @@ static void index_table_open(struct schema_table *entry, uint32_t index, struct 
         key_layout_of_index(definition, 0, index_table->layout, KEY_INDEX_PARTS, arena);
     index_table->partition = key_layout_of_partition(definition, index_table->layout, arena);
     index_table->definition = definition;
+    if (!index_is_multi_valued(&entry->table.definition->indexes[index]) &&
+        table_routing_part_count(&entry->table, index, arena) == 0)
+        index_table->row_partition = row_partition_of(&entry->table, index_table, arena);
     entry->has_unique = true;
 }
 

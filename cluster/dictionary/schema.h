@@ -32,6 +32,10 @@ struct index_table {
     const struct key_layout *key;
     /* The layout of the key by which the index table is sharded. */
     const struct key_layout *partition;
+    /* Builds, from an entry, the key by which the entry's row is sharded in the base table. It is
+     * NULL if lookups do not use the index table. That is so for a multi-valued index, and for one
+     * that contains the shard key, because its keys name their shards themselves (K1). */
+    const struct key_layout *row_partition;
     /* For each column of the index table, the column of the base table. */
     const uint16_t *base_columns;
 };

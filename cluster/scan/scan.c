@@ -43,6 +43,7 @@
 #include "base/meter.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
+#include "cluster/scan/index_lookup.h"
 #include "cluster/scan/overflow.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
@@ -200,7 +201,9 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->snapshot = scan_is_locking(scan) || scan->is_newest ? 0 : txn->snapshot;
     read->weight = entry == NULL ? 0 : txn_weight(txn);
     read->is_dirty = txn_reads_dirty(txn);
-    read->table_id = scan_table_id(spec->table, part->partition);
+    read->table_id = scan->entries_of != NULL
+                         ? scan_entry_table_id(scan->entries_of, part->partition)
+                         : scan_table_id(spec->table, part->partition);
     read->index_id = scan_index_id(spec->table, spec->index);
     read->lock_mode = (uint8_t)spec->lock_mode;
     read->wait_policy = (uint8_t)spec->wait_policy;
@@ -257,7 +260,7 @@ static enum status part_request(struct scan_part *part) {
         if (status != STATUS_OK) return scan_fail(scan, status);
         entry->lock_round = part_lock_round(part);
     } else {
-        entry = txn_shard_find(txn, part->shard);
+        entry = scan->entries_of != NULL ? NULL : txn_shard_find(txn, part->shard);
     }
     struct message *message = part_address(part, entry);
     part->requests_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
@@ -286,14 +289,6 @@ static enum status scan_request_idle(struct scan *scan) {
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
-}
-
-/* Returns whether the scan may read the newest versions instead of taking a snapshot (SCAN-1). */
-static bool scan_may_be_newest(const struct scan *scan) {
-    const struct txn *txn = scan->txn;
-    return scan->spec.extent == SCAN_WHOLE_STATEMENT && scan->part_count == 1 &&
-           txn->snapshot == 0 && txn->shard_count == 0 &&
-           (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
 }
 
 /* Returns the spec's lock mode, or LOCK_SHARED if the statement's plain reads must lock (SCAN-4).
@@ -399,27 +394,19 @@ static enum status scan_open_temporary(struct txn *txn, const struct scan_spec *
     return status;
 }
 
-enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
-                      struct scan **scan_out) {
+enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
+                              const struct scan_targets *targets, struct arena *arena,
+                              struct scan **scan_out) {
     struct cluster *cluster = txn->cluster;
-    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    if (table_is_temporary(spec->table)) return scan_open_temporary(txn, spec, arena, scan_out);
-    if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
-    if (spec->lock_mode != LOCK_NONE) {
-        enum status writable = txn_check_writable(spec->table);
-        if (writable != STATUS_OK) return writable;
-    }
-    struct split_spec split_spec = {spec->table,     spec->index,          spec->position_kind,
-                                    spec->positions, spec->position_count, spec->partitions};
-    struct scan_split one;
-    uint32_t split_count;
-    const struct scan_split *splits = scan_split(cluster, &split_spec, arena, &one, &split_count);
+    const struct scan_split *splits = targets->splits;
+    const uint32_t split_count = targets->count;
     struct scan *scan = scan_take(cluster);
     scan->temp = NULL;
     scan->txn = txn;
     scan->spec = *spec;
     scan->spec.lock_mode = scan_lock_mode(txn, spec);
     scan->arena = arena;
+    scan->entries_of = targets->entries_of;
     scan->part_count = split_count;
     scan->rows_given = scan->rows_in_use = 0;
     scan->statement = spec->sees_statement ? txn_next_batch(txn) : txn->statement_first;
@@ -434,7 +421,8 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     for (uint32_t i = 0; i < split_count; i++) scan->parts[i] = part_take(scan, &splits[i]);
     scan_choose_order(scan);
     if (scan_is_locking(scan)) scan_choose_locks(scan);
-    scan->is_newest = !scan_is_locking(scan) && scan_may_be_newest(scan);
+    scan->is_newest =
+        !scan_is_locking(scan) && split_count <= 1 && scan_spec_may_be_newest(txn, spec);
     list_push_last(&cluster->open_scans, &scan->link);
     enum status status = STATUS_OK;
     if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(scan);
@@ -446,6 +434,26 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     }
     *scan_out = scan;
     return STATUS_OK;
+}
+
+enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
+                      struct scan **scan_out) {
+    struct cluster *cluster = txn->cluster;
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    if (table_is_temporary(spec->table)) return scan_open_temporary(txn, spec, arena, scan_out);
+    if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    if (spec->lock_mode != LOCK_NONE) {
+        enum status writable = txn_check_writable(spec->table);
+        if (writable != STATUS_OK) return writable;
+    }
+    const struct split_spec split_spec = scan_split_spec(spec);
+    struct scan_split one;
+    struct scan_targets all = {0};
+    all.splits = scan_split(cluster, &split_spec, arena, &one, &all.count);
+    bool has_lookup = spec->index != 0 && all.count > 1 && scan_lock_mode(txn, spec) == LOCK_NONE &&
+                      cluster_uses_index_table(cluster, spec->table, spec->index);
+    return has_lookup ? index_lookup_open(txn, spec, &all, arena, scan_out)
+                      : scan_open_targets(txn, spec, &all, arena, scan_out);
 }
 
 /* Sends UNLOCK for the row locks that scan_reject has collected. */
@@ -703,16 +711,16 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
 
 /* ---- one unique key (SCAN-12) ---- */
 
-/* Reads and locks the row with the scan's unique key. If `waited` is NULL, it asks all shards and
- * does not wait for locks. Otherwise it asks only the shard of that part, and waits. Returns
- * NOT_FOUND if no row came back. */
-static enum status unique_key_read(struct scan *scan, const struct scan_part *waited) {
-    scan->spec.wait_policy = waited == NULL ? WAIT_NOWAIT : WAIT_TIMEOUT;
+/* Reads and locks the row with the scan's unique key. It asks the shard of the part `only`, or all
+ * shards if that is NULL. Returns NOT_FOUND if no row came back. */
+static enum status unique_key_read(struct scan *scan, const struct scan_part *only,
+                                   enum wait_policy wait_policy) {
+    scan->spec.wait_policy = wait_policy;
     scan->locking.lock_round = scan->txn->attempt_round;
     scan->locking.blocked = NULL;
     for (uint32_t i = 0; i < scan->part_count; i++) {
         scan->parts[i]->resume = SLICE_EMPTY;
-        scan->parts[i]->state = waited == NULL || waited == scan->parts[i] ? PART_IDLE : PART_DONE;
+        scan->parts[i]->state = only == NULL || only == scan->parts[i] ? PART_IDLE : PART_DONE;
     }
     enum status status = scan_await_parts(scan);
     scan->spec.wait_policy = WAIT_TIMEOUT;
@@ -725,14 +733,31 @@ static enum status unique_key_read(struct scan *scan, const struct scan_part *wa
  * key's entry in the internal table that enforces uniqueness. Returns NOT_FOUND with
  * locking.blocked set if another transaction has locked the row. */
 static enum status unique_key_try(struct scan *scan) {
-    enum status status = unique_key_read(scan, NULL);
+    enum status status = unique_key_read(scan, NULL, WAIT_NOWAIT);
     if (status != STATUS_NOT_FOUND || scan->locking.blocked != NULL || !scan->locks_absent_key)
         return status;
     bool is_there;
     const struct absent_key key = scan_absent_key(&scan->spec);
     status = absent_lock(scan->txn, &key, scan->arena, &is_there);
     if (status != STATUS_OK) return scan_fail(scan, status);
-    return is_there ? unique_key_read(scan, NULL) : STATUS_NOT_FOUND;
+    return is_there ? unique_key_read(scan, NULL, WAIT_NOWAIT) : STATUS_NOT_FOUND;
+}
+
+/* Works like unique_key_try, but first asks only the shard that the index table names
+ * (INDEX-LOOKUP-5). A range lock needs all shards in any case. */
+static enum status unique_key_try_guess(struct scan *scan) {
+    const struct split_spec key = scan_split_spec(&scan->spec);
+    uint16_t shard;
+    if (scan->part_count == 1 || (scan->spec.flags & READ_LOCK_RANGES) != 0)
+        return unique_key_try(scan);
+    enum status status = index_lookup_guess(scan->txn, &key, scan->arena, &shard);
+    if (status == STATUS_CANCELLED) return scan_fail(scan, status);
+    for (uint32_t i = 0; i < scan->part_count && status == STATUS_OK; i++) {
+        if (scan->parts[i]->shard != shard) continue;
+        status = unique_key_read(scan, scan->parts[i], WAIT_NOWAIT);
+        if (status != STATUS_NOT_FOUND || scan->locking.blocked != NULL) return status;
+    }
+    return unique_key_try(scan);
 }
 
 /* Locks the row with one unique key. Before each wait for a row, it releases all locks that it has
@@ -741,7 +766,7 @@ static enum status scan_lock_unique_key(struct scan *scan) {
     struct txn *txn = scan->txn;
     uint64_t until_us = txn->cluster->now_us + (uint64_t)txn->options.lock_wait_ms * 1000;
     txn_begin_attempt(txn);
-    enum status status = unique_key_try(scan);
+    enum status status = unique_key_try_guess(scan);
     const struct scan_part *waited = NULL;
     while (status == STATUS_NOT_FOUND && scan->locking.blocked != NULL) {
         status = txn_admit_wait(txn);
@@ -749,7 +774,7 @@ static enum status scan_lock_unique_key(struct scan *scan) {
         bool is_same_part = waited == scan->locking.blocked;
         waited = scan->locking.blocked;
         txn_restart_attempt(txn);
-        status = unique_key_read(scan, waited);
+        status = unique_key_read(scan, waited, WAIT_TIMEOUT);
         /* The row that the scan waited for was deleted, or the filter has rejected it. Release its
          * lock and try again. After a second wait in the same shard the lock is kept, because scans
          * that all reject the row would otherwise pass its lock around forever. */

@@ -129,6 +129,8 @@ struct scan {
     struct txn *txn;
     struct scan_spec spec;
     struct arena *arena; /* The statement's arena. */
+    /* The lookup for which this scan reads an index table, or NULL (struct scan_targets). */
+    const struct split_spec *entries_of;
     enum scan_merge merge;
     bool is_newest; /* The scan reads the newest committed versions, without a snapshot (T8). */
     /* If the scan finds no row, it locks the missing key of a unique index (absent.h). */
@@ -259,6 +261,37 @@ struct split_spec {
 const struct scan_split *scan_split(struct cluster *cluster, const struct split_spec *spec,
                                     struct arena *arena, struct scan_split *one,
                                     uint32_t *count_out);
+
+static inline struct split_spec scan_split_spec(const struct scan_spec *spec) {
+    return (struct split_spec){spec->table,     spec->index,          spec->position_kind,
+                               spec->positions, spec->position_count, spec->partitions};
+}
+/* Returns the id under which shards store the table of the index that `spec` searches. `partition`
+ * counts as in scan_table_id. */
+static inline uint32_t scan_entry_table_id(const struct split_spec *spec, uint32_t partition) {
+    const struct table_definition *definition = spec->table->definition;
+    if (partition == 0) return (uint32_t)definition->indexes[spec->index].index_table_id;
+    return (uint32_t)definition->partitioning->items[partition - 1].index_table_ids[spec->index];
+}
+
+/* The shards that a scan asks, each with its keys or ranges. */
+struct scan_targets {
+    const struct scan_split *splits; /* They are sorted by partition. */
+    uint32_t count;
+    /* If this is not NULL, the scan reads the index table for that lookup. It then does not see the
+     * transaction's own writes (INDEX-LOOKUP-3). */
+    const struct split_spec *entries_of;
+};
+/* Works like scan_open, but asks the given shards. The table must not be temporary. */
+MUST_USE enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
+                                       const struct scan_targets *targets, struct arena *arena,
+                                       struct scan **scan_out);
+/* Returns whether a non-locking scan may read the newest versions instead of taking a snapshot,
+ * provided that it asks only one shard (SCAN-1). */
+static inline bool scan_spec_may_be_newest(const struct txn *txn, const struct scan_spec *spec) {
+    return spec->extent == SCAN_WHOLE_STATEMENT && txn->snapshot == 0 && txn->shard_count == 0 &&
+           (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
+}
 
 /* Returns OLD_SCHEMA if a shard refused a request as INVALID or CORRUPT and the table has changed
  * since the statement was planned. Otherwise it returns `status`. */

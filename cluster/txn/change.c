@@ -11,7 +11,7 @@
  */
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
-#include "cluster/scan/scan.h"
+#include "cluster/scan/index_lookup.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
 
@@ -79,6 +79,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     if (status == STATUS_OK) status = txn_shard_write(txn, part->shard, change->statement, &entry);
     if (status != STATUS_OK) return status;
     entry->lock_round = change->lock_round;
+    entry->written_tables |= txn_table_bit(spec->table);
     struct arena *out = txn->cluster->out->arena;
     struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, part->shard);
     txn_count_request(txn);
@@ -234,6 +235,29 @@ static enum status change_run(struct table_change *change) {
     return STATUS_UNSUPPORTED;
 }
 
+static void change_rewind(struct table_change *change) {
+    for (uint32_t i = 0; i < change->part_count; i++) {
+        change->parts[i].resume = SLICE_EMPTY;
+        change->parts[i].is_done = false;
+    }
+}
+
+/* Runs a change of one unique key in the shard that the index table names, and in all shards only
+ * if that one has no matching row (INDEX-LOOKUP-5). A range lock needs all shards in any case. */
+static enum status change_run_unique(struct table_change *change, const struct split_spec *key) {
+    uint16_t shard;
+    if (change->part_count == 1 || (change->lock_flags & READ_LOCK_RANGES) != 0)
+        return change_run(change);
+    enum status status = index_lookup_guess(change->txn, key, change->arena, &shard);
+    if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? change_run(change) : status;
+    for (uint32_t i = 0; i < change->part_count; i++)
+        change->parts[i].is_done = change->parts[i].shard != shard;
+    status = change_run(change);
+    if (status != STATUS_OK || change->result.matched > 0) return status;
+    change_rewind(change);
+    return change_run(change);
+}
+
 /* Locks the missing unique key after a change that matched no row (absent.h). Returns END if a row
  * may have appeared meanwhile, so that the change must run again. */
 static enum status change_lock_absent_key(struct table_change *change) {
@@ -243,10 +267,7 @@ static enum status change_lock_absent_key(struct table_change *change) {
     if (txn_is_autocommit(txn) || !absent_is_lockable(txn, &key)) return STATUS_OK;
     enum status status = absent_lock(change->txn, &key, change->arena, &is_there);
     if (status != STATUS_OK) return status;
-    for (uint32_t i = 0; i < change->part_count; i++) {
-        change->parts[i].resume = SLICE_EMPTY;
-        change->parts[i].is_done = false;
-    }
+    change_rewind(change);
     return is_there ? STATUS_END : STATUS_OK;
 }
 
@@ -289,11 +310,12 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     /* An UPDATE or DELETE by a unique key must not wait for a lock in the shards, because it could
      * deadlock with a writer that moves the key. If it meets a lock, the caller falls back to a
      * locking read, which waits safely (SCAN-12). */
-    if (spec->index != 0 && absent_is_one_key(&key) && !change.is_commit) {
+    const bool is_unique_key = spec->index != 0 && absent_is_one_key(&key);
+    if (is_unique_key && !change.is_commit) {
         txn_begin_attempt(txn);
         change.lock_round = txn->attempt_round;
     }
-    status = change_run(&change);
+    status = is_unique_key ? change_run_unique(&change, &split_spec) : change_run(&change);
     if (status == STATUS_OK && change.result.matched == 0) {
         status = change_lock_absent_key(&change);
         if (status == STATUS_END) status = change_run(&change);

@@ -46,6 +46,9 @@ struct txn_shard {
     /* The number that tags the locks of the last locking request to this shard, so that they can be
      * released together after a conflict. It is 0 if that request was allowed to wait (X15). */
     uint32_t lock_round;
+    /* A Bloom filter of the tables whose rows the transaction has written in this shard. Each table
+     * sets its txn_table_bit (INDEX-LOOKUP-3). */
+    uint64_t written_tables;
     /* The last request to this shard was an UNLOCK, so the shard may still hold those locks. */
     bool has_unconfirmed_unlock;
     bool has_written;
@@ -128,6 +131,9 @@ void txns_follow_hand_over(struct cluster *cluster, uint16_t shard, uint32_t ter
  */
 MUST_USE enum status txn_shard_write(struct txn *txn, uint16_t shard, uint32_t statement,
                                      struct txn_shard **out);
+static inline uint64_t txn_table_bit(const struct table *table) {
+    return UINT64_C(1) << table->definition->id % 64;
+}
 /* Returns the weight by which a deadlock's victim is chosen (X10). As in InnoDB it counts the rows
  * that the transaction has written, and holding locks at all counts as one more. */
 static inline uint32_t txn_weight(const struct txn *txn) {

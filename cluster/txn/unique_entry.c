@@ -1,9 +1,8 @@
 /* unique_entry.c: looks up and locks unique keys through their index tables.
  *
- * A read through a unique index must ask every shard, because secondary index entries are stored
- * with their rows. The index table, which enforces uniqueness, is sharded by the unique key
- * instead, and each of its entries holds the row's primary key. A statement that only needs to know
- * whether keys are in use therefore asks one shard for each key.
+ * The index table, which enforces uniqueness, is sharded by the unique key, and each of its entries
+ * holds the row's primary key. A statement that only needs to know whether keys are in use
+ * therefore asks one shard for each key, and reads no row.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/temp_table/temp_table.h"

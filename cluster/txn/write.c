@@ -423,6 +423,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     if (status == STATUS_OK) status = txn_shard_write(txn, group->shard, batch->statement, &entry);
     if (status != STATUS_OK) return status;
     entry->lock_round = batch->lock_round;
+    if (group->target->index == 0) entry->written_tables |= txn_table_bit(batch->spec->table);
     struct message *message = rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard);
     txn_count_request(txn);
     message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;

@@ -251,6 +251,20 @@ void key_drop_null_markers(const struct key_layout *layout, struct slice key, st
     }
 }
 
+bool key_without_null_markers(const struct key_layout *layout, struct slice key,
+                              struct buffer *out) {
+    size_t at = 0;
+    for (uint32_t i = 0; i < layout->part_count; i++) {
+        const size_t size = key_part_size(layout, i, slice_part(key, at, key.size));
+        const size_t marker = part_column(layout, i)->is_nullable ? 1 : 0;
+        const uint8_t mask = layout->parts[i].flags & INDEX_PART_DESCENDING ? 0xff : 0;
+        if (size == 0 || (marker > 0 && (key.data[at] ^ mask) != NOT_NULL_MARK)) return false;
+        buffer_append(out, slice_part(key, at + marker, size - marker));
+        at += size;
+    }
+    return at == key.size;
+}
+
 /* --- ranges --- */
 
 struct slice key_successor(struct slice prefix, struct arena *arena) {

@@ -76,6 +76,11 @@ bool key_can_drop_null_markers(const struct key_layout *layout);
  * the entries of a unique index. */
 void key_drop_null_markers(const struct key_layout *layout, struct slice key, struct buffer *out);
 
+/* Appends `key` without its NULL marker bytes, for any layout. Returns false, possibly after it has
+ * appended some bytes, unless `key` is exactly one complete key and has no NULL. */
+bool key_without_null_markers(const struct key_layout *layout, struct slice key,
+                              struct buffer *out);
+
 /* --- ranges --- */
 
 enum key_bound {

@@ -86,6 +86,7 @@ live_tests = {
     'sql/events': ['extended'],
     'sql/full_text': ['extended'],
     'sql/grammar': [],
+    'sql/index_lookups': [],
     'sql/manual': [],
     'sql/plan_cost': [],
     'sql/routing': [],
