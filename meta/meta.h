@@ -19,6 +19,7 @@ struct controller;
 /* Deliberate bugs that the simulator must detect. enum planted_fault describes them. */
 enum controller_fault {
     CONTROLLER_SOUND,
+    CONTROLLER_RESTARTS_FIRST,
     CONTROLLER_TRUSTS_DIRECTORY,
     CONTROLLER_IGNORES_FLOORS,
     CONTROLLER_ADMITS_FOREIGN,

@@ -230,8 +230,13 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         best = node;
         best_store = store;
     }
-    bool needs_all = shard->durability == DURABILITY_REPLICATED && shard->replica_count > 1;
-    if (best == NULL || (needs_all && back < shard->replica_count)) return;
+    /* The cluster's mode counts here. A shard switches to `sync` mode while the backup that it is
+     * about to lose is still in sync, and that backup may never have synced its log (R7). */
+    uint8_t durability = controller->options.fault == CONTROLLER_RESTARTS_FIRST
+                             ? shard->durability
+                             : proposed->durability;
+    if (best == NULL || (durability == DURABILITY_REPLICATED && back < shard->replica_count))
+        return;
     if (!meta_node_is_admitted(best)) return; /* It is still recording its incarnation. */
     shard->replicas[0] = (struct configuration_replica){best->node, best->incarnation};
     shard->replica_count = 1;

@@ -224,7 +224,8 @@ static void shard_judge(struct planner *planner, const struct configuration_shar
                         const struct member_store *log) {
     const struct holders holders = holders_of(planner, shard);
     bool has_member = planner->survey->is_placement_current && holders.intact_count > 0;
-    if (holders.flawed_count == 0 || (has_member && shard->durability == DURABILITY_SYNC)) return;
+    bool is_sync = planner->survey->shape->durability == DURABILITY_SYNC;
+    if (holders.flawed_count == 0 || (has_member && is_sync)) return;
     struct buffer *losses = &planner->losses;
     planner->is_needed |= !has_member || holders.absent_count > 0;
     buffer_printf(losses, "  shard %u: the commits after position %llu that only ", shard->shard,

@@ -112,12 +112,16 @@ static void check_stop(struct checker *checker, uint16_t node, const char *reaso
     bool may_stop = (checker->may_stop >> process & 1) != 0;
     checker->may_stop &= ~((uint64_t)1 << process);
     if (is_corrupted || may_stop) return;
-    /* A replica that has just left the in-sync set may hold commits that the others have lost (D5).
-     * It then needs an operator, so only the wholeness of transactions is still checked. */
-    struct history *history = checker->history;
-    bool is_ahead = history->power_failures > 0 && strstr(reason, "holds acknowledged") != NULL;
-    if (is_ahead && history->only == FOUND_NOTHING) history->only = FOUND_SNAPSHOT;
     history_violation(checker->history, FOUND_ENDED, "node %u stopped by itself: %s", node, reason);
+}
+
+/* Reports a violation if a replica discards commits that no power failure explains (CHECKER-8). */
+static void check_log(struct checker *checker, uint16_t node, struct slice text) {
+    static const char loss[] = "has lost its last commits";
+    if (memmem(text.data, text.size, loss, sizeof loss - 1) == NULL) return;
+    checker->lost_tails++;
+    history_loss(checker->history, FOUND_LOST, "node %u logs: %.*s", node, (int)text.size,
+                 (const char *)text.data);
 }
 
 void checker_reset_garbage_timer(struct checker *checker, uint16_t node) {
@@ -208,6 +212,8 @@ void checker_observe(void *context, uint16_t node, const struct message *message
     if (message != NULL) count_xa_commit(checker, message);
     for (uint32_t i = 0; i < effects->count; i++) {
         check_size(checker, node, &effects->list[i]);
+        if (effects->list[i].kind == EFFECT_LOG)
+            check_log(checker, node, effects->list[i].log.text);
         if (effects->list[i].kind != EFFECT_SEND) continue;
         const struct message *sent = effects->list[i].message;
         const struct message_header *header = &sent->header;

@@ -15,6 +15,8 @@
  *       while a new primary of the system shard has not heard from all SQL daemons. The check is
  *       suspended while a network fault keeps the node from learning which snapshots are in use.
  *   (CHECKER-7) The background comparison of the replicas reports no difference (R11).
+ *   (CHECKER-8) A replica discards confirmed records only after a power failure that may have cost
+ *       its shard those records (D5).
  *
  * CHECKER-4 and CHECKER-6 read counters inside the node. The other checks see only the effects of a
  * step, so they do not depend on how the node implements a rule.
@@ -76,6 +78,7 @@ struct checker {
     /* The number of commits that were throttled so that a lagging replica can catch up. */
     uint64_t commits_held;
     uint64_t ranges_compared; /* The ranges of rows that a backup has found equal (R11). */
+    uint64_t lost_tails;      /* The replicas that have discarded confirmed records (D5). */
     uint64_t disk_refusals;   /* The requests that were refused for a full disk (D6). */
     /* The proposals to remove a replica from the in-sync set, or to replace a stalled primary. */
     uint64_t removals_proposed;

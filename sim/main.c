@@ -85,6 +85,8 @@ static const struct {
     [FAULT_IGNORE_MOVE] = {"ignore-move", FOUND_MOVE, SCENARIO_CONTROLLERS},
     [FAULT_SKIP_MARK] = {"skip-mark", FOUND_MOVE, SCENARIO_CONTROLLERS},
     [FAULT_TRUST_UNSYNCED] = {"trust-unsynced", FOUND_SNAPSHOT, SCENARIO_POWER},
+    [FAULT_KEEP_LOST_TAIL] = {"keep-lost-tail", FOUND_ENDED, SCENARIO_POWER},
+    [FAULT_RESTART_FIRST] = {"restart-first", FOUND_LOST, SCENARIO_POWER},
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
     [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
     [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_MEMBERS},
@@ -168,6 +170,7 @@ struct totals {
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
     T(power_failures, "power failures that may lose commits")                                      \
+    T(lost_tails, "replicas rebuilt after such a loss")                                            \
     T(restarts.orderly, "orderly restarts")                                                        \
     T(restarts.disturbed, "faults during a hand-over")                                             \
     T(partitions.partial, "hosts isolated")                                                        \

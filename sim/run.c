@@ -352,6 +352,7 @@ static void busy(struct run *run) {
 /* Cuts the power repeatedly. Half of the failures come soon after another fault, so that they meet
  * failovers and replicas that catch up. */
 static void busy_with_power_failures(struct run *run) {
+    power_fail_one(run->sim_cluster, &run->random);
     for (uint32_t i = 0; i < POWER_FAILURES; i++) {
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, AWAY_US_MAX));
         if (random_chance(&run->random, 0.5)) {
@@ -429,6 +430,7 @@ static void lose_power_after_change(struct run *run) {
 }
 
 static void collect_faults(const struct run *run, struct seed_result *result_out) {
+    result_out->lost_tails = sim_cluster_checker(run->sim_cluster)->lost_tails;
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
     result_out->members = run->members.counts;

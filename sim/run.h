@@ -58,7 +58,7 @@ struct seed_result {
     struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */
     uint64_t hosts, hosts_lost;
-    uint64_t power_failures; /* See sim/power.h. */
+    uint64_t power_failures, lost_tails; /* See sim/power.h. */
     struct partition_counts partitions;
     struct restart_counts restarts;
 };

@@ -225,7 +225,7 @@ static void shard_on_primary(struct shard *shard, const struct message *message,
     if (backup_message_has_newer_term(shard, message))
         shard_raise_term(shard, message->header.term, out);
     if (message->header.kind == MESSAGE_JOINED) {
-        backup_on_joined(shard, message);
+        backup_on_joined(shard, message, out);
         return;
     }
     backup_on_append(shard, message, out);

@@ -89,6 +89,8 @@ enum planted_fault {
     FAULT_KEEP_STALLED,       /* a primary whose disk has stalled is not replaced (R10) */
     FAULT_SKIP_PROBES,        /* a slow disk counts as stalled even if all are as slow (R10) */
     FAULT_TRUST_UNSYNCED,     /* shards act on each other's records before those are synced (D5) */
+    FAULT_KEEP_LOST_TAIL,     /* a learner keeps commits that a power failure has cost (D5) */
+    FAULT_RESTART_FIRST,      /* a shard that has just switched to `sync` takes any replica (R5) */
     FAULT_DIVERGE,            /* a backup silently omits some row changes (R11) */
     FAULT_REMOVE_FIRST,       /* an old member leaves before the new one is in sync (E1) */
     FAULT_KEEP_OLD_GROUP,     /* a node joins a group with the rows of its previous one (E1) */

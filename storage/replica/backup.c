@@ -265,27 +265,49 @@ static bool backup_has_lost_commits(const struct shard *shard, struct slice prim
     return own_term != 0 && primary_term != 0 && own_term != primary_term;
 }
 
-void backup_on_joined(struct shard *shard, const struct message *message) {
+/* Returns whether the learner may give up confirmed records that its primary lacks (BACKUP-7). */
+static bool backup_may_lose_commits(const struct shard *shard) {
+    return shard->store->configuration->durability == DURABILITY_REPLICATED &&
+           !store_has_fault(shard->store, FAULT_KEEP_LOST_TAIL);
+}
+
+static void backup_refuse_primary(struct shard *shard, uint16_t primary) {
+    store_stop(shard->store, STOP_REFUSED,
+               arena_printf(&shard->store->store_arena,
+                            "this directory holds acknowledged commits of shard %u that its "
+                            "primary, node %u, lacks. The primary has probably started from an "
+                            "old copy. Nothing was overwritten. Choose which rows to keep: see "
+                            "\"Two histories\" in docs/operating/directories.md.",
+                            shard->id, primary));
+}
+
+static void backup_log_loss(const struct shard *shard, uint16_t primary, struct effects *out) {
+    const char *text = arena_printf(
+        out->arena,
+        "shard %u has lost its last commits, as it can in a power failure with `--durability "
+        "replicated`. This replica had left the in-sync set just before and still has them. It "
+        "discards them, and copies the shard from its primary, node %u.",
+        shard->id, primary);
+    effects_log(out, LOG_LEVEL_WARNING, slice_of_text(text));
+}
+
+void backup_on_joined(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(message->header.kind == MESSAGE_JOINED);
     const struct joined *joined = &message->joined;
     struct following *following = shard->following;
     if (!backup_awaits(shard, message)) return;
-    if (backup_has_lost_commits(shard, joined->term_history)) {
-        store_stop(shard->store, STOP_REFUSED,
-                   arena_printf(&shard->store->store_arena,
-                                "this directory holds acknowledged commits of shard %u that its "
-                                "primary, node %u, lacks. The primary has probably started from an "
-                                "old copy. Nothing was overwritten. Choose which rows to keep: see "
-                                "\"Two histories\" in docs/operating/directories.md.",
-                                shard->id, message->header.from_node));
+    bool has_lost_commits = backup_has_lost_commits(shard, joined->term_history);
+    if (has_lost_commits && !backup_may_lose_commits(shard)) {
+        backup_refuse_primary(shard, message->header.from_node);
         return;
     }
+    if (has_lost_commits) backup_log_loss(shard, message->header.from_node, out);
     following->joined_us = message->header.request_id;
     backup_follow(shard, message);
     following->heard_us = shard->store->now_us;
-    /* The primary offers a full copy of the shard, which only an empty replica can receive. Discard
-     * the data first and then join again (BACKUP-6). */
-    if (joined->copy && following->copy_stage != COPY_EMPTY) {
+    /* Only an empty replica can receive a full copy of the shard. The replica therefore discards
+     * its data first, and then joins again (BACKUP-6). */
+    if (has_lost_commits || (joined->copy && following->copy_stage != COPY_EMPTY)) {
         backup_give_up(shard);
         return;
     }

@@ -20,8 +20,10 @@
  *   (BACKUP-6) A replica must be empty before it receives a copy. It frees its rows over several
  *       steps and resets its log on disk last. If the reply to its JOIN announces a copy while it
  *       still has data, it empties itself and joins again.
- *   (BACKUP-7) A learner stops if the primary's log lacks a record that the learner knows to be
- *       confirmed. Catching up would destroy the only copy of an acknowledged commit (N4b).
+ *   (BACKUP-7) The primary's log may lack a record that a learner knows to be confirmed. With
+ *       `sync` durability, the primary has then started from an old copy. The learner stops,
+ *       because it has the only copy of an acknowledged commit (N4b). With `replicated` durability,
+ *       a power failure has cost the shard that record, and the learner asks for a full copy (D5).
  */
 #ifndef STORAGE_REPLICA_BACKUP_H
 #define STORAGE_REPLICA_BACKUP_H
@@ -84,7 +86,7 @@ void backup_join_again(struct shard *shard);
  * The caller raises the term before it handles the message (R2). */
 bool backup_message_has_newer_term(const struct shard *shard, const struct message *message);
 void backup_on_append(struct shard *shard, const struct message *message, struct effects *out);
-void backup_on_joined(struct shard *shard, const struct message *message);
+void backup_on_joined(struct shard *shard, const struct message *message, struct effects *out);
 /* Returns whether this COPY message is the next expected part. If so, the caller applies its items
  * and reports the result to backup_on_part. A part that is out of order is answered here. */
 bool backup_wants_part(struct shard *shard, const struct message *message, struct effects *out);

@@ -13,7 +13,7 @@
  *   (DURABLE-3) Only messages wait. The confirmed position advances as before, so a commit in one
  *       shard never waits behind such a record.
  *   (DURABLE-4) A learner applies only durable records. R5 ignores its log after a power failure,
- *       so it would otherwise hold commits that the shard has lost, and refuse to join (BACKUP-7).
+ *       so it would otherwise hold commits that the shard has lost, and need a copy (BACKUP-7).
  */
 #ifndef STORAGE_REPLICA_DURABLE_H
 #define STORAGE_REPLICA_DURABLE_H

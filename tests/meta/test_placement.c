@@ -137,6 +137,19 @@ Test(placement, replicated_mode_waits_for_all_members_and_the_longest_log_leads)
     meta_world_close(&world);
 }
 
+Test(placement, a_shard_that_has_just_switched_to_sync_mode_still_waits_for_all_members) {
+    open_pair(DURABILITY_REPLICATED);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_SYNC, 0, 0), STATUS_OK);
+    meta_world_restart(&world);
+    uint32_t term = meta_world_shard(&world, 1)->term;
+    meta_world_register(&world, B, 202, 5);
+    meta_world_live(&world, 10000000, B, 0);
+    cr_assert_eq(meta_world_shard(&world, 1)->term, term);
+    meta_world_register(&world, A, 201, 9);
+    cr_assert_eq(meta_world_shard(&world, 1)->primary, A);
+    meta_world_close(&world);
+}
+
 /* Gives the store an unconverted dictionary that has had tables, and restarts the controller. */
 static void restart_with_tables(void) {
     open_pair(DURABILITY_SYNC);

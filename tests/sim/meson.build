@@ -117,6 +117,8 @@ foreach fault : [
     'skip-probes',
     'diverge',
     'trust-unsynced',
+    'keep-lost-tail',
+    'restart-first',
     'remove-first',
     'keep-old-group',
 ]
