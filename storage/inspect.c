@@ -11,6 +11,7 @@
 #include "row/format/stub.h"
 #include "storage/hand_over.h"
 #include "storage/replica/backup.h"
+#include "storage/replica/replica.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/store_private.h"
 #include "storage/txn/backup_read.h"
@@ -388,6 +389,19 @@ static bool shard_is_whole(const struct shard *shard) {
     return backup_is_complete(shard) || backup_copy_stage(shard) == COPY_CHECKPOINTING;
 }
 
+/* Counts the in-sync replicas whose removal this replica has not proposed. */
+static uint32_t staying_count(const struct shard *shard) {
+    uint32_t count = shard->configured.replica_count;
+    for (uint32_t i = 0; i < shard->replication->peer_count; i++) {
+        const struct replica_peer *peer = &shard->replication->peers[i];
+        const struct configuration_replica *replica =
+            configuration_replica_find(&shard->configured, peer->node);
+        count -= peer->machine.state == REPLICA_LEAVING && replica != NULL &&
+                 replica->incarnation == peer->incarnation;
+    }
+    return count;
+}
+
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,
                       struct inspect_shard *shard_out) {
     if (!store->common.is_recovered || place >= store->shard_count) return false;
@@ -405,7 +419,7 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
                                         .transaction_count = shard->participants->pool.count,
                                         .lock_count = lock_count(shard->locks),
                                         .garbage_bytes = fragments_garbage_bytes(fragments),
-                                        .in_sync_count = shard->configured.replica_count};
+                                        .in_sync_count = staying_count(shard)};
     (void)participant_prepared(shard, scratch, &shard_out->undecided_count);
     if (shard_is_primary(shard)) shard_out->required = replica_required(shard);
     for (uint32_t i = 0; i < fragments->place_count; i++) {

@@ -69,7 +69,9 @@ struct inspect_shard {
     uint64_t part_count, named_part_count, found_part_count;
     /* On a primary, bit n % 64 is set for each other node n that must confirm commits (R1). */
     uint64_t required;
-    uint32_t in_sync_count;   /* the in-sync replicas, according to this replica's configuration */
+    /* The in-sync replicas according to this replica's configuration. A primary omits those whose
+     * removal it has proposed, because the controller may grant that at any later time. */
+    uint32_t in_sync_count;
     uint32_t undecided_count; /* prepared transactions without an outcome */
 };
 /* Counters of a running store, which can be read without visiting any row. */
