@@ -256,6 +256,7 @@ static void group_plan_release(const struct planner *planner, const struct group
         move->kind = MOVE_AWAIT_PRIMARY;
         move->shard = shard->shard;
     }
+    if (planner->facts->fault == CONTROLLER_SKIPS_SWITCH) return;
     if (needs_sync && surplus->primary_count == 0) move->kind = MOVE_SYNC;
 }
 

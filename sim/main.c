@@ -71,6 +71,7 @@ static const struct {
     [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
     [FAULT_TRUST_DIRECTORY] = {"trust-directory", FOUND_LOST, SCENARIO_NARROW},
     [FAULT_IGNORE_FLOORS] = {"ignore-floors", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_OVERWRITE_AHEAD] = {"overwrite-ahead", FOUND_IDENTITY, SCENARIO_NARROW},
     [FAULT_ADMIT_FOREIGN] = {"admit-foreign", FOUND_IDENTITY, SCENARIO_NARROW},
     [FAULT_TRUST_PLACEMENT] = {"trust-placement", FOUND_IDENTITY, SCENARIO_NARROW},
     [FAULT_RECOVER_FIRST] = {"recover-first", FOUND_LOST, SCENARIO_NARROW},
@@ -90,6 +91,7 @@ static const struct {
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
     [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
     [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_MEMBERS},
+    [FAULT_SKIP_SWITCH] = {"skip-switch", FOUND_COPIES, SCENARIO_MEMBERS},
     [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_MEMBERS},
     [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT, SCENARIO_RESTARTS},
     [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, SCENARIO_RESTARTS},
@@ -158,6 +160,7 @@ struct totals {
     T(alone_undecided, "transactions in doubt in those groups")                                    \
     T(empty, "empty replicas restarted first")                                                     \
     T(mix_ups.stale, "old copies started first")                                                   \
+    T(mix_ups.unrecognized, "old copies that no floor reveals")                                    \
     T(mix_ups.foreign, "foreign directories")                                                      \
     T(disasters.recovered, "placements rebuilt")                                                   \
     T(disasters.without, "of those without a replica")                                             \

@@ -5,6 +5,9 @@
  *       commits. The node is rebuilt when the others return. It also accepts its true directory
  *       again.
  *   (MIX-UP-2) A node stops for good if it has the directory of another node or another cluster.
+ *   (MIX-UP-3) A copy that was taken while the controller was down destroys no commit. With `sync`
+ *       durability it leads, and the other replicas stop (BACKUP-7). With `replicated` durability
+ *       it waits for them, and then catches up (R5).
  */
 #include "sim/mix_up.h"
 
@@ -17,6 +20,7 @@
 /* A restarted controller waits two seconds for the replicas that it believes to be alive. */
 #define ALONE_US  2500000
 #define REFUSE_US 1000000
+#define REST_US   300000 /* By then all replicas have logged which records are confirmed. */
 #define FORM_US   200000
 
 struct mix_up {
@@ -135,4 +139,64 @@ void mix_up_run(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_co
     outage_start_all(sim_cluster);
     sim_disk_close(mix_up.wrong);
     sim_disk_close(mix_up.right);
+}
+
+/* Stops the whole cluster, and puts back a copy that no floor reveals. Returns false if the cluster
+ * has not moved on since that copy. */
+static bool unrecognized_put_back(struct mix_up *mix_up) {
+    struct sim_cluster *sim_cluster = mix_up->sim_cluster;
+    sim_kill(mix_up->sim, 0);
+    uint64_t copied = positions(mix_up, INSPECT_APPENDED);
+    sim_disk_copy(mix_up->wrong, mix_up->disk, SIM_ALL_FILES);
+    sim_cluster_work(sim_cluster, 0);
+    outage_wait(sim_cluster, LOAD_US);
+    sim_cluster_quiet(sim_cluster);
+    outage_wait(sim_cluster, REST_US);
+    if (positions(mix_up, INSPECT_APPLIED) <= copied) return false;
+    for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++)
+        if (sim_state(mix_up->sim, process) != SIM_DOWN) sim_kill(mix_up->sim, process);
+    sim_disk_copy(mix_up->disk, mix_up->wrong, SIM_ALL_FILES);
+    return true;
+}
+
+/* Starts the unrecognized copy alone, and then the other replicas (MIX-UP-3). */
+static void start_unrecognized_first(struct mix_up *mix_up) {
+    struct sim_cluster *sim_cluster = mix_up->sim_cluster;
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
+    struct history *history = sim_cluster_history(sim_cluster);
+    sim_start(mix_up->sim, 0);
+    sim_start(mix_up->sim, mix_up->process);
+    outage_wait(sim_cluster, ALONE_US);
+    bool leads = sim_cluster_leads(sim_cluster, mix_up->store);
+    if (leads && options->durability == DURABILITY_REPLICATED)
+        history_violation(history, FOUND_IDENTITY, "an old copy leads without the other replicas");
+    for (uint32_t i = 0; i < options->store_count; i++) {
+        uint32_t process = sim_cluster_process_of_store(sim_cluster, i);
+        if (i == mix_up->store) continue;
+        if (leads) sim_cluster_allow_stop(sim_cluster, process);
+        sim_start(mix_up->sim, process);
+        if (leads && !outage_await_stop(sim_cluster, process, ALONE_US))
+            history_violation(history, FOUND_IDENTITY, "node %u follows an old copy",
+                              NODE_STORAGE_FIRST + i);
+    }
+    if (!leads) outage_check_resync(sim_cluster);
+}
+
+void mix_up_run_last(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts) {
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
+    struct mix_up mix_up = {.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
+    random_open(&mix_up.random, seed ^ 0x1de8);
+    bool is_one_group = options->store_count > 1 && options->store_count == options->replica_count;
+    /* A seed with DDL clients has a last phase of its own, which needs the true directories. */
+    if (!is_one_group || options->has_ddl_clients || !random_chance(&mix_up.random, 0.25)) return;
+    if (!outage_is_in_sync(sim_cluster) || sim_state(mix_up.sim, 0) != SIM_UP) return;
+    mix_up.store = (uint32_t)random_below(&mix_up.random, options->store_count);
+    mix_up.process = sim_cluster_process_of_store(sim_cluster, mix_up.store);
+    mix_up.disk = sim_disk_of(mix_up.sim, mix_up.process);
+    mix_up.wrong = sim_disk_open(mix_up.sim);
+    if (unrecognized_put_back(&mix_up)) {
+        start_unrecognized_first(&mix_up);
+        counts->unrecognized++;
+    }
+    sim_disk_close(mix_up.wrong);
 }

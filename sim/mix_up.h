@@ -5,12 +5,16 @@
 #include "sim/sim_cluster.h"
 
 struct mix_up_counts {
-    uint64_t stale;   /* Old copies that were started first after a full stop. */
-    uint64_t foreign; /* Directories of another node or cluster that were started. */
+    uint64_t stale;        /* Old copies that were started first after a full stop. */
+    uint64_t unrecognized; /* Old copies that no floor reveals. */
+    uint64_t foreign;      /* Directories of another node or cluster that were started. */
 };
 
 /* Makes one such mistake in some seeds. Call it after the random faults have stopped. All processes
  * are running again when it returns. */
 void mix_up_run(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts);
+/* May start a node from an old copy that nothing reveals. The cluster may stay split, so this must
+ * be the last phase of a run. */
+void mix_up_run_last(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts);
 
 #endif

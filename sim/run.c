@@ -9,7 +9,8 @@
  *      restarts (sim/restart.c), or a long outage during a job.
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
- *   7. Some seeds cut all power just after a change of the dictionary, which must survive.
+ *   7. Some seeds cut all power just after a change of the dictionary, which must survive. Others
+ *      start a storage node from an old copy that the controller cannot recognize.
  *
  * The seed determines the cluster's configuration, the fault rates and the time of each fault.
  *
@@ -563,6 +564,8 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
         history_violation(sim_cluster_history(run.sim_cluster), FOUND_JOB,
                           "the idle controller still runs a schema change job");
     lose_power_after_change(&run);
+    if (cluster_options.founder_count == 0)
+        mix_up_run_last(run.sim_cluster, options->seed, &run.mix_ups);
     if (options->prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);
     result_out->elections = run.elections.counts;

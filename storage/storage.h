@@ -81,6 +81,7 @@ enum planted_fault {
     FAULT_BALANCE_UNREACHED,  /* balancing moves a primary back to such a node (N5) */
     FAULT_TRUST_DIRECTORY,    /* the controller ignores the incarnation in a directory (N4a) */
     FAULT_IGNORE_FLOORS,      /* the controller ignores how far a replica's log has been (N4b) */
+    FAULT_OVERWRITE_AHEAD,    /* a learner gives up its commits for an old copy (N4b) */
     FAULT_ADMIT_FOREIGN,      /* the controller ignores the cluster of a directory (N4) */
     FAULT_TRUST_PLACEMENT,    /* the controller does not notice that its placement is old (R6) */
     FAULT_RECOVER_FIRST,      /* a rebuilt placement takes any replica, and not the newest (R9) */
@@ -93,6 +94,7 @@ enum planted_fault {
     FAULT_RESTART_FIRST,      /* a shard that has just switched to `sync` takes any replica (R5) */
     FAULT_DIVERGE,            /* a backup silently omits some row changes (R11) */
     FAULT_REMOVE_FIRST,       /* an old member leaves before the new one is in sync (E1) */
+    FAULT_SKIP_SWITCH,        /* the last backup is released without a switch to `sync` (R7) */
     FAULT_KEEP_OLD_GROUP,     /* a node joins a group with the rows of its previous one (E1) */
     FAULT_REFUSE_HELD,        /* an old primary refuses requests instead of returning them (E2) */
     FAULT_FORGET_CARRIED_LOCKS, /* a hand-over omits the locks of mere readers (E2) */

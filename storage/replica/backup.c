@@ -267,6 +267,7 @@ static bool backup_has_lost_commits(const struct shard *shard, struct slice prim
 
 /* Returns whether the learner may give up confirmed records that its primary lacks (BACKUP-7). */
 static bool backup_may_lose_commits(const struct shard *shard) {
+    if (store_has_fault(shard->store, FAULT_OVERWRITE_AHEAD)) return true;
     return shard->store->configuration->durability == DURABILITY_REPLICATED &&
            !store_has_fault(shard->store, FAULT_KEEP_LOST_TAIL);
 }
