@@ -4,6 +4,9 @@
  *   (CERTIFICATE-1) The daemons of a host share these files, so each change holds a file lock.
  *   (CERTIFICATE-2) A key is written before its certificate, and a new certificate keeps the key.
  *       So a reader needs no lock, because each file is replaced atomically.
+ *   (CERTIFICATE-3) A host signs its certificate for clients with its own key, and sends the CA's
+ *       certificate for that key along. A client can thus trust either the CA, or only the keys of
+ *       the present hosts (io/pinned_keys.h). A removed host can forge nothing for the latter.
  */
 #include "io/certificate.h"
 
@@ -308,19 +311,19 @@ static bool certificates_have_same_addresses(const X509 *one, const X509 *other)
            ASN1_STRING_cmp(X509_EXTENSION_get_data(first), X509_EXTENSION_get_data(second)) == 0;
 }
 
-/* Returns whether the certificate for clients has to be generated. `host` is NULL on a machine that
+/* Returns whether the certificate for clients has to be generated. `host` is empty on a machine that
  * has no host certificate. A file that cannot be read may be the operator's, so it stays. */
 static bool server_is_wanted(const char *client_directory, const struct key_pair *authority,
-                             const X509 *host) {
+                             const struct key_pair *host) {
     struct key_pair server = {0}, published = {0};
     enum status status =
         key_pair_read(&server, KEY_PAIR_CERTIFICATE, client_directory, SERVER_FILE);
     bool is_wanted = status == STATUS_NOT_FOUND;
-    if (status == STATUS_OK && host != NULL &&
+    if (status == STATUS_OK && host->key != NULL &&
         certificate_is_named(server.certificate, SERVER_NAME))
         is_wanted = certificate_is_due(server.certificate) ||
-                    !certificates_have_same_addresses(server.certificate, host) ||
-                    X509_verify(server.certificate, authority->key) != 1 ||
+                    !certificates_have_same_addresses(server.certificate, host->certificate) ||
+                    X509_verify(server.certificate, host->key) != 1 ||
                     key_pair_read(&published, KEY_PAIR_CERTIFICATE, client_directory,
                                   CERTIFICATE_AUTHORITY_FILE) != STATUS_OK ||
                     X509_cmp(published.certificate, authority->certificate) != 0;
@@ -330,28 +333,56 @@ static bool server_is_wanted(const char *client_directory, const struct key_pair
     return is_wanted;
 }
 
-static enum status server_generate(const char *client_directory, struct key_pair *authority,
-                                   const X509 *host) {
+/* Writes the certificate for clients, followed by the issuer's unless that is a root. It frees
+ * `addresses`. */
+static enum status server_write(const char *client_directory, GENERAL_NAMES *addresses,
+                                const struct key_pair *issuer) {
+    char path[PATH_MAX], *bytes = NULL;
     struct key_pair server = {0};
-    const struct key_pair_subject subject = {
-        .name = SERVER_NAME,
-        .addresses = host == NULL ? addresses_of_loopback()
-                                  : X509_get_ext_d2i(host, NID_subject_alt_name, NULL, NULL),
-        .purposes = "serverAuth",
-        .lifetime_s = LONG_LIFETIME_S};
-    enum status status = host == NULL ? authority_generate(authority) : STATUS_OK;
-    /* The key of a machine's own CA is written too, so that the operator can sign with it. */
-    if (status == STATUS_OK)
-        status = host == NULL ? authority_write(authority, client_directory)
-                              : key_pair_write(authority, KEY_PAIR_CERTIFICATE, client_directory,
-                                               CERTIFICATE_AUTHORITY_FILE);
-    if (status == STATUS_OK) status = key_provide(&server, client_directory, SERVER_KEY_FILE);
-    if (status == STATUS_OK) status = key_pair_certify(&server, &subject, authority);
-    if (status == STATUS_OK)
-        status = key_pair_write(&server, KEY_PAIR_CERTIFICATE, client_directory, SERVER_FILE);
-    GENERAL_NAMES_free(subject.addresses);
+    const struct key_pair_subject subject = {.name = SERVER_NAME,
+                                             .addresses = addresses,
+                                             .purposes = "serverAuth",
+                                             .lifetime_s = LONG_LIFETIME_S};
+    BIO *text = BIO_new(BIO_s_mem());
+    if (text == NULL) die_no_memory("a certificate");
+    enum status status = key_provide(&server, client_directory, SERVER_KEY_FILE);
+    if (status == STATUS_OK) status = key_pair_certify(&server, &subject, issuer);
+    if (status == STATUS_OK) {
+        key_pair_print(&server, KEY_PAIR_CERTIFICATE, text);
+        if (!certificate_is_named(issuer->certificate, AUTHORITY_NAME))
+            key_pair_print(issuer, KEY_PAIR_CERTIFICATE, text);
+        long size = BIO_get_mem_data(text, &bytes);
+        snprintf(path, sizeof path, "%s/" SERVER_FILE, client_directory);
+        status = file_write(path, slice_of(bytes, (size_t)size));
+    }
+    BIO_free(text);
+    GENERAL_NAMES_free(addresses);
     key_pair_free(&server);
     return status;
+}
+
+/* The key of a machine's own CA is written too, so that the operator can sign with it. */
+static enum status server_generate_alone(const char *client_directory, struct key_pair *authority) {
+    enum status status = authority_generate(authority);
+    if (status == STATUS_OK) status = authority_write(authority, client_directory);
+    if (status != STATUS_OK) return status;
+    return server_write(client_directory, addresses_of_loopback(), authority);
+}
+
+/* Follows CERTIFICATE-3. The CA is published last, so that an interrupted change is repeated. */
+static enum status server_generate_for_host(const char *client_directory,
+                                            const struct key_pair *authority,
+                                            const struct key_pair *host) {
+    struct key_pair issuer = {.key = host->key};
+    enum status status = key_pair_certify_key(&issuer, LONG_LIFETIME_S, authority);
+    if (status == STATUS_OK)
+        status = server_write(client_directory,
+                              X509_get_ext_d2i(host->certificate, NID_subject_alt_name, NULL, NULL),
+                              &issuer);
+    X509_free(issuer.certificate);
+    if (status != STATUS_OK) return status;
+    return key_pair_write(authority, KEY_PAIR_CERTIFICATE, client_directory,
+                          CERTIFICATE_AUTHORITY_FILE);
 }
 
 enum status certificate_provide_for_clients(const char *client_directory, const char *directory) {
@@ -359,13 +390,15 @@ enum status certificate_provide_for_clients(const char *client_directory, const 
     int lock_fd = -1;
     enum status status = directory == NULL ? STATUS_OK : authority_load(&authority, directory);
     if (status == STATUS_OK && directory != NULL)
-        status = key_pair_read(&host, KEY_PAIR_CERTIFICATE, directory, CERTIFICATE_HOST_FILE);
+        status = key_pair_load(&host, directory, CERTIFICATE_HOST_FILE, CERTIFICATE_HOST_KEY_FILE);
     /* The first look takes no lock, because the operator's folder may be read-only. */
-    if (status == STATUS_OK && server_is_wanted(client_directory, &authority, host.certificate))
+    if (status == STATUS_OK && server_is_wanted(client_directory, &authority, &host))
         status = folder_lock(client_directory, SERVER_FILE ".lock", &lock_fd);
     if (status == STATUS_OK && lock_fd >= 0) {
-        if (server_is_wanted(client_directory, &authority, host.certificate))
-            status = server_generate(client_directory, &authority, host.certificate);
+        if (server_is_wanted(client_directory, &authority, &host))
+            status = directory == NULL
+                         ? server_generate_alone(client_directory, &authority)
+                         : server_generate_for_host(client_directory, &authority, &host);
         file_unlock(lock_fd);
     }
     key_pair_free(&authority);

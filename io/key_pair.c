@@ -115,7 +115,7 @@ static bool certificate_name(X509 *certificate, const char *field, const char *v
 }
 
 static bool certificate_describe(X509 *made, const struct key_pair_subject *subject, X509 *issuer) {
-    bool is_authority = made == issuer;
+    bool is_authority = made == issuer || subject->is_authority;
     return X509_set_version(made, X509_VERSION_3) == 1 &&
            certificate_name(made, "O", subject->organization) &&
            certificate_name(made, "CN", subject->name) &&
@@ -127,7 +127,7 @@ static bool certificate_describe(X509 *made, const struct key_pair_subject *subj
                                         : "critical,digitalSignature") &&
            certificate_add(made, issuer, NID_subject_key_identifier, "hash") &&
            certificate_add(made, issuer, NID_authority_key_identifier,
-                           is_authority ? NULL : "keyid") &&
+                           made == issuer ? NULL : "keyid") &&
            certificate_add(made, issuer, NID_ext_key_usage, subject->purposes) &&
            (subject->addresses == NULL ||
             X509_add1_ext_i2d(made, NID_subject_alt_name, subject->addresses, 0, 0) == 1);
@@ -140,10 +140,21 @@ enum status key_pair_certify(struct key_pair *pair, const struct key_pair_subjec
     pair->certificate = X509_new();
     if (pair->certificate == NULL) die_no_memory("a certificate");
     if (issuer == NULL) issuer = pair;
+    X509 *named = issuer->certificate != NULL ? issuer->certificate : pair->certificate;
     if (X509_set_pubkey(pair->certificate, pair->key) != 1 ||
-        !certificate_describe(pair->certificate, subject, issuer->certificate))
+        !certificate_describe(pair->certificate, subject, named))
         return key_pair_fail(STATUS_INVALID);
     return key_pair_extend(pair->certificate, subject->lifetime_s, issuer);
+}
+
+enum status key_pair_certify_key(struct key_pair *pair, int64_t lifetime_s,
+                                 const struct key_pair *issuer) {
+    const struct fingerprint fingerprint = key_pair_fingerprint(pair->key);
+    char name[48] = "Tessera key ";
+    for (size_t i = 0; i < 16; i++) snprintf(name + strlen(name), 3, "%02x", fingerprint.bytes[i]);
+    const struct key_pair_subject subject = {
+        .name = name, .lifetime_s = lifetime_s, .is_authority = true};
+    return key_pair_certify(pair, &subject, issuer);
 }
 
 enum status key_pair_extend(X509 *certificate, int64_t lifetime_s, const struct key_pair *issuer) {

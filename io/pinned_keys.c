@@ -27,31 +27,31 @@ enum status pinned_keys_get_own(const char *certificates, uint8_t key_out[PINNED
     return status;
 }
 
-/* Gives `signer` a self-signed authority's certificate with the name that belongs to `key`. */
-static enum status authority_certify(struct key_pair *signer, const EVP_PKEY *key) {
-    const struct fingerprint fingerprint = key_pair_fingerprint(key);
-    char name[48] = "Tessera key ";
-    for (size_t i = 0; i < 16; i++) snprintf(name + strlen(name), 3, "%02x", fingerprint.bytes[i]);
-    const struct key_pair_subject subject = {.name = name, .lifetime_s = LIFETIME_S};
-    return key_pair_certify(signer, &subject, NULL);
+/* Appends the anchor of a key to `text`, unless the key is invalid. */
+static enum status anchor_print(const struct key_pair *signer, struct slice encoded, BIO *text) {
+    struct key_pair anchor = {.key = d2i_PUBKEY(NULL, &encoded.data, (long)encoded.size)};
+    ERR_clear_error();
+    if (anchor.key == NULL) return STATUS_OK;
+    enum status status = key_pair_certify_key(&anchor, LIFETIME_S, signer);
+    if (status == STATUS_OK) key_pair_print(&anchor, KEY_PAIR_CERTIFICATE, text);
+    key_pair_free(&anchor);
+    return status;
 }
 
-/* Appends the anchor of a key to `text`. It replaces the certificate of `signer`. */
-static enum status anchor_print(struct key_pair *signer, struct slice encoded, BIO *text) {
-    EVP_PKEY *key = d2i_PUBKEY(NULL, &encoded.data, (long)encoded.size);
-    ERR_clear_error();
-    if (key == NULL) return STATUS_OK;
-    enum status status = authority_certify(signer, key);
-    if (status == STATUS_OK) {
-        X509 *anchor = signer->certificate;
-        /* That identifier describes the signer's key. */
-        X509_EXTENSION_free(
-            X509_delete_ext(anchor, X509_get_ext_by_NID(anchor, NID_subject_key_identifier, -1)));
-        if (X509_set_pubkey(anchor, key) != 1) die_no_memory("a certificate");
-        status = key_pair_extend(anchor, LIFETIME_S, signer);
-    }
-    if (status == STATUS_OK) key_pair_print(signer, KEY_PAIR_CERTIFICATE, text);
-    EVP_PKEY_free(key);
+enum status pinned_keys_write_anchors(const char *certificates, const struct slice *keys,
+                                      uint32_t key_count, const char *path) {
+    char *bytes = NULL;
+    struct key_pair signer = {0};
+    BIO *text = BIO_new(BIO_s_mem());
+    if (text == NULL) die_no_memory("a certificate");
+    enum status status =
+        key_pair_read(&signer, KEY_PAIR_KEY, certificates, CERTIFICATE_HOST_KEY_FILE);
+    for (uint32_t i = 0; i < key_count && status == STATUS_OK; i++)
+        status = anchor_print(&signer, keys[i], text);
+    long size = BIO_get_mem_data(text, &bytes);
+    if (status == STATUS_OK) status = file_write(path, slice_of(bytes, (size_t)size));
+    BIO_free(text);
+    key_pair_free(&signer);
     return status;
 }
 
@@ -63,7 +63,7 @@ static enum status certificate_write(struct key_pair *host, const char *director
         .purposes = "serverAuth,clientAuth",
         .lifetime_s = LIFETIME_S};
     struct key_pair leaf = {.key = host->key};
-    enum status status = authority_certify(host, host->key);
+    enum status status = key_pair_certify_key(host, LIFETIME_S, NULL);
     if (status == STATUS_OK) status = key_pair_certify(&leaf, &subject, host);
     if (status == STATUS_OK)
         status = key_pair_write(&leaf, KEY_PAIR_CERTIFICATE, directory, PINNED_CERTIFICATE_FILE);
@@ -74,19 +74,13 @@ static enum status certificate_write(struct key_pair *host, const char *director
 
 enum status pinned_keys_write(const char *certificates, const struct slice *keys,
                               uint32_t key_count, const char *directory) {
-    char path[PATH_MAX], *bytes = NULL;
+    char path[PATH_MAX];
     struct key_pair host = {0};
-    BIO *text = BIO_new(BIO_s_mem());
-    if (text == NULL) die_no_memory("a certificate");
     enum status status =
         key_pair_load(&host, certificates, CERTIFICATE_HOST_FILE, CERTIFICATE_HOST_KEY_FILE);
     if (status == STATUS_OK) status = certificate_write(&host, directory);
-    for (uint32_t i = 0; i < key_count && status == STATUS_OK; i++)
-        status = anchor_print(&host, keys[i], text);
-    long size = BIO_get_mem_data(text, &bytes);
-    snprintf(path, sizeof path, "%s/" PINNED_AUTHORITIES_FILE, directory);
-    if (status == STATUS_OK) status = file_write(path, slice_of(bytes, (size_t)size));
-    BIO_free(text);
     key_pair_free(&host);
-    return status;
+    snprintf(path, sizeof path, "%s/" PINNED_AUTHORITIES_FILE, directory);
+    return status == STATUS_OK ? pinned_keys_write_anchors(certificates, keys, key_count, path)
+                               : status;
 }

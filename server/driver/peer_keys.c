@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "io/pinned_keys.h"
+
 #define RELOAD_US      (3600 * UINT64_C(1000000))
 #define RETRY_US       (60 * UINT64_C(1000000))
 #define JOB_POLL_US    100000
@@ -99,7 +101,26 @@ static enum status admitted_read(const char *directory, struct admitted **admitt
     return *admitted_out == NULL ? STATUS_CORRUPT : STATUS_OK;
 }
 
-/* Writes the file, unless another daemon of this host has written the same or newer records. */
+static bool anchors_exist(const char *directory) {
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" PEER_KEYS_ANCHORS_FILE, directory);
+    return file_exists(path);
+}
+
+static enum status anchors_save(const char *directory, const struct admitted *admitted) {
+    char path[PATH_MAX];
+    struct slice keys[HOSTS_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < admitted->count; i++) {
+        const struct host_record *host = &admitted->hosts[i];
+        if (!host->is_removed && host->nodes.sql_count > 0)
+            keys[count++] = slice_of(host->public_key, sizeof host->public_key);
+    }
+    snprintf(path, sizeof path, "%s/" PEER_KEYS_ANCHORS_FILE, directory);
+    return pinned_keys_write_anchors(directory, keys, count, path);
+}
+
+/* Writes the files, unless another daemon of this host has written the same or newer records. */
 static enum status admitted_save(const char *directory, const struct admitted *admitted) {
     char path[PATH_MAX];
     struct admitted *saved = NULL;
@@ -108,9 +129,13 @@ static enum status admitted_save(const char *directory, const struct admitted *a
     enum status status = file_lock_wait(path, LOCK_TIMEOUT_MS, &lock_fd);
     if (status != STATUS_OK) return status;
     snprintf(path, sizeof path, "%s/" PEER_KEYS_FILE, directory);
-    if (admitted_read(directory, &saved) != STATUS_OK || saved == NULL ||
-        (saved->revision < admitted->revision && !admitted_have_same_hosts(saved, admitted)))
-        status = file_write(path, admitted->bytes);
+    bool is_newer =
+        admitted_read(directory, &saved) != STATUS_OK || saved == NULL ||
+        (saved->revision < admitted->revision && !admitted_have_same_hosts(saved, admitted));
+    /* The anchors come first, because only the records tell whether both files are current. */
+    if (is_newer || !anchors_exist(directory))
+        status = anchors_save(directory, is_newer ? admitted : saved);
+    if (is_newer && status == STATUS_OK) status = file_write(path, admitted->bytes);
     admitted_free(saved);
     file_unlock(lock_fd);
     return status;
@@ -181,6 +206,7 @@ static enum status peer_keys_load(struct peer_keys *keys, struct loop *loop) {
     enum status status = admitted_read(keys->directory, &keys->admitted);
     if (status != STATUS_OK) return status;
     if (loop == NULL) return tls_context_open_for_links(keys->directory, &keys->context);
+    keys->is_unsaved = keys->admitted != NULL && !anchors_exist(keys->directory);
     /* The first job runs at once, because the certificate may have expired while the host was
      * off. */
     keys_job_prepare(keys);

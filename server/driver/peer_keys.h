@@ -15,6 +15,8 @@
  *   (PEER-KEYS-4) A daemon renews the certificates when they are due, and reloads them every hour.
  *       Open links stay open, because TLS checks a certificate only in the handshake. A thread does
  *       the work on files, so that a slow disk does not stall the event loop.
+ *   (PEER-KEYS-5) With the records, the daemons save PEER_KEYS_ANCHORS_FILE. A MySQL client that
+ *       trusts this file instead of the CA accepts the present hosts and no removed one.
  */
 #ifndef SERVER_DRIVER_PEER_KEYS_H
 #define SERVER_DRIVER_PEER_KEYS_H
@@ -22,7 +24,8 @@
 #include "server/driver/link_log.h"
 #include "wire/configuration.h"
 
-#define PEER_KEYS_FILE "hosts"
+#define PEER_KEYS_FILE         "hosts"
+#define PEER_KEYS_ANCHORS_FILE "hosts.pem"
 /* The node number of a peer that has not named itself yet, or is a tool. */
 #define PEER_KEYS_ANY_NODE 0
 

@@ -1,5 +1,6 @@
 /* test_certificate.c: tests the cluster's CA, the certificates of hosts, and TLS between hosts. */
 #include <criterion/criterion.h>
+#include <openssl/pem.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -184,13 +185,24 @@ Test(certificate, wrong_input_ends_in_a_status) {
 }
 
 static bool clients_can_verify(const char *address) {
-    struct key_pair server = {0}, authority = {0};
-    cr_assert_eq(key_pair_load(&server, clients, "server-cert.pem", "server-key.pem"), STATUS_OK);
-    cr_assert_eq(key_pair_read(&authority, KEY_PAIR_CERTIFICATE, clients, "ca.pem"), STATUS_OK);
-    bool can = X509_verify(server.certificate, X509_get0_pubkey(authority.certificate)) == 1 &&
-               X509_check_ip_asc(server.certificate, address, 0) == 1;
-    key_pair_free(&server);
-    key_pair_free(&authority);
+    char path[PATH_MAX + 32];
+    STACK_OF(X509) *chain = sk_X509_new_null();
+    snprintf(path, sizeof path, "%s/server-cert.pem", clients);
+    BIO *file = BIO_new_file(path, "r");
+    for (X509 *next; (next = PEM_read_bio_X509(file, NULL, NULL, NULL)) != NULL;)
+        sk_X509_push(chain, next);
+    X509_STORE *store = X509_STORE_new();
+    X509_STORE_CTX *context = X509_STORE_CTX_new();
+    snprintf(path, sizeof path, "%s/ca.pem", clients);
+    cr_assert(X509_STORE_load_file(store, path) &&
+              X509_STORE_set_flags(store, X509_V_FLAG_X509_STRICT));
+    cr_assert(X509_STORE_CTX_init(context, store, sk_X509_value(chain, 0), chain));
+    bool can = X509_verify_cert(context) == 1 &&
+               X509_check_ip_asc(sk_X509_value(chain, 0), address, 0) == 1;
+    X509_STORE_CTX_free(context);
+    X509_STORE_free(store);
+    sk_X509_pop_free(chain, X509_free);
+    BIO_free(file);
     return can;
 }
 
