@@ -5,17 +5,27 @@
  *   (HOSTS-2) The placement holds only the SHA-256 of a token, so reading the configuration store
  *       admits no host. A request without a valid token learns at most the addresses of the
  *       controllers.
- *   (HOSTS-3) A new host gets storage and SQL node numbers above all that the placement knows, and
- *       the lowest controller number that no present host has.
- *   (HOSTS-4) Removing a host revokes all tokens, because that host may still know one.
+ *   (HOSTS-3) A new host gets the lowest controller number that no present host has. Its storage
+ *       and SQL node numbers are above all that the placement knows while such numbers are left, so
+ *       that a name in an old log rarely means two daemons. Then it gets those of removed hosts.
+ *   (HOSTS-4) Removing a host revokes all tokens, because that host may still know one. Its
+ *       commands that are still on their way are refused, or one of them could create another.
  *   (HOSTS-5) A controller stops when it reads that its own key is removed. Its host may have been
  *       off at the removal, and etcd still admits it. Its node number proves nothing, because the
  *       successor has the same one.
+ *   (HOSTS-6) A node that gets a used number continues that number's record. To the cluster it is
+ *       the old node with a new address and an empty directory. So incarnations go on rising, and an
+ *       old directory is recognised as stale (N4a).
+ *   (HOSTS-7) A new record replaces the oldest removed one once there are REMOVED_KEPT of those.
+ *       Daemons admit only recorded keys, so the forgotten host stays locked out.
  */
 #include "meta/hosts.h"
 
 #include "base/codec/digest.h"
 #include "meta/controller_private.h"
+#include "wire/admin_command.h"
+
+enum { REMOVED_KEPT = 32 };
 
 static const char *text_of(struct decision *decision, struct slice text) {
     return arena_text(decision->arena, text);
@@ -55,7 +65,7 @@ void hosts_decide_found(struct decision *decision, struct pending_request *pendi
     struct reader reader = reader_of(pending_request->message->admin.payload);
     struct host_record wanted;
     host_read(&reader, &wanted);
-    if (reader.failed || wanted.number != 1 || wanted.is_removed) {
+    if (reader.failed || wanted.number != 1 || wanted.serial != 1 || wanted.is_removed) {
         refuse_malformed(pending_request);
         return;
     }
@@ -123,11 +133,25 @@ void hosts_decide_invite(struct controller *controller, struct decision *decisio
     }
 }
 
+/* Returns the token that a host has masked for this session, whose hash it fills in, or NULL. */
+static const struct join_token *token_unmask(const struct placement *placement, struct slice masked,
+                                             struct join_session *session) {
+    uint8_t token[JOIN_TOKEN_BYTES], hash[JOIN_TOKEN_HASH_BYTES];
+    const struct slice candidate = slice_of(token, sizeof token);
+    for (uint32_t i = 0; i < placement->token_count; i++) {
+        memcpy(session->token_hash, placement->tokens[i].hash, sizeof hash);
+        memcpy(token, masked.data, sizeof token);
+        join_token_mask(session, token);
+        digest_sha256(&candidate, 1, hash);
+        if (digest_equal(slice_of(hash, sizeof hash), slice_of(session->token_hash, sizeof hash)))
+            return &placement->tokens[i];
+    }
+    return NULL;
+}
+
 static bool token_check(const struct placement *placement, struct pending_request *pending_request,
-                        struct slice token) {
-    uint8_t hash[JOIN_TOKEN_HASH_BYTES];
-    digest_sha256(&token, 1, hash);
-    const struct join_token *found = token_find(placement, slice_of(hash, sizeof hash));
+                        struct slice masked, struct join_session *session) {
+    const struct join_token *found = token_unmask(placement, masked, session);
     if (found != NULL && pending_request->message->admin.number < found->expires_at_s) return true;
     admin_refuse(pending_request, STATUS_DENIED,
                  "%s. Run `tessera invite` on a host of the cluster for a new one.",
@@ -137,6 +161,19 @@ static bool token_check(const struct placement *placement, struct pending_reques
 }
 
 /* ---- joining ---- */
+
+/* Refuses a host whose options --etcd* contradict the cluster's, before it gets a record. */
+static bool etcd_check(const struct join_access *access, struct pending_request *pending_request,
+                       const struct join_request *request) {
+    if (request->has_etcd_options && access->etcd_urls.size == 0)
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the cluster was created without --etcd. Omit the options --etcd*.");
+    else if (request->etcd_prefix.size > 0 &&
+             !slice_equal(request->etcd_prefix, access->etcd_prefix))
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the cluster has another --etcd-prefix. Omit that option.");
+    return pending_request->status == STATUS_OK;
+}
 
 /* Refuses a host whose name or ports a present host has. Two hosts may share an address. */
 static bool host_is_distinct(struct decision *decision, struct pending_request *pending_request,
@@ -168,13 +205,54 @@ static uint16_t controller_number_free(const struct placement *placement) {
     return 0;
 }
 
-/* Returns the first number from `first` on that is above all known nodes below `end` (HOSTS-3). */
-static uint16_t node_number_free(const struct placement *placement, uint16_t first, uint16_t end) {
-    for (uint16_t node = end; node > first; node--)
-        if (placement_node(placement, node - 1) != NULL ||
-            host_of_node(placement->hosts, placement->host_count, node - 1) != NULL)
-            return node;
-    return first;
+static bool node_number_is_free(const struct placement *placement, uint16_t number) {
+    const struct meta_node *node = placement_node(placement, number);
+    const struct host_record *host = host_of_node(placement->hosts, placement->host_count, number);
+    return (node == NULL || node->departure == DEPARTURE_REMOVED) &&
+           (host == NULL || host->is_removed);
+}
+
+struct number_run {
+    uint16_t first, count;
+};
+
+/* Chooses `wanted` consecutive node numbers among `all` (HOSTS-3). If there are not so many, it
+ * returns the longest free run. */
+static struct number_run node_numbers_choose(const struct placement *placement,
+                                             struct number_run all, uint16_t wanted) {
+    const uint16_t end = all.first + all.count;
+    uint16_t unused = end;
+    while (unused > all.first && placement_node(placement, unused - 1) == NULL &&
+           host_of_node(placement->hosts, placement->host_count, unused - 1) == NULL)
+        unused--;
+    if (end - unused >= wanted) return (struct number_run){unused, wanted};
+    struct number_run longest = {all.first, 0};
+    for (uint16_t node = all.first, count = 0; node < end && longest.count < wanted; node++) {
+        count = node_number_is_free(placement, node) ? count + 1 : 0;
+        if (count > longest.count)
+            longest = (struct number_run){(uint16_t)(node + 1 - count), count};
+    }
+    return longest;
+}
+
+static uint32_t serial_last(const struct placement *placement) {
+    uint32_t last = placement->host_count;
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        last = MAX(last, placement->hosts[i].serial);
+    return last;
+}
+
+/* Returns the place for a new record (HOSTS-7). It exceeds HOSTS_MAX if there is none. */
+static uint16_t record_number_choose(const struct placement *placement) {
+    const struct host_record *oldest = NULL;
+    uint32_t removed_count = 0;
+    for (uint32_t i = 0; i < placement->host_count; i++) {
+        const struct host_record *host = &placement->hosts[i];
+        removed_count += host->is_removed;
+        if (host->is_removed && (oldest == NULL || host->serial < oldest->serial)) oldest = host;
+    }
+    bool is_crowded = removed_count >= REMOVED_KEPT || placement->host_count == HOSTS_MAX;
+    return is_crowded && oldest != NULL ? oldest->number : (uint16_t)(placement->host_count + 1);
 }
 
 static uint16_t group_count_of(const struct placement *placement) {
@@ -187,29 +265,39 @@ static uint16_t group_count_of(const struct placement *placement) {
 /* Completes the record of a new host with its numbers. Returns false after a refusal. */
 static bool host_number(const struct placement *placement, struct pending_request *pending_request,
                         struct host_record *host) {
-    const uint16_t storage_end = NODE_STORAGE_FIRST + NODES_MAX;
-    const uint16_t sql_end = NODE_SQL_FIRST + SQL_NODES_MAX;
     struct host_nodes *nodes = &host->nodes;
-    host->number = (uint16_t)(placement->host_count + 1);
-    nodes->controller = controller_number_free(placement);
-    nodes->storage_first = node_number_free(placement, NODE_STORAGE_FIRST, storage_end);
-    nodes->sql_first = node_number_free(placement, NODE_SQL_FIRST, sql_end);
+    host->number = record_number_choose(placement);
+    host->serial = serial_last(placement) + 1;
     /* With one storage node for each node group, the host can hold a copy of all rows. */
     if (nodes->storage_count == 0) nodes->storage_count = group_count_of(placement);
     if (host->is_witness) nodes->storage_count = nodes->sql_count = 0;
+    const struct number_run storage = node_numbers_choose(
+        placement, (struct number_run){NODE_STORAGE_FIRST, NODES_MAX}, nodes->storage_count);
+    const struct number_run sql = node_numbers_choose(
+        placement, (struct number_run){NODE_SQL_FIRST, SQL_NODES_MAX}, nodes->sql_count);
+    nodes->controller = controller_number_free(placement);
+    nodes->storage_first = storage.first;
+    nodes->sql_first = sql.first;
     if (host->is_witness && nodes->controller == 0)
         admin_refuse(pending_request, STATUS_INVALID,
                      "the cluster has all the hosts that vote, so a witness would add nothing. "
                      "Omit --witness.");
-    else if (host->number > HOSTS_MAX ||
-             nodes->storage_first + nodes->storage_count > storage_end ||
-             nodes->sql_first + nodes->sql_count > sql_end)
+    else if (host->number > HOSTS_MAX)
         admin_refuse(
             pending_request, STATUS_FULL,
-            "the cluster has numbers left for only %u hosts, %u storage daemons and %u SQL "
-            "daemons. Ask for fewer with --storage and --sql.",
-            HOSTS_MAX - placement->host_count, storage_end - nodes->storage_first,
-            sql_end - nodes->sql_first);
+            "the cluster has %d hosts, which is the limit. Remove one with `tessera leave`.",
+            HOSTS_MAX);
+    else if (storage.count < nodes->storage_count)
+        admin_refuse(
+            pending_request, STATUS_FULL,
+            "the cluster has consecutive numbers left for only %u storage daemons. Ask for "
+            "fewer with --storage, or remove a host first.",
+            storage.count);
+    else if (sql.count < nodes->sql_count)
+        admin_refuse(pending_request, STATUS_FULL,
+                     "the cluster has consecutive numbers left for only %u SQL daemons. Ask for "
+                     "fewer with --sql, or remove a host first.",
+                     sql.count);
     else if (host->port + host_port_count(nodes) - 1 > UINT16_MAX)
         admin_refuse(pending_request, STATUS_INVALID,
                      "the host needs %u consecutive ports. Choose a lower --cluster-port.",
@@ -227,8 +315,11 @@ static struct slice hosts_encode(const struct placement *placement, struct arena
 }
 
 static void join_grant(const struct controller *controller, const struct placement *placement,
-                       struct pending_request *pending_request, const struct host_record *host) {
+                       struct pending_request *pending_request, const struct host_record *host,
+                       const struct join_session *session) {
     char controllers[HOST_CONTROLLERS_BYTES];
+    uint8_t proof[JOIN_PROOF_BYTES];
+    join_grant_prove(session, proof);
     const struct join_grant grant = {
         .host = *host,
         .durability = placement->durability,
@@ -236,6 +327,7 @@ static void join_grant(const struct controller *controller, const struct placeme
         .controllers = host_controllers(placement->hosts, placement->host_count, controllers),
         .hosts = hosts_encode(placement, &pending_request->pending_request_arena),
         .access = controller->options.join_access,
+        .proof = slice_of(proof, sizeof proof),
     };
     pending_request->payload = join_grant_encode(&grant, &pending_request->pending_request_arena);
 }
@@ -248,19 +340,21 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
         refuse_malformed(pending_request);
         return;
     }
-    if (!token_check(proposed, pending_request, request.token)) return;
+    struct join_session session = {.binding = pending_request->message->admin.origin};
+    if (!token_check(proposed, pending_request, request.masked_token, &session)) return;
+    if (!etcd_check(&controller->options.join_access, pending_request, &request)) return;
     const struct host_record *known =
         host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
     if (known != NULL) { /* HOSTS-1 */
         if (known_host_check(decision, pending_request, known, &request.host))
-            join_grant(controller, proposed, pending_request, known);
+            join_grant(controller, proposed, pending_request, known, &session);
         return;
     }
     if (!host_number(proposed, pending_request, &request.host)) return;
     if (!host_is_distinct(decision, pending_request, &request.host)) return;
     decision_put_host(decision, &request.host);
     moves_on_host_admitted(decision, &request.host);
-    join_grant(controller, proposed, pending_request, &request.host);
+    join_grant(controller, proposed, pending_request, &request.host, &session);
 }
 
 struct slice hosts_list_controllers(struct controller *controller) {
@@ -277,7 +371,24 @@ bool hosts_own_is_removed(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     const struct host_record *own =
         host_of_key(placement->hosts, placement->host_count, controller->options.host_key);
-    return own != NULL && own->is_removed;
+    if (own != NULL) return own->is_removed;
+    /* Only a removed host loses its record (HOSTS-7). */
+    static const uint8_t no_key[HOST_FINGERPRINT_BYTES];
+    return placement->host_count > REMOVED_KEPT && serial_last(placement) > placement->host_count &&
+           memcmp(controller->options.host_key, no_key, sizeof no_key) != 0;
+}
+
+bool hosts_check_origin(const struct placement *placement,
+                        struct pending_request *pending_request) {
+    const struct admin *request = &pending_request->message->admin;
+    if (request->command == ADMIN_DESCRIBE || request->origin.size != HOST_FINGERPRINT_BYTES)
+        return true;
+    const struct host_record *host =
+        host_of_key(placement->hosts, placement->host_count, request->origin.data);
+    if (host == NULL || !host->is_removed) return true;
+    admin_refuse(pending_request, STATUS_DENIED,
+                 "this host has left the cluster. Run the command on another host.");
+    return false;
 }
 
 void hosts_mark_removed(struct decision *decision, struct slice name) {

@@ -25,6 +25,9 @@ struct slice hosts_list_controllers(struct controller *controller);
 /* Returns whether the placement in memory has removed the controller's own host (HOSTS-5). */
 bool hosts_own_is_removed(const struct controller *controller);
 
+/* Returns false after refusing a command that comes from a removed host (HOSTS-4). */
+bool hosts_check_origin(const struct placement *placement, struct pending_request *pending_request);
+
 /* Marks the host with this name as removed (HOST-1). It does nothing if there is none. */
 void hosts_mark_removed(struct decision *decision, struct slice name);
 

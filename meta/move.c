@@ -232,11 +232,15 @@ bool moves_admit(struct decision *decision, struct pending_request *pending_requ
 }
 
 void moves_on_host_admitted(struct decision *decision, const struct host_record *host) {
-    struct meta_node *node = proposed_node(decision, host->nodes.controller);
-    if (node == NULL || node->departure != DEPARTURE_REMOVED) return;
-    node->departure = DEPARTURE_NONE;
-    node->host = arena_copy(decision->arena, host->name);
-    decision_put_node(decision, node);
+    for (uint32_t i = 0; i < decision->proposed.node_count; i++) {
+        struct meta_node *node = &decision->proposed.nodes[i];
+        if (node->departure != DEPARTURE_REMOVED || !host_nodes_have(&host->nodes, node->node))
+            continue;
+        node->departure = DEPARTURE_NONE; /* HOSTS-6 */
+        node->host = arena_copy(decision->arena, host->name);
+        node->address = SLICE_EMPTY;
+        decision_put_node(decision, node);
+    }
 }
 
 static bool node_is_gone(struct controller *controller, const struct meta_node *node) {

@@ -113,6 +113,11 @@ static void storage_rebuild(struct decision *decision, const struct survey *surv
     node->nonce = node->recorded_nonce = found->report->recorded_nonce;
 }
 
+/* Compares two versions of one place in the list of hosts, so that no removed host is admitted. */
+static bool host_is_later(const struct host_record *host, const struct host_record *other) {
+    return host->serial == other->serial ? host->is_removed : host->serial > other->serial;
+}
+
 static void nodes_rebuild(struct decision *decision, const struct survey *survey) {
     const struct cluster_configuration *shape = survey->shape;
     struct placement *proposed = &decision->proposed;
@@ -185,7 +190,8 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     proposed->table_id_floor =
         survey->table_id_max + (controller->recover.plan.state == RECOVER_LOSSY ? TABLE_ID_GAP : 0);
     for (uint32_t i = 0; i < survey->shape->host_count; i++)
-        if (i >= proposed->host_count || !proposed->hosts[i].is_removed)
+        if (i >= proposed->host_count ||
+            !host_is_later(&proposed->hosts[i], &survey->shape->hosts[i]))
             decision_put_host(decision, &survey->shape->hosts[i]);
     upgrade_rebuild(decision, survey->shape->format_level);
     nodes_rebuild(decision, survey);

@@ -67,6 +67,7 @@ server_sources = files(
     'tool/members.c',
     'tool/node.c',
     'tool/restart_lease.c',
+    'tool/options.c',
     'tool/rolling.c',
     'tool/root_password.c',
     'tool/sql.c',

@@ -1,7 +1,8 @@
 /* host.c: the ports of a host, lookups in a list of hosts, and the encoding of a host record.
  *
  *   | number u16 | flags u8 | port u16 | controller u16 | first storage u16 | storage count u16 |
- *   | first SQL u16 | SQL count u16 | key fingerprint (32 bytes) | name | address |
+ *   | first SQL u16 | SQL count u16 | key fingerprint (32 bytes) | public key, if flagged |
+ *   | name | address | serial u32, if flagged |
  */
 #include "wire/host.h"
 
@@ -9,7 +10,7 @@
 
 #include "base/limits.h"
 
-enum { FLAG_WITNESS = 1, FLAG_REMOVED = 2, FLAG_PUBLIC_KEY = 4 };
+enum { FLAG_WITNESS = 1, FLAG_REMOVED = 2, FLAG_PUBLIC_KEY = 4, FLAG_SERIAL = 8 };
 
 static bool range_has(uint16_t first, uint16_t count, uint16_t node) {
     return node >= first && node - first < count;
@@ -59,9 +60,13 @@ bool host_name_is_valid(struct slice text) {
 
 const struct host_record *host_of_node(const struct host_record *hosts, uint32_t count,
                                        uint16_t node) {
-    for (uint32_t i = count; i-- > 0;)
-        if (host_nodes_have(&hosts[i].nodes, node)) return &hosts[i];
-    return NULL;
+    const struct host_record *newest = NULL;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!host_nodes_have(&hosts[i].nodes, node)) continue;
+        if (!hosts[i].is_removed) return &hosts[i];
+        if (newest == NULL || hosts[i].serial >= newest->serial) newest = &hosts[i];
+    }
+    return newest;
 }
 
 const struct host_record *host_of_key(const struct host_record *hosts, uint32_t count,
@@ -117,17 +122,20 @@ static size_t public_key_size(const struct host_record *host) {
     return host->public_key[0] != 0 ? HOST_PUBLIC_KEY_BYTES : 0;
 }
 
+static bool has_serial(const struct host_record *host) { return host->serial > host->number; }
+
 size_t host_encoded_size(const struct host_record *host) {
     return 2 + 1 + 6 * 2 + HOST_FINGERPRINT_BYTES + public_key_size(host) +
            varint_size(host->name.size) + host->name.size + varint_size(host->address.size) +
-           host->address.size;
+           host->address.size + (has_serial(host) ? sizeof host->serial : 0);
 }
 
 void host_write(struct writer *writer, const struct host_record *host) {
     writer_u16(writer, host->number);
     writer_u8(writer, (uint8_t)((host->is_witness ? FLAG_WITNESS : 0) |
                                 (host->is_removed ? FLAG_REMOVED : 0) |
-                                (public_key_size(host) > 0 ? FLAG_PUBLIC_KEY : 0)));
+                                (public_key_size(host) > 0 ? FLAG_PUBLIC_KEY : 0) |
+                                (has_serial(host) ? FLAG_SERIAL : 0)));
     writer_u16(writer, host->port);
     writer_u16(writer, host->nodes.controller);
     writer_u16(writer, host->nodes.storage_first);
@@ -138,6 +146,7 @@ void host_write(struct writer *writer, const struct host_record *host) {
     writer_bytes(writer, slice_of(host->public_key, public_key_size(host)));
     writer_slice(writer, host->name);
     writer_slice(writer, host->address);
+    if (has_serial(host)) writer_u32(writer, host->serial);
 }
 
 struct slice host_encode(const struct host_record *host, struct arena *arena) {
@@ -179,7 +188,8 @@ void host_read(struct reader *reader, struct host_record *host_out) {
     if (key.size == HOST_PUBLIC_KEY_BYTES) memcpy(host_out->public_key, key.data, key.size);
     host_out->name = reader_slice(reader);
     host_out->address = reader_slice(reader);
-    if (flags > (FLAG_WITNESS | FLAG_REMOVED | FLAG_PUBLIC_KEY) ||
+    host_out->serial = (flags & FLAG_SERIAL) != 0 ? reader_u32(reader) : host_out->number;
+    if (flags > (FLAG_WITNESS | FLAG_REMOVED | FLAG_PUBLIC_KEY | FLAG_SERIAL) ||
         key.size != public_key_size(host_out) || !host_is_valid(host_out))
         reader_fail(reader);
 }

@@ -12,8 +12,8 @@
  *     port + 2    etcd, for its members     (likewise)
  *     port + 3 .. the storage nodes, and after them the SQL daemons
  *
- *   (HOST-1) The record of a removed host stays, so that its key is refused and its storage and SQL
- *       node numbers are not given out again. Its name, address and controller number are free.
+ *   (HOST-1) The record of a removed host stays for a time, so that the host can be told why it is
+ *       refused. Its name, its address and all its numbers are free for later hosts.
  */
 #ifndef WIRE_HOST_H
 #define WIRE_HOST_H
@@ -45,7 +45,10 @@ struct host_nodes {
 };
 
 struct host_record {
-    uint16_t number;      /* Hosts are numbered from 1, in the order in which they have joined. */
+    uint16_t number; /* The record's place in the list of hosts, counted from 1. */
+    /* How many hosts have joined the cluster up to this one. It is never repeated. A record with 0
+     * here is read back with its `number`. */
+    uint32_t serial;
     struct slice name;    /* The label that the host's nodes register as their `host`. */
     struct slice address; /* An IP address or a DNS name, without a port or brackets. */
     uint16_t port;        /* The first of the host's ports. */
@@ -71,7 +74,7 @@ void host_node_endpoint(const struct host_record *host, uint16_t node,
  * HOST_NAME_BYTES_MAX letters, digits and characters of ".:_-", and does not begin with "-". */
 bool host_name_is_valid(struct slice text);
 
-/* Returns the host that has this node, or NULL. It may be a removed one, unless a later host has
+/* Returns the host that has this node, or NULL. It is a removed one only if no present host has
  * taken over the number. */
 const struct host_record *host_of_node(const struct host_record *hosts, uint32_t count,
                                        uint16_t node);

@@ -1,4 +1,15 @@
-/* wire/join.h: the payloads of ADMIN_JOIN, with which a host joins a cluster, and of its reply. */
+/* wire/join.h: the payloads of ADMIN_JOIN, with which a host joins a cluster, and of its reply.
+ *
+ * A certificate does not prove that a server is the cluster, because a removed host has the CA's
+ * key. So both ends prove that they know the token, as in SCRAM with channel binding (RFC 5802).
+ * The cluster knows only the token's hash.
+ *
+ *     request:  token XOR HMAC(hash, "host" + binding)
+ *     grant:    HMAC(hash, "cluster" + binding)
+ *
+ *   (JOIN-1) A server without the hash learns nothing of the token, and cannot use the request in
+ *       another TLS session. A host accepts no grant from such a server.
+ */
 #ifndef WIRE_JOIN_H
 #define WIRE_JOIN_H
 
@@ -7,12 +18,15 @@
 
 #define JOIN_TOKEN_BYTES      16
 #define JOIN_TOKEN_HASH_BYTES 32 /* SHA-256 */
+#define JOIN_PROOF_BYTES      32
 
 struct join_request {
-    struct slice token; /* The random part of the token, which has JOIN_TOKEN_BYTES. */
+    struct slice masked_token; /* The result of join_token_mask. */
     /* The host as it describes itself. Of the node numbers, only the two counts matter. A storage
      * count of 0 lets the controller choose. */
     struct host_record host;
+    bool has_etcd_options;    /* The host was given options for an etcd that the operator runs. */
+    struct slice etcd_prefix; /* The option --etcd-prefix, or empty. */
 };
 
 /* The part of a grant that the controller only passes on from its driver. */
@@ -29,7 +43,18 @@ struct join_grant {
     struct slice controllers; /* The list of host_controllers. */
     struct slice hosts;       /* The records of all hosts, one after the other (host_write). */
     struct join_access access;
+    struct slice proof; /* The result of join_grant_prove. */
 };
+
+/* The secrets of one attempt to join, which both ends know. */
+struct join_session {
+    uint8_t token_hash[JOIN_TOKEN_HASH_BYTES];
+    struct slice binding; /* The channel binding of the TLS session. */
+};
+
+/* Hides the random part of a token in place. A second call restores it. */
+void join_token_mask(const struct join_session *session, uint8_t token_io[JOIN_TOKEN_BYTES]);
+void join_grant_prove(const struct join_session *session, uint8_t proof_out[JOIN_PROOF_BYTES]);
 
 struct slice join_request_encode(const struct join_request *request, struct arena *arena);
 struct slice join_grant_encode(const struct join_grant *grant, struct arena *arena);

@@ -25,7 +25,7 @@ bool etcd_members_learn(struct etcd_members *members,
         uint16_t controller = host->nodes.controller;
         if (host->is_removed || controller == 0 || controller > ETCD_MEMBER_COUNT) continue;
         struct etcd_member *member = &next.members[controller - 1];
-        member->host_number = host->number;
+        member->host_number = host->serial;
         member->port = host->port;
         snprintf(member->address, sizeof member->address, "%.*s", (int)host->address.size,
                  (const char *)host->address.data);
@@ -103,13 +103,13 @@ static bool members_parse(char *rest, struct etcd_members *members_out) {
     members_out->is_in_use = is_in_use != 0;
     for (uint32_t i = 0; i < ETCD_MEMBER_COUNT; i++) {
         struct etcd_member *member = &members_out->members[i];
-        if (!number_next(&rest, UINT16_MAX, &host_number) || !number_next(&rest, UINT16_MAX, &port))
+        if (!number_next(&rest, UINT32_MAX, &host_number) || !number_next(&rest, UINT16_MAX, &port))
             return false;
         struct slice address = word_next(&rest);
         if (host_number == 0) continue;
         if (!host_name_is_valid(address)) return false;
         *member =
-            (struct etcd_member){.host_number = (uint16_t)host_number, .port = (uint16_t)port};
+            (struct etcd_member){.host_number = (uint32_t)host_number, .port = (uint16_t)port};
         memcpy(member->address, address.data, address.size);
     }
     return true;

@@ -15,7 +15,7 @@
 #define ETCD_URL_BYTES_MAX (HOST_ENDPOINT_BYTES + 8)
 
 struct etcd_member {
-    uint16_t host_number; /* The number of the host's record, or 0 if this place is vacant. */
+    uint32_t host_number; /* The serial of the host's record, or 0 if this place is vacant. */
     uint16_t port;        /* The first of the host's ports. */
     char address[HOST_NAME_BYTES_MAX + 1];
 };

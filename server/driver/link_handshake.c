@@ -32,6 +32,7 @@ bool link_is_admitted(struct link *link, uint16_t node) {
 bool link_accept_certificate(struct link *link) {
     const struct peers *peers = link->peers;
     link->certificate = tls_peer_of(link->stream.tls);
+    tls_binding(link->stream.tls, link->handshake.binding);
     if (link->certificate.trust == TLS_TRUST_ANONYMOUS && link->peer == NULL &&
         peers->options.role == ROLE_META && peer_keys_has_certificates(peers->keys)) {
         machine_move(&link->machine, APPLYING); /* PEERS-12 */
@@ -40,7 +41,6 @@ bool link_accept_certificate(struct link *link) {
     if (!link_is_admitted(link, link->peer == NULL ? PEER_KEYS_ANY_NODE : link->peer->node))
         return false;
     machine_move(&link->machine, CHALLENGING);
-    tls_binding(link->stream.tls, link->handshake.binding);
     if (link->handshake.side == PEER_AUTH_CONNECTOR) link_challenge(link);
     return true;
 }

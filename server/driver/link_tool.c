@@ -29,6 +29,12 @@ void link_take_command(struct link *link, struct message *message, uint64_t now_
     link->tool_nonce = message->admin.nonce;
     /* The controller has no wall clock, and the sender must not choose when its token expires. */
     if (message->admin.command == ADMIN_JOIN) message->admin.number = clock_wall_us() / 1000000;
+    message->admin.origin = SLICE_EMPTY;
+    if (link->machine.state == APPLIED)
+        message->admin.origin = slice_of(link->handshake.binding, sizeof link->handshake.binding);
+    else if (link->is_tcp)
+        message->admin.origin =
+            slice_of(link->certificate.key.bytes, CERTIFICATE_FINGERPRINT_BYTES);
     message->header.from_node = link->tool_node;
     peers->options.deliver(peers->options.context, message, now_us);
 }

@@ -77,14 +77,16 @@ static bool path_make_absolute(char *path, size_t capacity) {
     return true;
 }
 
-bool etcd_options_check(struct etcd_options *options) {
+bool etcd_options_are_given(const struct etcd_options *options) {
+    return options->urls[0] != '\0' || options->ca_file[0] != '\0' ||
+           options->cert_file[0] != '\0' || options->prefix[0] != '\0';
+}
+
+bool etcd_options_check_partial(struct etcd_options *options) {
     bool has_files = options->ca_file[0] != '\0' || options->cert_file[0] != '\0';
     if ((options->cert_file[0] == '\0') != (options->key_file[0] == '\0'))
         return refuse("--etcd-cert and --etcd-key must be given together");
-    if (options->urls[0] == '\0')
-        return (!has_files && options->prefix[0] == '\0') ||
-               refuse("the options --etcd-ca, --etcd-cert and --etcd-prefix need --etcd");
-    if (!etcd_urls_are_valid(options->urls)) {
+    if (options->urls[0] != '\0' && !etcd_urls_are_valid(options->urls)) {
         log_error("--etcd must be 1 to %d URLs of the form https://HOST:PORT or http://HOST:PORT, "
                   "separated by commas, not \"%s\"",
                   ETCD_ENDPOINTS_MAX, options->urls);
@@ -101,6 +103,12 @@ bool etcd_options_check(struct etcd_options *options) {
     const char *failure = http_credentials_check(&store.gateway.credentials);
     if (failure != NULL) log_error("%s. Check --etcd-ca, --etcd-cert and --etcd-key.", failure);
     return failure == NULL;
+}
+
+bool etcd_options_check(struct etcd_options *options) {
+    if (options->urls[0] == '\0' && etcd_options_are_given(options))
+        return refuse("the options --etcd-ca, --etcd-cert and --etcd-prefix need --etcd");
+    return etcd_options_check_partial(options);
 }
 
 bool etcd_options_for_new_cluster(struct etcd_options *options) {

@@ -22,6 +22,9 @@ void etcd_options_settings(struct etcd_options *options,
 /* Checks that the options fit together and that their files can be used, and makes the paths
  * absolute. Returns false after printing a message. */
 bool etcd_options_check(struct etcd_options *options);
+/* Works like etcd_options_check on options whose URLs the cluster may still supply. */
+bool etcd_options_check_partial(struct etcd_options *options);
+bool etcd_options_are_given(const struct etcd_options *options);
 /* Prepares the options of a new cluster, which gets a prefix of its own unless it has one. Returns
  * false after printing a message. */
 bool etcd_options_for_new_cluster(struct etcd_options *options);

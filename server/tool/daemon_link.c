@@ -179,3 +179,7 @@ enum status daemon_link_open_as_guest(const char *address, const struct fingerpr
     tls_context_close(context);
     return link_finish(link, status, link_out);
 }
+
+void daemon_link_binding(const struct daemon_link *link, uint8_t binding_out[TLS_BINDING_BYTES]) {
+    tls_binding(link->stream.tls, binding_out);
+}

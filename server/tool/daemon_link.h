@@ -31,6 +31,8 @@ MUST_USE enum status daemon_link_open(const struct status_target *target, uint64
 MUST_USE enum status daemon_link_open_as_guest(const char *address,
                                                const struct fingerprint *authority,
                                                uint64_t timeout_us, struct daemon_link **link_out);
+/* Gets the channel binding of a link over TCP. */
+void daemon_link_binding(const struct daemon_link *link, uint8_t binding_out[TLS_BINDING_BYTES]);
 void daemon_link_close(struct daemon_link *link);
 
 /* Sends a message, after filling in the sender and the wire version. */

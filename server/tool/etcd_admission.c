@@ -20,7 +20,7 @@
 
 enum { YIELD_COUNT_MAX = 100 };
 
-const char *etcd_admission_name(uint16_t host_number, struct arena *arena) {
+const char *etcd_admission_name(uint32_t host_number, struct arena *arena) {
     return arena_printf(arena, NAME_PREFIX "%u", host_number);
 }
 
@@ -80,7 +80,7 @@ static struct etcd_admission admission_found(const struct etcd_members *members,
 
 /* etcd compares only the URLs of the other members, so their names just have to differ. */
 static struct etcd_admission admission_join(const struct json *all, const struct json *own,
-                                            uint16_t host_number, struct arena *arena) {
+                                            uint32_t host_number, struct arena *arena) {
     struct buffer text = buffer_of(arena);
     for (uint32_t i = 0; i < json_array_length(all); i++)
         buffer_printf(&text, "%s%s=%s", i == 0 ? "" : ",",
@@ -90,7 +90,7 @@ static struct etcd_admission admission_join(const struct json *all, const struct
     return (struct etcd_admission){ETCD_STEP_JOIN, 0, arena_text(arena, buffer_slice(&text))};
 }
 
-static struct etcd_admission admission_remove(const struct json *listed, uint16_t host_number) {
+static struct etcd_admission admission_remove(const struct json *listed, uint32_t host_number) {
     if (listed_host_number(listed) > host_number) /* ETCD-ADMISSION-4 */
         return (struct etcd_admission){.step = ETCD_STEP_WAIT};
     return (struct etcd_admission){ETCD_STEP_REMOVE, etcd_number(json_get(listed, "ID")), NULL};
@@ -100,7 +100,7 @@ struct etcd_admission etcd_admission_decide(const struct etcd_candidate *candida
                                             const struct json *list, struct arena *arena) {
     const struct etcd_members *members = candidate->members;
     const struct json *all = json_get(list, "members");
-    uint16_t host_number = members->members[candidate->controller - 1].host_number;
+    uint32_t host_number = members->members[candidate->controller - 1].host_number;
     uint32_t count = json_array_length(all), departed_count = 0;
     if (count == 0 && members->is_in_use) /* ETCD-ADMISSION-1 */
         return (struct etcd_admission){.step = ETCD_STEP_WAIT};

@@ -32,6 +32,6 @@ struct etcd_candidate {
 struct etcd_admission etcd_admission_decide(const struct etcd_candidate *candidate,
                                             const struct json *list, struct arena *arena);
 /* Returns the name of a host's member in etcd, such as "host2". */
-const char *etcd_admission_name(uint16_t host_number, struct arena *arena);
+const char *etcd_admission_name(uint32_t host_number, struct arena *arena);
 
 #endif

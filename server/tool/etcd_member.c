@@ -264,7 +264,7 @@ static _Noreturn void member_execute(struct member *member, const char *program,
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct arena *arena = &member->round_arena;
     const char *arguments[ARGUMENTS_MAX] = {program}, **next = arguments + 1;
-    uint16_t host_number = member->members.members[member->node.node - 1].host_number;
+    uint32_t host_number = member->members.members[member->node.node - 1].host_number;
     deployment_path(member->deployment, &member->node, ETCD_DATA_FOLDER, path);
     *next++ = arena_printf(arena, "--data-dir=%s", path);
     *next++ = arena_printf(arena, "--name=%s", etcd_admission_name(host_number, arena));

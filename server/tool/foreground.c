@@ -6,6 +6,9 @@
  *       restart`, creates the file NODE.start and sends SIGUSR1. Under systemd, all daemons thus
  *       stay in the service's sandbox and cgroup, and log to its journal. Only the owner of the
  *       directory can make such a request.
+ *   (FOREGROUND-3) A cluster on one machine is ready for systemd when a SQL daemon serves. One host
+ *       of several is also ready when its start has timed out. It may be waiting for hosts that boot
+ *       later, and systemd would otherwise stop it for good. A witness has no SQL daemon at all.
  */
 #include "server/tool/foreground.h"
 
@@ -67,8 +70,10 @@ static void foreground_serve_requests(const char *directory) {
     }
 }
 
-static bool foreground_finds_sql_ready(const struct deployment *deployment) {
+static bool foreground_is_ready(const struct deployment *deployment) {
+    char controllers[HOST_CONTROLLERS_BYTES];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    if (deployment_controllers(deployment, controllers)) return true; /* FOREGROUND-3 */
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
         if (nodes[i].role == ROLE_SQL && deployment_node_serves(deployment, &nodes[i])) return true;
     return false;
@@ -81,8 +86,7 @@ int foreground_run(const struct deployment *deployment) {
     foreground_signals(&set);
     for (;;) {
         /* No SQL daemon may serve yet if the start was late. */
-        if (!is_ready && (is_ready = foreground_finds_sql_ready(deployment)))
-            service_notify("READY=1");
+        if (!is_ready && (is_ready = foreground_is_ready(deployment))) service_notify("READY=1");
         int number = sigtimedwait(&set, NULL, is_ready ? NULL : &look_interval);
         if (number == SIGINT || number == SIGTERM) break;
         if (number == SIGUSR1) foreground_serve_requests(deployment->directory);

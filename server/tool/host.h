@@ -42,8 +42,8 @@ bool host_announce(const struct deployment *deployment);
 
 /* A token is written as the hexadecimal digits of both fields. */
 struct token {
-    uint8_t random[JOIN_TOKEN_BYTES]; /* It proves to the cluster that the host was invited. */
-    struct fingerprint authority;     /* It proves to the host that it talks to that cluster. */
+    uint8_t random[JOIN_TOKEN_BYTES]; /* Both the host and the cluster prove that they know it. */
+    struct fingerprint authority;     /* The cluster's CA, which tells it from other clusters. */
 };
 enum { TOKEN_TEXT_BYTES = 2 * sizeof(struct token) + 1 };
 void token_format(const struct token *token, char text_out[TOKEN_TEXT_BYTES]);

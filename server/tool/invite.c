@@ -84,20 +84,19 @@ int tool_invite(int argument_count, char **arguments) {
     char data_option[TOOL_DATA_OPTION_BYTES_MAX];
     uint64_t lifetime_s = LIFETIME_S_DEFAULT;
     bool revokes = false;
-    struct node_call call = {.name = "tessera invite",
-                             .usage = usage,
-                             .takes = CALL_WITHOUT_NODE,
-                             .own = {{.name = "lifetime",
-                                      .kind = SETTING_NUMBER,
-                                      .value = &lifetime_s,
-                                      .least = 1,
-                                      .greatest = LIFETIME_S_MAX,
-                                      .what = "SECONDS",
-                                      .help = "How long the token is valid. Default: 3600."},
-                                     {.name = "revoke",
-                                      .kind = SETTING_FLAG,
-                                      .value = &revokes,
-                                      .help = "Revoke all tokens instead of creating one."}}};
+    struct node_call call = {
+        .name = "tessera invite",
+        .usage = usage,
+        .takes = CALL_WITHOUT_NODE,
+        .own = {
+            {.name = "lifetime",
+             .kind = SETTING_NUMBER,
+             .value = &lifetime_s,
+             .least = 1,
+             .greatest = LIFETIME_S_MAX,
+             .what = "SECONDS",
+             .help = "How long the token is valid. Default: 3600."},
+            tool_flag_setting("revoke", &revokes, "Revoke all tokens instead of creating one.")}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (call.deployment.host.address[0] == '\0') {
         tool_data_option(call.directory, data_option);

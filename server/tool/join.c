@@ -7,6 +7,8 @@
  *   (TOOL-JOIN-2) The command never overwrites the files of another cluster.
  *   (TOOL-JOIN-3) If the cluster refuses a key that this command has created, the command removes
  *       its files again.
+ *   (TOOL-JOIN-4) The command checks its options and ports before it asks, because a host that is
+ *       admitted but never starts has to be removed by hand.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +34,7 @@ static const char usage[] =
 #define ETCD_WAIT_US 20000000
 #define LOOK_US      200000
 
-enum { OWN_SETTING_COUNT = 8 };
+enum { OWN_SETTING_COUNT = 9 };
 enum {
     JOIN_SETTING_COUNT =
         OWN_SETTING_COUNT + HOST_OPTION_COUNT + CLIENT_SETTING_COUNT + ETCD_SETTING_COUNT
@@ -46,7 +48,7 @@ struct join_call {
     char *token_text;
     struct token token;
     uint64_t storage, sql, memory_bytes;
-    bool is_witness;
+    bool is_witness, is_not_started;
     struct heap heap;
     struct arena arena;
 };
@@ -59,31 +61,20 @@ static void join_settings(struct join_call *join, struct setting rows_out[JOIN_S
          .value = &join->token_text,
          .what = "TOKEN",
          .help = "The token that `tessera invite` has printed. Required."},
-        {.name = "witness",
-         .kind = SETTING_FLAG,
-         .value = &join->is_witness,
-         .help = "Run only a controller, which votes but stores no rows and serves no clients."},
-        {.name = "storage",
-         .kind = SETTING_NUMBER,
-         .value = &join->storage,
-         .least = 1,
-         .greatest = NODES_MAX,
-         .what = "N",
-         .help = "The number of storage daemons. Default: one for each node group of the cluster."},
-        {.name = "sql",
-         .kind = SETTING_NUMBER,
-         .value = &join->sql,
-         .least = 1,
-         .greatest = DEPLOYMENT_SQL_MAX,
-         .what = "N",
-         .help = "The number of SQL daemons. Default: see `tessera plan`."},
-        {.name = "memory",
-         .kind = SETTING_SIZE,
-         .value = &join->memory_bytes,
-         .least = 128 * MIB,
-         .greatest = UINT64_MAX,
-         .what = "SIZE",
-         .help = "The memory of this host's daemons. Default: 3/4 of the machine's memory."},
+        tool_flag_setting(
+            "witness", &join->is_witness,
+            "Run only a controller, which votes but stores no rows and serves no clients."),
+        tool_size_setting(
+            TOOL_SIZE_STORAGE, &join->storage,
+            "The number of storage daemons. Default: one for each node group of the cluster."),
+        tool_size_setting(TOOL_SIZE_SQL, &join->sql,
+                          "The number of SQL daemons. Default: see `tessera plan`."),
+        tool_size_setting(
+            TOOL_SIZE_MEMORY, &join->memory_bytes,
+            "The memory of this host's daemons. Default: 3/4 of the machine's memory."),
+        tool_flag_setting("no-start", &join->is_not_started,
+                          "Only prepare the data directory, so that a service or `tessera up` can "
+                          "start the daemons."),
         up_port_setting(&join->up.port, &join->up.gave_port),
         tool_timeout_setting(&join->up.timeout_s),
     };
@@ -109,10 +100,14 @@ static bool join_check(struct join_call *join) {
                   join->contact, join->given.address);
     else if (join->is_witness && (join->storage != 0 || join->sql != 0))
         log_error("a witness runs only a controller, so --storage and --sql do not apply");
+    else if (join->is_not_started && join->up.port == 0)
+        log_error(
+            "--port 0 picks a free port at the start, so it cannot be combined with --no-start");
     else if (join->memory_bytes > topology_memory_bytes())
         log_error("--memory exceeds the memory of this machine. Choose a smaller value.");
     else
-        return host_options_check(&join->given) && up_clients_check(&join->up.clients);
+        return host_options_check(&join->given) && up_clients_check(&join->up.clients) &&
+               etcd_options_check_partial(&join->up.etcd);
     return false;
 }
 
@@ -177,7 +172,6 @@ static void join_adopt_grant(struct join_call *join, const struct join_grant *gr
     deployment->sql = MIN(nodes->sql_count, DEPLOYMENT_SQL_MAX);
     deployment->replicas = deployment->shards = grant->replicas;
     deployment->durability = grant->durability;
-    deployment->clients = join->up.clients.options;
     /* cluster.conf must name ports. With --port 0, the start replaces them by free ones. */
     deployment->port = deployment->sql > 1 ? port : 0;
     for (uint64_t i = 0; i < deployment->sql; i++)
@@ -225,8 +219,11 @@ static bool join_enter(struct join_call *join) {
     if (!host_get_public_key(&join->deployment, &host)) return false;
     host.is_witness = join->is_witness;
     memcpy(host.key_fingerprint, key.bytes, sizeof host.key_fingerprint);
+    const struct join_request request = {.host = host,
+                                         .has_etcd_options = etcd_options_are_given(&join->up.etcd),
+                                         .etcd_prefix = slice_of_text(join->up.etcd.prefix)};
     enum join_outcome outcome =
-        join_client_ask(join_endpoint(join), &join->token, &host, &join->arena, &grant);
+        join_client_ask(join_endpoint(join), &join->token, &request, &join->arena, &grant);
     if (outcome == JOIN_REFUSED && is_key_new) up_remove_tree(folder); /* TOOL-JOIN-3 */
     if (outcome != JOIN_ADMITTED) return false;
     join_adopt_grant(join, &grant);
@@ -274,6 +271,10 @@ static void join_await_etcd(struct join_call *join) {
 
 /* Starts the host, and then says whether the cluster still depends on a single one. */
 static int join_start(struct join_call *join) {
+    if (join->is_not_started) {
+        printf("no daemon was started. Start this host's service, or run `tessera up`.\n");
+        return 0;
+    }
     int exit_status = up_existing(&join->up);
     if (exit_status != 0) return exit_status;
     starts_release_signals();
@@ -281,6 +282,22 @@ static int join_start(struct join_call *join) {
         join_await_etcd(join);
     tool_print_hosts_warning(&join->deployment);
     return 0;
+}
+
+/* Returns whether the ports for other hosts and for clients are free (TOOL-JOIN-4). */
+static bool join_check_ports(const struct join_call *join) {
+    const struct deployment *deployment = &join->deployment;
+    uint64_t node_count = join->is_witness ? 0 : MAX(join->storage, 1) + deployment->sql;
+    if (!host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count)))
+        return false;
+    uint64_t client_count = join->up.port == 0 ? 0 : deployment->sql + (deployment->sql > 1);
+    for (uint64_t i = 0; i < client_count; i++) {
+        uint64_t port = join->up.port + i;
+        int fd = up_port_bind(deployment, &port);
+        if (fd < 0) return false;
+        close(fd);
+    }
+    return true;
 }
 
 static int join_first(struct join_call *join, const char *directory) {
@@ -291,15 +308,10 @@ static int join_first(struct join_call *join, const char *directory) {
     deployment->host = host_options_apply(&join->given, &(struct deployment_host){0});
     join_choose_layout(join);
     (void)host_open_to_clients(&deployment->host, &join->up.clients);
-    uint64_t node_count = join->is_witness ? 0 : MAX(join->storage, 1) + deployment->sql;
-    if (!host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count))) return 1;
+    deployment->clients = join->up.clients.options;
+    if (!join_check_ports(join)) return 1;
     bool is_directory_new = !file_exists(directory);
-    enum status status = directory_make(directory);
-    if (status == STATUS_OK) status = deployment_set_directory(deployment, directory);
-    if (status != STATUS_OK) {
-        log_error("cannot create the directory %s: %s", directory, file_status_text(status));
-        return 1;
-    }
+    if (!up_make_directory(deployment, directory)) return 1;
     if (!ownership_check_entries(deployment->directory) || !up_lock_directory(deployment, &lock_fd))
         return 1;
     bool has_entered = join_enter(join);
@@ -315,6 +327,11 @@ static int join_again(struct join_call *join) {
     const struct deployment *kept = &join->deployment;
     const struct deployment_host wanted = host_options_apply(&join->given, &kept->host);
     if (!join_check_directory(join)) return 1;
+    if (deployment_is_removed(kept)) {
+        log_error("this host has left the cluster. To add the machine again, empty %s first.",
+                  kept->directory);
+        return 1;
+    }
     if (host_options_differ(&wanted, &kept->host) || join->is_witness != (kept->storage == 0) ||
         (join->storage != 0 && join->storage != kept->storage) ||
         (join->sql != 0 && join->sql != kept->sql) ||

@@ -7,6 +7,7 @@
 
 #include <unistd.h>
 
+#include "base/codec/digest.h"
 #include "server/tool/daemon_link.h"
 #include "wire/admin_command.h"
 
@@ -14,16 +15,36 @@
 #define WAIT_US    15000000
 #define RETRY_US   200000
 
-enum { REPLY_BYTES_MAX = 64 * 1024 };
+enum { REPLY_BYTES_MAX = 128 * 1024 };
 
 struct client {
     const struct token *token;
     struct arena *arena;
-    struct message request;
+    struct join_request request;
+    uint8_t proof[JOIN_PROOF_BYTES]; /* The proof that a grant in the latest session must have. */
     bool was_sent;
     const struct admin_reply *answer; /* The leader's reply, or NULL. */
     struct slice controllers;         /* The list of host_controllers that a standby has sent. */
 };
+
+/* Sends the request, with the token masked for this session (JOIN-1). */
+static enum status client_send(struct client *client, struct daemon_link *link) {
+    uint8_t binding[TLS_BINDING_BYTES], masked[JOIN_TOKEN_BYTES];
+    const struct slice token = slice_of(client->token->random, JOIN_TOKEN_BYTES);
+    struct join_session session = {.binding = slice_of(binding, sizeof binding)};
+    struct join_request request = client->request;
+    daemon_link_binding(link, binding);
+    digest_sha256(&token, 1, session.token_hash);
+    memcpy(masked, token.data, sizeof masked);
+    join_token_mask(&session, masked);
+    join_grant_prove(&session, client->proof);
+    request.masked_token = slice_of(masked, sizeof masked);
+    struct message message = {.header = {.kind = MESSAGE_ADMIN}};
+    message.admin = (struct admin){.nonce = entropy_u64(),
+                                   .command = ADMIN_JOIN,
+                                   .payload = join_request_encode(&request, client->arena)};
+    return daemon_link_send(link, &message);
+}
 
 /* Asks one controller. Returns the status with which the connection has failed, if it has. */
 static enum status client_try(struct client *client, const char *endpoint) {
@@ -33,7 +54,7 @@ static enum status client_try(struct client *client, const char *endpoint) {
         daemon_link_open_as_guest(endpoint, &client->token->authority, ATTEMPT_US, &link);
     if (status != STATUS_OK) return status;
     client->was_sent = true;
-    status = daemon_link_send(link, &client->request);
+    status = client_send(client, link);
     if (status == STATUS_OK) status = daemon_link_receive(link, REPLY_BYTES_MAX, &reply);
     if (status == STATUS_OK && reply.header.kind == MESSAGE_ADMIN_REPLY) {
         const struct admin_reply *answer = &message_copy(client->arena, &reply)->admin_reply;
@@ -74,15 +95,9 @@ static void client_persist(struct client *client, const char *endpoint) {
 }
 
 enum join_outcome join_client_ask(const char *endpoint, const struct token *token,
-                                  const struct host_record *host, struct arena *arena,
+                                  const struct join_request *request, struct arena *arena,
                                   struct join_grant *grant_out) {
-    const struct join_request request = {slice_of(token->random, sizeof token->random), *host};
-    struct client client = {.token = token, .arena = arena};
-    client.request.header = (struct message_header){
-        .kind = MESSAGE_ADMIN, .wire_version = WIRE_VERSION, .from_node = NODE_TOOL_FIRST};
-    client.request.admin = (struct admin){.nonce = entropy_u64(),
-                                          .command = ADMIN_JOIN,
-                                          .payload = join_request_encode(&request, arena)};
+    struct client client = {.token = token, .arena = arena, .request = *request};
     enum status status = client_try(&client, endpoint);
     if (!client.was_sent) {
         client_explain(endpoint, status);
@@ -101,7 +116,14 @@ enum join_outcome join_client_ask(const char *endpoint, const struct token *toke
         log_error("the cluster refuses this host: %s", arena_text(arena, client.answer->reason));
         return JOIN_REFUSED;
     }
-    if (join_grant_decode(client.answer->payload, grant_out) == STATUS_OK) return JOIN_ADMITTED;
-    log_error("the cluster's reply is unreadable. Install the cluster's release on this host.");
+    if (join_grant_decode(client.answer->payload, grant_out) != STATUS_OK)
+        log_error("the cluster's reply is unreadable. Install the cluster's release on this host.");
+    else if (!digest_equal(grant_out->proof, slice_of(client.proof, sizeof client.proof)))
+        log_error("the server that has answered does not know the token, so it only poses as the "
+                  "cluster. It may be a removed host. The token is still secret. Check the address "
+                  "%s, and the network on the way to it.",
+                  endpoint);
+    else
+        return JOIN_ADMITTED;
     return JOIN_UNKNOWN;
 }

@@ -125,11 +125,8 @@ static bool watch_read(struct watch *watch, int argument_count, char **arguments
     watch->timeout_s = TIMEOUT_S;
     call->takes = CALL_WITH_ANY_NODE;
     call->own[0] = tool_timeout_setting(&watch->timeout_s);
-    call->own[1] =
-        (struct setting){.name = "background",
-                         .kind = SETTING_FLAG,
-                         .value = &watch->is_detached,
-                         .help = "Return as soon as the cluster has accepted the change."};
+    call->own[1] = tool_flag_setting("background", &watch->is_detached,
+                                     "Return as soon as the cluster has accepted the change.");
     if (!tool_read_options(call, argument_count, arguments)) return false;
     const char *word = call->node_name;
     call->node_name = NULL;
@@ -227,6 +224,11 @@ static bool leave_run(struct watch *watch) {
     if (watch->is_detached) return true;
     if (!watch_run(watch)) return false;
     printf("%s has left the cluster, and its daemons stay down\n", watch->host);
+    if (watch->call.deployment.host.address[0] != '\0')
+        printf("note: its files can still sign certificates for tls/ca.pem. If they may be in the "
+               "wrong\n"
+               "      hands, make clients trust certificates/hosts.pem of a remaining host "
+               "instead.\n");
     return true;
 }
 
@@ -238,9 +240,7 @@ int tool_leave(int argument_count, char **arguments) {
                           "Spare\nstorage daemons first get a copy of its rows. Its own daemons "
                           "then delete their\nrows and exit. HOST is a name that `tessera status` "
                           "shows, or an address."}};
-    watch.call.own[2] = (struct setting){.name = "cancel",
-                                         .kind = SETTING_FLAG,
-                                         .value = &watch.is_cancelled,
-                                         .help = "Keep a host that has not finished leaving."};
+    watch.call.own[2] = tool_flag_setting("cancel", &watch.is_cancelled,
+                                          "Keep a host that has not finished leaving.");
     return watch_command(&watch, argument_count, arguments, leave_run);
 }

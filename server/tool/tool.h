@@ -30,6 +30,19 @@ int tool_supervise(int argument_count, char **arguments);
 
 /* Returns the definition of the option --data. */
 struct setting tool_data_setting(char **value);
+/* The options that size a cluster or a host: --storage, --replicas, and so on. */
+enum tool_size {
+    TOOL_SIZE_STORAGE,
+    TOOL_SIZE_REPLICAS,
+    TOOL_SIZE_SHARDS,
+    TOOL_SIZE_META,
+    TOOL_SIZE_SQL,
+    TOOL_SIZE_HOSTS,
+    TOOL_SIZE_MEMORY,
+};
+/* These return the definition of such an option, and of an option without a value. */
+struct setting tool_size_setting(enum tool_size size, uint64_t *value, const char *help);
+struct setting tool_flag_setting(const char *name, bool *value, const char *help);
 /* Returns the data directory: `given` unless it is NULL, or else $TESSERA_DATA or the default. */
 const char *tool_data_directory(const char *given);
 enum { TOOL_DATA_OPTION_BYTES_MAX = 4 * DEPLOYMENT_PATH_BYTES_MAX + 16 };

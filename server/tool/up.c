@@ -152,6 +152,14 @@ static int up_choose_host(struct up *up) {
     return host_check_ports(&host, host_port_count(&nodes)) ? 0 : 1;
 }
 
+bool up_make_directory(struct deployment *deployment, const char *directory) {
+    enum status status = directory_make(directory);
+    if (status == STATUS_OK) status = deployment_set_directory(deployment, directory);
+    if (status != STATUS_OK)
+        log_error("cannot create the directory %s: %s", directory, file_status_text(status));
+    return status == STATUS_OK;
+}
+
 bool up_lock_directory(const struct deployment *deployment, int *fd_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     int pid = 0;
@@ -249,12 +257,7 @@ static int up_first(struct up *up) {
     for (uint32_t i = 0; i < up->node_count; i++) up->needs[i] = START_NODE;
     if (!up_bind_ports(up)) return 1;
     up->is_directory_new = !file_exists(up->directory);
-    enum status status = directory_make(up->directory);
-    if (status == STATUS_OK) status = deployment_set_directory(&up->deployment, up->directory);
-    if (status != STATUS_OK) {
-        log_error("cannot create the directory %s: %s", up->directory, file_status_text(status));
-        return 1;
-    }
+    if (!up_make_directory(&up->deployment, up->directory)) return 1;
     if (!up_finds_nothing(up) || !deployment_check_for_start(&up->deployment)) return 1;
     if (!up_lock(up) || !up_finds_nothing(up)) return 1;
     printf("creating a cluster in %s\n", up->deployment.directory);

@@ -10,6 +10,12 @@ enum { UP_PORT_DEFAULT = 3306 };
 
 /* Returns the definition of the option --port. */
 struct setting up_port_setting(uint64_t *value, bool *was_given);
+/* Listens for clients on *port_io, or on a free port if that is 0. Returns the socket, or -1 after
+ * printing a message. */
+int up_port_bind(const struct deployment *deployment, uint64_t *port_io);
+/* Creates the directory of a new host unless it exists, and enters it in the deployment. Returns
+ * false after printing a message. */
+bool up_make_directory(struct deployment *deployment, const char *directory);
 /* Takes the lock that excludes a second `tessera up` or `join` (TOOL-UP-4). Returns false after
  * printing a message. */
 bool up_lock_directory(const struct deployment *deployment, int *fd_out);

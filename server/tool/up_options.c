@@ -35,21 +35,24 @@ struct setting up_port_setting(uint64_t *value, bool *was_given) {
         .daemon_group = "sqld"};
 }
 
+/* Makes an option note that it was given. `daemon_group` may be NULL. */
+static struct setting noted(struct setting setting, bool *was_given, const char *daemon_group) {
+    setting.was_given = was_given;
+    setting.daemon_group = daemon_group;
+    return setting;
+}
+
 static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_COUNT]) {
     const struct setting rows[OWN_SETTING_COUNT] = {
         tool_data_setting(&up->given_directory),
         up_port_setting(&up->port, &up->gave_port),
-        {.name = "background",
-         .kind = SETTING_FLAG,
-         .value = &up->is_in_background,
-         .help = "Return as soon as the cluster serves, and leave it running."},
+        tool_flag_setting("background", &up->is_in_background,
+                          "Return as soon as the cluster serves, and leave it running."),
         tool_timeout_setting(&up->deployment.start_timeout_s),
         tool_safe_mode_setting(&up->deployment.is_safe_mode),
-        {.name = "generate-root-password",
-         .kind = SETTING_FLAG,
-         .value = &up->generates_root_password,
-         .help = "Give root a random password if the cluster is new. It is kept in "
-                 "DIR/" ROOT_PASSWORD_FILE ", where `tessera sql` finds it."},
+        tool_flag_setting("generate-root-password", &up->generates_root_password,
+                          "Give root a random password if the cluster is new. It is kept in "
+                          "DIR/" ROOT_PASSWORD_FILE ", where `tessera sql` finds it."),
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -57,57 +60,27 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
 static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTING_COUNT]) {
     struct deployment *deployment = &up->deployment;
     const struct setting rows[COUNT_SETTING_COUNT] = {
-        {.name = "storage",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->storage,
-         .least = 1,
-         .greatest = NODES_MAX,
-         .what = "N",
-         .help = "The number of storage daemons. Default: see `tessera plan`.",
-         .was_given = &up->gave_storage,
-         .daemon_group = "metad"},
-        {.name = "replicas",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->replicas,
-         .least = 1,
-         .greatest = REPLICAS_MAX,
-         .what = "N",
-         .help = "The number of copies of each row. Default: 2, or 1 if --storage is odd.",
-         .was_given = &up->gave_replicas,
-         .daemon_group = "metad"},
-        {.name = "shards",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->shards,
-         .least = 1,
-         .greatest = SHARDS_MAX,
-         .what = "N",
-         .help = "The number of shards in each node group, which is a set of storage daemons that "
-                 "hold the same rows. Default: see `tessera plan`.",
-         .was_given = &up->gave_shards,
-         .daemon_group = "metad"},
-        {.name = "meta",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->meta,
-         .least = 1,
-         .greatest = META_NODES_MAX,
-         .what = "N",
-         .help = "The number of controllers on this host. Only 1 is supported."},
-        {.name = "sql",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->sql,
-         .least = 1,
-         .greatest = DEPLOYMENT_SQL_MAX,
-         .what = "N",
-         .help = "The number of SQL daemons. Default: see `tessera plan`.",
-         .was_given = &up->gave_sql},
-        {.name = "hosts",
-         .kind = SETTING_NUMBER,
-         .value = &deployment->hosts,
-         .least = 1,
-         .greatest = NODES_MAX,
-         .what = "N",
-         .help = "For tests. Treat the daemons as if they were spread over N hosts.",
-         .was_given = &up->gave_hosts},
+        noted(tool_size_setting(TOOL_SIZE_STORAGE, &deployment->storage,
+                                "The number of storage daemons. Default: see `tessera plan`."),
+              &up->gave_storage, "metad"),
+        noted(tool_size_setting(
+                  TOOL_SIZE_REPLICAS, &deployment->replicas,
+                  "The number of copies of each row. Default: 2, or 1 if --storage is odd."),
+              &up->gave_replicas, "metad"),
+        noted(tool_size_setting(
+                  TOOL_SIZE_SHARDS, &deployment->shards,
+                  "The number of shards in each node group, which is a set of storage daemons that "
+                  "hold the same rows. Default: see `tessera plan`."),
+              &up->gave_shards, "metad"),
+        tool_size_setting(TOOL_SIZE_META, &deployment->meta,
+                          "The number of controllers on this host. Only 1 is supported."),
+        noted(tool_size_setting(TOOL_SIZE_SQL, &deployment->sql,
+                                "The number of SQL daemons. Default: see `tessera plan`."),
+              &up->gave_sql, NULL),
+        noted(
+            tool_size_setting(TOOL_SIZE_HOSTS, &deployment->hosts,
+                              "For tests. Treat the daemons as if they were spread over N hosts."),
+            &up->gave_hosts, NULL),
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -116,12 +89,9 @@ static void up_deployment_settings(struct up *up,
                                    struct setting rows_out[DEPLOYMENT_SETTING_COUNT]) {
     struct deployment *deployment = &up->deployment;
     const struct setting rows[DEPLOYMENT_SETTING_COUNT] = {
-        {.name = "embedded",
-         .kind = SETTING_FLAG,
-         .value = &deployment->is_embedded,
-         .help = "Run everything in one process, without replicas.",
-         .was_given = &up->gave_embedded,
-         .daemon_group = "sqld"},
+        noted(tool_flag_setting("embedded", &deployment->is_embedded,
+                                "Run everything in one process, without replicas."),
+              &up->gave_embedded, "sqld"),
         {.name = "durability",
          .kind = SETTING_CHOICE,
          .value = &deployment->durability,
@@ -130,21 +100,16 @@ static void up_deployment_settings(struct up *up,
          .was_given = &up->gave_durability,
          .daemon_group = "metad"},
         directory_level_setting(&deployment->format_level),
-        {.name = "memory",
-         .kind = SETTING_SIZE,
-         .value = &deployment->memory_bytes,
-         .least = 128 * MIB,
-         .greatest = UINT64_MAX,
-         .what = "SIZE",
-         .help =
-             "The memory of the whole cluster, such as 8G. Default: 3/4 of the machine's memory.",
-         .was_given = &up->gave_memory},
-        {.name = "bind",
-         .kind = SETTING_FLAG,
-         .value = &deployment->is_bound,
-         .help = "Pin each storage and SQL daemon to its own core. Default: on with 8 or more "
-                 "cores, unless --storage or --sql is given. For the network, see --bind-address.",
-         .was_given = &up->gave_bind},
+        noted(tool_size_setting(TOOL_SIZE_MEMORY, &deployment->memory_bytes,
+                                "The memory of the whole cluster, such as 8G. Default: 3/4 of the "
+                                "machine's memory."),
+              &up->gave_memory, NULL),
+        noted(
+            tool_flag_setting(
+                "bind", &deployment->is_bound,
+                "Pin each storage and SQL daemon to its own core. Default: on with 8 or more "
+                "cores, unless --storage or --sql is given. For the network, see --bind-address."),
+            &up->gave_bind, NULL),
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
          .value = &deployment->batch_rows,

@@ -4,10 +4,10 @@
 
 #include "server/tool/up_private.h"
 
-static int port_bind(const struct deployment *deployment, uint64_t *port) {
+int up_port_bind(const struct deployment *deployment, uint64_t *port_io) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     int fd;
-    deployment_listen_address(deployment, *port, address);
+    deployment_listen_address(deployment, *port_io, address);
     enum status status = socket_listen(address, SOCKET_EVERYBODY, &fd);
     if (status != STATUS_OK) {
         log_error("cannot listen on %s: %s%s", address, socket_listen_status_text(status),
@@ -15,7 +15,7 @@ static int port_bind(const struct deployment *deployment, uint64_t *port) {
         return -1;
     }
     socket_bound_address(fd, address);
-    *port = strtoul(strrchr(address, ':') + 1, NULL, 10);
+    *port_io = strtoul(strrchr(address, ':') + 1, NULL, 10);
     return fd;
 }
 
@@ -47,13 +47,13 @@ bool up_bind_ports(struct up *up) {
     for (uint64_t i = 0; i < up->deployment.sql; i++) up->port_fds[i] = -1;
     up->shared_port_fd = -1;
     if (is_shared && up_starts_all_sql(up)) {
-        up->shared_port_fd = port_bind(&up->deployment, &up->deployment.port);
+        up->shared_port_fd = up_port_bind(&up->deployment, &up->deployment.port);
         if (up->shared_port_fd < 0) return false;
     }
     for (uint64_t i = 0; i < up->deployment.sql; i++) {
         /* A SQL daemon that is already running has its port open, so skip it. */
         if (up->needs[first_sql + i] != START_NODE) continue;
-        up->port_fds[i] = port_bind(&up->deployment, &up->deployment.ports[i]);
+        up->port_fds[i] = up_port_bind(&up->deployment, &up->deployment.ports[i]);
         if (up->port_fds[i] < 0) return false;
     }
     /* List the nodes again, because the kernel may have picked their ports. */

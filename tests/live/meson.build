@@ -81,6 +81,7 @@ live_tests = {
     'security/logins': [],
     'security/privileges': [],
     'security/reload_tls': ['extended'],
+    'security/removed_hosts': ['extended'],
     'security/statement_privileges': [],
     'sql/differential': ['extended'],
     'sql/events': ['extended'],

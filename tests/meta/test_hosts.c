@@ -9,7 +9,10 @@
 enum { NOW_S = 1000, EXPIRY_S = 2000 };
 #define TOKEN SLICE_LITERAL("0123456789abcdef")
 
+#define BINDING SLICE_LITERAL("the binding of a session")
+
 static struct meta_world world;
+static struct slice origin; /* The field `origin` of the next commands other than ADMIN_JOIN. */
 
 static const struct admin_reply *command(enum admin_command kind, uint64_t number,
                                          struct slice payload) {
@@ -17,6 +20,7 @@ static const struct admin_reply *command(enum admin_command kind, uint64_t numbe
     struct message message = {.header = {.kind = MESSAGE_ADMIN, .from_node = NODE_TOOL_FIRST}};
     message.admin = (struct admin){
         .nonce = ++nonce, .command = (uint8_t)kind, .number = number, .payload = payload};
+    message.admin.origin = kind == ADMIN_JOIN ? BINDING : origin;
     meta_world_send(&world, &message);
     cr_assert_eq(world.last[MESSAGE_ADMIN_REPLY].admin_reply.nonce, nonce);
     return &world.last[MESSAGE_ADMIN_REPLY].admin_reply;
@@ -43,9 +47,26 @@ static uint8_t invite(struct slice token, uint64_t expiry_s) {
     return command(ADMIN_INVITE, expiry_s, slice_of(hash, sizeof hash))->status;
 }
 
-static const struct admin_reply *join(struct slice token, uint64_t now_s, struct host_record host) {
-    const struct join_request request = {token, host};
+static struct join_session session_of(struct slice token, struct slice binding) {
+    struct join_session session = {.binding = binding};
+    digest_sha256(&token, 1, session.token_hash);
+    return session;
+}
+
+static struct slice masked(struct slice token, struct slice binding) {
+    const struct join_session session = session_of(token, binding);
+    uint8_t *bytes = arena_alloc(&world.kept, JOIN_TOKEN_BYTES);
+    memcpy(bytes, token.data, JOIN_TOKEN_BYTES);
+    join_token_mask(&session, bytes);
+    return slice_of(bytes, JOIN_TOKEN_BYTES);
+}
+
+static const struct admin_reply *ask(struct join_request request, uint64_t now_s) {
     return command(ADMIN_JOIN, now_s, join_request_encode(&request, &world.kept));
+}
+
+static const struct admin_reply *join(struct slice token, uint64_t now_s, struct host_record host) {
+    return ask((struct join_request){.masked_token = masked(token, BINDING), .host = host}, now_s);
 }
 
 static struct join_grant admitted(struct host_record host) {
@@ -61,13 +82,20 @@ static bool is_refused(const struct admin_reply *reply, const char *reason) {
            strstr(arena_text(&world.kept, reply->reason), reason) != NULL;
 }
 
+/* Each of these has a label of its own, so the nodes of further hosts stay spares. */
+static void register_first_nodes(void) {
+    for (uint16_t i = 0; i < 4; i++) {
+        world.host = arena_printf(&world.kept, "rack%u", i);
+        meta_world_register(&world, NODE_STORAGE_FIRST + i, 100u + i, 0);
+    }
+}
+
 /* Opens a cluster with two node groups, whose first host has issued TOKEN. */
 static void open_world(void) {
     meta_world_open(&world, 4, 2, DURABILITY_SYNC);
     world.options.join_access.secret = SLICE_LITERAL("secret");
     meta_world_restart(&world);
-    for (uint16_t i = 0; i < 4; i++)
-        meta_world_register(&world, NODE_STORAGE_FIRST + i, 100u + i, 0);
+    register_first_nodes();
     cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_INVALID);
     cr_assert_eq(found("10.0.0.1"), STATUS_OK);
     cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
@@ -107,6 +135,29 @@ Test(hosts, a_wrong_expired_or_revoked_token_admits_no_host) {
     cr_assert_eq(command(ADMIN_INVITE, 0, SLICE_EMPTY)->status, STATUS_OK);
     meta_world_restart(&world);
     cr_assert(is_refused(join(TOKEN, NOW_S, host), "revoked"));
+}
+
+Test(hosts, a_request_is_worthless_in_another_session_and_so_is_the_hash) {
+    struct join_request request = {.masked_token = TOKEN, .host = host_at("10.0.0.2", 2)};
+    cr_assert(is_refused(ask(request, NOW_S), "does not know"));
+    request.masked_token = masked(TOKEN, SLICE_LITERAL("the session with an impostor"));
+    cr_assert(is_refused(ask(request, NOW_S), "does not know"));
+    const struct join_session session = session_of(TOKEN, BINDING);
+    uint8_t guess[JOIN_TOKEN_BYTES], proof[JOIN_PROOF_BYTES];
+    memcpy(guess, session.token_hash, sizeof guess);
+    join_token_mask(&session, guess);
+    request.masked_token = slice_of(guess, sizeof guess);
+    cr_assert(is_refused(ask(request, NOW_S), "does not know"));
+    join_grant_prove(&session, proof);
+    cr_assert(slice_equal(admitted(request.host).proof, slice_of(proof, sizeof proof)));
+}
+
+Test(hosts, options_for_an_etcd_that_the_cluster_lacks_create_no_record) {
+    const struct join_request request = {.masked_token = masked(TOKEN, BINDING),
+                                         .host = host_at("10.0.0.2", 2),
+                                         .has_etcd_options = true};
+    cr_assert(is_refused(ask(request, NOW_S), "without --etcd"));
+    cr_assert_eq(world.configuration->host_count, 1);
 }
 
 Test(hosts, many_tokens_replace_those_that_expire_first) {
@@ -163,12 +214,113 @@ Test(hosts, a_successor_gets_only_the_name_and_the_controller_of_a_removed_host)
     cr_assert_eq(successor.sql_first, removed.sql_first + removed.sql_count);
 }
 
+Test(hosts, a_removed_host_cannot_create_a_token_on_a_link_that_is_still_open) {
+    const struct host_record host = admitted(host_at("10.0.0.2", 2)).host;
+    origin = slice_of(host.key_fingerprint, sizeof host.key_fingerprint);
+    cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
+    remove_second_host();
+    cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_DENIED);
+    cr_assert_eq(command(ADMIN_REPLICAS, 1, SLICE_EMPTY)->status, STATUS_DENIED);
+    cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.2", 3)), "revoked"));
+}
+
 Test(hosts, the_controller_of_a_removed_host_stops) {
     admitted(host_at("10.0.0.2", 2));
     remove_second_host();
     world.options.host_key[0] = 2;
     meta_world_restart(&world);
     cr_assert_not_null(world.stopped);
+}
+
+/* ---- numbers that are used again ---- */
+
+static struct host_record host_add(uint32_t key, uint16_t storage_count, uint16_t sql_count) {
+    const char *name = arena_printf(&world.kept, "h%u", key);
+    struct host_record host = host_at(name, 9);
+    memcpy(host.key_fingerprint + 1, &key, sizeof key);
+    host.nodes =
+        (struct host_nodes){0, NODE_STORAGE_FIRST, storage_count, NODE_SQL_FIRST, sql_count};
+    cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
+    return admitted(host).host;
+}
+
+/* Starts the first storage and SQL daemon of a host, with empty directories. */
+static struct host_record host_start(struct host_record host) {
+    static uint64_t nonce = 1000;
+    static uint32_t incarnation_last;
+    const uint16_t nodes[] = {host.nodes.storage_first, host.nodes.sql_first};
+    world.host = arena_text(&world.kept, host.name);
+    for (size_t i = 0; i < ARRAY_COUNT(nodes); i++) {
+        const uint16_t node = nodes[i];
+        if (node < NODE_SQL_FIRST)
+            world.directories[node - NODE_STORAGE_FIRST] = (struct register_node){0};
+        uint32_t incarnation = meta_world_register(&world, node, ++nonce, 0);
+        cr_assert_gt(incarnation, incarnation_last, "node %u of host %u", node, host.serial);
+        incarnation_last = incarnation;
+        const struct cluster_configuration *now = world.configuration;
+        cr_assert_eq(host_of_node(now->hosts, now->host_count, node)->serial, host.serial);
+    }
+    return host;
+}
+
+/* Lets a host lose power, and removes it. */
+static void host_remove(const struct host_record *host) {
+    meta_world_peer(&world, host->nodes.storage_first, PEER_DEAD);
+    meta_world_peer(&world, host->nodes.sql_first, PEER_DEAD);
+    struct message message = {.header = {.kind = MESSAGE_ADMIN, .from_node = NODE_TOOL_FIRST}};
+    message.admin = (struct admin){.command = ADMIN_LEAVE, .name = host->name};
+    for (uint32_t second = 0; !world.configuration->hosts[host->number - 1].is_removed; second++) {
+        cr_assert_lt(second, 10, "host %u stays", host->serial);
+        for (uint16_t i = 0; i < world.configuration->node_count; i++) {
+            const struct configuration_node *node = &world.configuration->nodes[i];
+            if (!node->is_live || node->role == ROLE_META) continue;
+            struct message beat = {.header = {.kind = MESSAGE_BEAT,
+                                              .from_node = node->node,
+                                              .from_incarnation = node->incarnation}};
+            beat.beat = (struct beat){.answer = 1, .memory_bytes = GIB};
+            meta_world_send(&world, &beat);
+        }
+        meta_world_send(&world, &message);
+        meta_world_pass(&world, 900000);
+    }
+}
+
+Test(hosts, hundreds_of_replacements_use_up_no_numbers) {
+    host_start(host_add(0, 1, 1));
+    struct host_record present[] = {host_add(1, 9, 30), host_add(2, 20, 7)};
+    uint32_t serial = present[1].serial;
+    for (uint32_t key = 3; key < HOSTS_MAX + 20; key++) {
+        struct host_record *host = &present[key % 7 == 0];
+        host_remove(host);
+        *host = host_add(key, (uint16_t)(1 + key % 29), (uint16_t)(1 + key % 47));
+        /* The other hosts leave before they have started, which takes far fewer decisions. */
+        if (key % 25 == 0) host_start(*host);
+        cr_assert_eq(host->serial, ++serial);
+        cr_assert_leq(world.configuration->host_count, 37);
+        if (key % 100 != 10) continue;
+        meta_world_restart(&world);
+        register_first_nodes();
+    }
+    /* This host has long lost its record. */
+    world.options.host_key[0] = 9;
+    world.options.host_key[1] = 1;
+    meta_world_restart(&world);
+    cr_assert_not_null(world.stopped);
+}
+
+Test(hosts, the_old_directory_of_a_number_that_is_used_again_does_not_serve) {
+    host_start(host_add(0, 1, 1));
+    const struct host_record old = host_start(host_add(1, NODES_MAX - 5, 1));
+    const uint16_t node = old.nodes.storage_first;
+    struct register_node returning = world.directories[node - NODE_STORAGE_FIRST];
+    returning.seen_revision = world.configuration->revision;
+    returning.nonce = 7;
+    host_remove(&old);
+    cr_assert_eq(meta_world_present(&world, &returning)->verdict, VERDICT_REMOVED);
+    cr_assert_eq(host_start(host_add(2, 1, 1)).nodes.storage_first, node);
+    cr_assert_eq(meta_world_present(&world, &returning)->verdict, VERDICT_WAIT);
+    meta_world_peer(&world, node, PEER_DEAD);
+    cr_assert_eq(meta_world_present(&world, &returning)->verdict, VERDICT_REBUILD);
 }
 
 Test(hosts, only_a_single_host_may_change_its_address) {

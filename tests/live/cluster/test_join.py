@@ -89,6 +89,18 @@ def test_a_refused_host_is_told_why_and_leaves_no_files(first):
     assert len(first.report()["hosts"]) == 1
 
 
+def test_wrong_options_are_refused_before_the_cluster_records_the_host(first):
+    invitation = first.invite()
+    with Machine("hasty") as machine:
+        for options, reason in [
+                (("--port", str(first.port)), "it is in use"), (("--etcd-cert", "a"), "must be given together"),
+                (("--etcd-ca", "/missing"), "Check --etcd-ca"), (("--etcd", "nowhere"), "URLs of the form"),
+                (("--etcd", "http://127.0.0.1:1"), "created without --etcd"), (("--etcd-prefix", "/a/"), "created without --etcd")]:
+            assert reason in machine.join(invitation, *options, check=False)
+            assert not os.path.exists(machine.data)
+    assert len(first.report()["hosts"]) == 1
+
+
 def test_a_directory_with_another_cluster_cannot_join(first):
     with Machine("other") as machine:
         machine.tool("up", "--background", "--embedded", "--port", "0")
@@ -126,8 +138,7 @@ def test_a_joined_host_is_managed_like_the_first():
 def test_an_interrupted_join_continues_as_the_same_host():
     with Machine("first") as first, Machine("second") as second:
         invitation = first.found().invite()
-        # The client port is taken, so the cluster admits the host but no daemon starts.
-        assert "it is in use" in second.join(invitation, "--port", str(first.port), check=False)
+        assert "no daemon was started" in second.join(invitation, "--no-start", check=False)
         os.remove(f"{second.data}/cluster.conf")
         assert "`tessera join` has not finished" in second.tool("up", "--background", "--port", "0", check=False)
         second.join(invitation)

@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+from cluster.test_join import Machine
 from live import TOOL, Cluster, wait_until
 
 
@@ -91,3 +92,16 @@ def test_a_single_daemon_notifies_and_logs_to_the_journal(cluster):
     command = (f"{TOOL}-sqld", "--embedded", "--port=0", "--memory=64M", f"--data={cluster.directory}/single")
     with service(cluster, *command) as (_, journal):
         assert wait_until(lambda: has_line(journal, "^<6>sql1: ready to serve$"))
+
+
+def test_a_witness_and_a_host_that_waits_for_the_others_are_ready():
+    with Machine("first") as first, Machine("witness") as witness, Machine("late") as late:
+        invitation = first.found().invite()
+        witness.join(invitation, "--witness", "--no-start", check=False)
+        with service(witness, TOOL, "up", "--data", witness.data):
+            assert witness.pid("meta2")
+        late.join(invitation, "--no-start", check=False)
+        first.tool("down")
+        with service(late, TOOL, "up", "--data", late.data, "--timeout=1") as (up, _):
+            first.tool("up", "--background")
+            assert wait_until(lambda: late.mysql("SELECT 1", "-N", check=False) == "1\n", 60) and up.poll() is None

@@ -3,11 +3,13 @@ import contextlib
 import select
 import socket
 import ssl
+import struct
 import subprocess
 import threading
 
 import pytest
 
+from etcd import needs_etcd
 from hosts import DISK, Hosts, needs_hosts
 from live import TOOL, wait_until
 
@@ -15,20 +17,57 @@ pytestmark = needs_hosts
 
 ETH_P_ALL = 3
 SO_RCVBUFFORCE = 33
+TLS_HANDSHAKE, TLS_APPLICATION_DATA, TLS_RECORD_KINDS = 22, 23, range(20, 24)
 
 
 @contextlib.contextmanager
 def capture(host):
-    """Collects every packet that enters or leaves the host, into the bytearray that it yields."""
+    """Collects every packet that enters or leaves the host, into the list that it yields."""
     with host.network():
         tap = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))
     with tap:
         tap.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 256 << 20)
         tap.bind(("eth0", 0))
-        packets = bytearray()
+        packets = []
         yield packets
         while select.select([tap], [], [], 0)[0]:
-            packets += tap.recv(1 << 17)
+            packets.append(tap.recv(1 << 17))
+
+
+def streams_of(packets):
+    """Reassembles the TCP streams. Returns the bytes of each, by its two ends and its first sequence number."""
+    streams, current = {}, {}
+    for packet in packets:
+        if packet[12:14] != b"\x08\x00" or packet[23] != socket.IPPROTO_TCP:
+            continue
+        segment = packet[14 + 4 * (packet[14] & 15):]
+        source, target, sequence = struct.unpack_from("!HHI", segment)
+        ends, data = (source, target, packet[26:34]), segment[4 * (segment[12] >> 4):]
+        if segment[13] & 2:  # This is a SYN.
+            current[ends] = sequence + 1
+        elif data:
+            streams.setdefault((*ends, current[ends]), {})[(sequence - current[ends]) % 2**32] = data
+    for key, pieces in streams.items():
+        streams[key] = bytearray()
+        for offset, data in sorted(pieces.items()):
+            assert offset <= len(streams[key]), "the capture has lost a packet"
+            streams[key][offset:offset + len(data)] = data
+    return streams
+
+
+def encrypted_ports(packets):
+    """Checks that every TCP stream is TLS from its first byte to its last, and returns the ports with application data.
+    A search for words would not suffice, because the placement is compressed and etcd's gateway uses Base64."""
+    ports = set()
+    for (source, target, *_), stream in streams_of(packets).items():
+        assert stream[0] == TLS_HANDSHAKE
+        at = 0
+        while at + 5 <= len(stream):
+            kind, major, _, size = struct.unpack_from("!BBBH", stream, at)
+            assert kind in TLS_RECORD_KINDS and major == 3, f"bytes in clear from port {source} to {target}"
+            ports |= {source, target} if kind == TLS_APPLICATION_DATA else set()
+            at += 5 + size
+    return ports
 
 
 def test_a_capture_contains_no_row_name_or_secret():
@@ -43,14 +82,17 @@ def test_a_capture_contains_no_row_name_or_secret():
         assert "store2" in hosts[3].run(TOOL, "status", "--meta", "10.0.1.1:7000", "--secret-file", f"{DISK}/secret")
         with hosts[3].network(), socket.socket(type=socket.SOCK_DGRAM) as sender:
             sender.sendto(b"the capture works", (hosts[2].address, 9))
-    for packets in (from_sql, from_store):
+    for captured in (from_sql, from_store):
+        packets = b"".join(captured)
+        assert encrypted_ports(captured)
         assert len(packets) > 55000 and b"the capture works" in packets
         for text in ("hidden", "store2", "meta1", "host2", secret[:16]):
             assert text.encode() not in packets
 
 
+@needs_etcd
 def test_a_capture_of_joining_hosts_contains_no_token_key_or_row():
-    with Hosts(3) as hosts, capture(hosts[1]) as packets:
+    with Hosts(3) as hosts, capture(hosts[1]) as captured:
         hosts[1].found()
         for sql in ("CREATE DATABASE hidden", "CREATE TABLE hidden.t (a TEXT)", "INSERT INTO hidden.t VALUES (REPEAT('hidden row ', 5000))"):
             hosts[1].query(sql)
@@ -60,6 +102,10 @@ def test_a_capture_of_joining_hosts_contains_no_token_key_or_row():
         assert hosts.settle()
         assert hosts[3].query("SELECT a FROM hidden.t")[0][0] == "hidden row " * 5000
         secret = hosts[3].run("cat", f"{DISK}/data/secret")
+        hosts[1].tool("stop", "etcd1")  # The controller must now use another host's port for etcd's clients.
+        hosts[2].invite()
+    assert encrypted_ports(captured) >= set(range(7400, 7405))  # These are the controller, etcd, and two daemons.
+    packets = b"".join(captured)
     assert len(packets) > 55000
     for text in (b"hidden", b"store2", b"PRIVATE KEY", secret[:16].encode(), bytes.fromhex(invitation[2][:16])):
         assert text not in packets

@@ -40,13 +40,13 @@ def sized(data):
 
 
 def frame(payload, command=ADMIN_JOIN, number=0, header=bytes(62)):
-    body = bytes([ADMIN, WIRE_VERSION]) + header + struct.pack("<QBQ", 7, command, number) + sized(b"first") + sized(payload)
+    body = bytes([ADMIN, WIRE_VERSION]) + header + struct.pack("<QBQ", 7, command, number) + sized(b"first") + sized(payload) + sized(b"")
     return struct.pack("<II", len(body) + 8, crc32c(body)) + body
 
 
-def request(token, storage=1, address=b"127.0.0.9"):
-    numbers = struct.pack("<HBHHHHHH", 0, 0, 7400, 0, 11, storage, 201, 1)
-    return sized(token) + numbers + os.urandom(32) + sized(b"guest") + sized(address)
+def request(token, address=b"127.0.0.9"):
+    numbers = struct.pack("<HBHHHHHH", 0, 0, 7400, 0, 11, 1, 201, 1)
+    return sized(token) + numbers + os.urandom(32) + sized(b"guest") + sized(address) + b"\0" + sized(b"")
 
 
 def ask(machine, data):
@@ -71,7 +71,7 @@ def test_malformed_requests_get_no_secret_and_change_nothing(first):
     pid, chance = first.pid("meta1"), random.Random(1)
     token = bytes.fromhex(first.invite()[2])[:16]
     assert b"cannot read the request" in ask(first, frame(request(token, address=b"a\nb")))
-    assert b"numbers left" in ask(first, frame(request(token, storage=144)))
+    assert b"does not know this token" in ask(first, frame(request(token)))  # It is not masked for the session.
     with open(f"{first.data}/secret", "rb") as file:
         secret = file.read().strip()
     for _ in range(200):
