@@ -3,11 +3,13 @@
 
 The package is built without optimization from a copy of the tree, and checked with lintian. It is then installed,
 used, upgraded and purged in a private Debian system, which mmdebstrap makes and which runs in its own namespaces.
+Three such systems then form a cluster, as docs/operating/debian-package.md describes.
 Nothing is installed on this machine. The test takes as long as it needs. The last line is "N passed, M failed".
 
     PACKAGE=FILE.deb   test this package instead of building one
     SYSTEM=FILE.tar    unpack this system instead of making one. It must have the packages that make_system names.
 """
+import contextlib
 import glob
 import os
 import re
@@ -63,7 +65,7 @@ def make_system(root, package):
         output_of(["tar", "--numeric-owner", "-xf", os.environ["SYSTEM"], "-C", root])
         return
     needed = re.sub(r" \(.*?\)| ", "", output_of(["dpkg-deb", "--field", package, "Depends"]).strip())
-    output_of(["mmdebstrap", "--variant=apt", f"--include=systemd,systemd-sysv,dbus,mariadb-client-core,{needed}", "bookworm", root],
+    output_of(["mmdebstrap", "--variant=apt", f"--include=systemd,systemd-sysv,dbus,mariadb-client-core,etcd-server,{needed}", "bookworm", root],
               timeout=1800)
 
 
@@ -100,6 +102,8 @@ class System:
         return os.path.samefile(f"/proc/{self.pid}/root", self.root)
 
     def __exit__(self, *_):
+        if self.unshare.returncode is not None:
+            return
         if self.pid:
             os.kill(int(self.pid), signal.SIGKILL)
         else:
@@ -111,6 +115,11 @@ class System:
     def command(self, script):
         expect(self.is_private(), "the private system is gone")
         return ["nsenter", "--all", "--target", self.pid, "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-ec", script]
+
+    def ip(self, *commands):
+        """Changes the system's network with this machine's `ip`."""
+        for command in commands:
+            output_of(["nsenter", "--net", "--target", self.pid, "ip", *command.split()])
 
     def run(self, script, saying=""):
         return succeeds(*self.command(script), saying=saying).strip()
@@ -141,9 +150,22 @@ def installs_and_serves(system):
     system.refuses("tessera status", saying=f"add {DATA}")
     for unit in UNITS[1:]:
         system.refuses(f"systemctl is-enabled {unit} || systemctl is-active {unit}")
-    for page in ("1/tessera.1", "1/tessera-up.1", "1/tessera-status.1", "8/tessera-sqld.8"):
+
+
+def documents_and_completes_every_command(system):
+    def completions(*words):
+        return system.run(f""". /usr/share/bash-completion/completions/tessera; complete -p tessera >/dev/null
+                              COMP_WORDS=(tessera {" ".join(words)}) COMP_CWORD={len(words)}
+                              _tessera tessera {words[-1]} {("tessera", *words)[-2]}; echo ${{COMPREPLY[*]}}""").split()
+
+    with open(f"{ROOT}/server/tessera.c", encoding="utf8") as source:
+        commands = re.findall(r'\{"([a-z-]+)", tool_', source.read())
+    expect(sorted(completions("''")) == sorted(commands), "the completion lacks a command")
+    for command in commands:
+        page, options = system.run(f"zcat /usr/share/man/man1/tessera-{command}.1.gz").replace("\\-", "-"), completions(command, "--")
+        expect(options and all(option in page for option in options), f"the page or the completion of {command} lacks an option")
+    for page in ("1/tessera.1", "8/tessera-metad.8", "8/tessera-sqld.8", "8/tessera-stored.8"):
         system.run(f"zcat /usr/share/man/man{page}.gz", saying=r"\\-\\-(version|help)")
-    system.run(". /usr/share/bash-completion/completions/tessera; complete -p tessera")
 
 
 def protects_root_and_admits_other_users(system):
@@ -154,13 +176,17 @@ def protects_root_and_admits_other_users(system):
     system.refuses(f"{as_nobody} ls /var/lib/tessera", saying="Permission denied")
 
 
+def expect_sandbox(system, pid):
+    uid = system.run("id -u tessera")
+    facts = system.run(f"cat /proc/{pid}/status /proc/{pid}/cgroup /proc/{pid}/mounts")
+    for pattern in (rf"^Uid:\s+{uid}\s", r"^CapBnd:\s+0+$", r"^NoNewPrivs:\s+1", r"^Seccomp:\s+2", r"/tessera\.service$", r"^\S+ / \S+ ro"):
+        expect(re.search(pattern, facts, re.MULTILINE), f"process {pid} lacks {pattern}")
+
+
 def keeps_all_daemons_in_the_sandbox(system):
     system.run(f"tessera restart store1 {DATA}")
-    uid = system.run("id -u tessera")
     for pid in system.pids():
-        facts = system.run(f"cat /proc/{pid}/status /proc/{pid}/cgroup /proc/{pid}/mounts")
-        for pattern in (rf"^Uid:\s+{uid}\s", r"^CapBnd:\s+0+$", r"^NoNewPrivs:\s+1", r"^Seccomp:\s+2", r"/tessera\.service$", r"^\S+ / \S+ ro"):
-            expect(re.search(pattern, facts, re.MULTILINE), f"process {pid} lacks {pattern}")
+        expect_sandbox(system, pid)
     for unit in UNITS:
         system.run(f"systemd-analyze security --threshold=20 {unit}.service")
         expect(system.run(f"systemd-analyze verify --man=no {unit}.service") == "", f"{unit}.service has a mistake")
@@ -216,6 +242,54 @@ def purges_all_but_the_data(system):
     expect(system.sql("SELECT SUM(id) FROM d.t") == "6", "a new installation does not find the rows")
 
 
+def connect(switch, system, number):
+    switch.ip(f"link add port{number} type veth peer name eth0 netns {system.pid}", f"link set port{number} master switch up")
+    system.ip(f"address add 10.0.0.{number}/24 dev eth0", "link set eth0 up")
+
+
+def joins_three_hosts(first, second, witness):
+    second.ip("link add switch type bridge", "address add 10.0.0.2/24 dev switch", "link set switch up")
+    connect(second, first, 1)
+    connect(second, witness, 3)
+    first.run("sed -i 's/^# address/address/' /etc/tessera/tessera.cnf; systemctl restart tessera")
+    command = first.run(f"tessera invite {DATA} 2>/dev/null")
+    for system, rest in ((second, "10.0.0.2"), (witness, "10.0.0.3 --witness")):
+        system.run("dpkg --install /root/first.deb")
+        system.run(f"""systemctl stop tessera
+                       find /var/lib/tessera -mindepth 1 -delete
+                       {command.replace("ADDRESS", rest)} {DATA} --no-start
+                       systemctl start tessera""")
+    second.eventually(f"tessera status {DATA} | grep 'etcd: 3 of 3 members are healthy'")
+    second.eventually(f"tessera status {DATA} >/root/status && ! grep -E 'not moved|indispensable|copying' /root/status")
+
+
+def runs_etcd_in_the_sandbox_beside_that_of_debian(*systems):
+    for number, system in enumerate(systems, 1):
+        pid = system.run(f"tessera pid etcd{number} {DATA}")
+        system.run(f"readlink /proc/{pid}/exe", saying="/usr/bin/etcd")
+        expect_sandbox(system, pid)
+        system.eventually("systemctl is-active etcd")
+
+
+def survives_the_loss_of_the_first_host(first, second, witness):
+    shutil.copy(f"{first.root}/var/lib/tessera/root.cnf", f"{second.root}/root/root.cnf")
+    second.run("install -o tessera -m 600 /root/root.cnf /var/lib/tessera")
+    second.eventually(f"tessera replicas 2 {DATA}")
+    second.ip("link delete port1")
+    first.__exit__()
+    second.eventually(f'tessera sql {DATA} -e "CREATE DATABASE IF NOT EXISTS later"')
+    expect(second.sql("SELECT SUM(id) FROM d.t") == "6", "rows are missing")
+    witness.run("systemctl is-active tessera")
+
+
+def run_cases(cases, functions, *systems):
+    for case in functions:
+        cases.run(f"the package {case.__name__.replace('_', ' ')}", case, *systems)
+    for system in systems if cases.failed else ():
+        if system.unshare.returncode is None:
+            print(attempt(*system.command("journalctl --boot --lines=60 --unit='tessera*'")).stdout)
+
+
 def main(home):
     cases, root = Cases(), f"{home}/system"
     package = os.environ.get("PACKAGE") or build(home)
@@ -225,14 +299,18 @@ def main(home):
         cases.end()
     make_system(root, package)
     shutil.copy(package, f"{root}/root/first.deb")
-    for boot in ([installs_and_serves, protects_root_and_admits_other_users, keeps_all_daemons_in_the_sandbox,
-                  logs_a_crash_to_the_journal, applies_its_configuration, runs_single_daemons, upgrades],
-                 [serves_after_a_power_failure, purges_all_but_the_data]):
-        with System(root) as system:
-            for case in boot:
-                cases.run(f"the package {case.__name__.replace('_', ' ')}", case, system)
-            if cases.failed:
-                print(attempt(*system.command("journalctl --boot --lines=60 --unit='tessera*'")).stdout)
+    roots = [root, f"{root}2", f"{root}3"]
+    for copy in roots[1:]:
+        output_of(["cp", "--archive", root, copy])
+    with System(root) as system:
+        run_cases(cases, [installs_and_serves, documents_and_completes_every_command, protects_root_and_admits_other_users,
+                          keeps_all_daemons_in_the_sandbox, logs_a_crash_to_the_journal, applies_its_configuration,
+                          runs_single_daemons, upgrades], system)
+    with contextlib.ExitStack() as stack:
+        first = stack.enter_context(System(root))
+        run_cases(cases, [serves_after_a_power_failure, purges_all_but_the_data], first)
+        run_cases(cases, [joins_three_hosts, runs_etcd_in_the_sandbox_beside_that_of_debian, survives_the_loss_of_the_first_host],
+                  first, *(stack.enter_context(System(copy)) for copy in roots[1:]))
     cases.end()
 
 
