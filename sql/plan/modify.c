@@ -284,9 +284,9 @@ enum status plan_modify(struct planner *planner, const struct bound_modify *boun
     if (status != STATUS_OK) return status;
     plan->source = source_order(planner, bound, plan->source);
     plan->moves_rows = source_moves_rows(bound, plan->source);
-    plan_buffer_update(planner, plan);
     plan->takes_keys = modify_takes_keys(bound);
     plan->writes_may_wait = target_writes_may_wait(bound, &bound->targets[0]);
+    plan_buffer_update(planner, plan);
     plan->change = plan_change_make(planner, bound);
     status = plan_set_values(planner, bound, plan);
     *out = plan;

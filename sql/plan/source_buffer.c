@@ -58,6 +58,17 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
     node_set_slots(planner, query->root, slots);
 }
 
+/* Returns whether an UPDATE with ORDER BY takes further locks while it changes a row. MySQL locks
+ * all rows of such a statement before it changes the first, and another order could deadlock. */
+static bool locks_rows_first(const struct bound_statement *statement,
+                             const struct plan_modify *plan) {
+    const struct bound_modify *bound = plan->bound;
+    if (bound->is_delete || bound->order_count == 0 || plan->source->kind == PLAN_SORT)
+        return false;
+    return statement->has_triggers || statement->has_table_routine ||
+           bound->set_subquery_count > 0 || plan->writes_may_wait;
+}
+
 /* Makes an UPDATE that could read its own changes buffer all source rows first, if it has triggers
  * or stored functions. Without them it costs less to defer the writes until the scan ends
  * (DML-MODIFY-2). A join with several targets or with subqueries in SET also defers the writes,
@@ -65,7 +76,8 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
 void plan_buffer_update(struct planner *planner, struct plan_modify *plan) {
     const struct bound_statement *statement = planner->input->bound;
     const struct bound_modify *bound = plan->bound;
-    if (!plan->moves_rows || !(statement->has_triggers || statement->has_table_routine)) return;
+    const bool runs_programs = statement->has_triggers || statement->has_table_routine;
+    if (!(plan->moves_rows && runs_programs) && !locks_rows_first(statement, plan)) return;
     if (bound->target_count > 1) return;
     if (bound->source->table_count > 1 && bound->set_subquery_count > 0) return;
     plan->source = node_new(planner, PLAN_SORT, plan->source);
