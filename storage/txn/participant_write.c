@@ -262,6 +262,22 @@ static enum status write_apply_ops(struct run *run, struct shard_table *table, u
     return STATUS_OK;
 }
 
+/* Releases the keys that a failed request has locked for its inserts from `first` to before `end`.
+ * These inserts were never written, so the undo has not released them (PARTICIPANT-KEY-3). */
+static void write_release_unwritten(struct run *run, const struct shard_table *table,
+                                    uint32_t first, uint32_t end) {
+    const struct write *write = &run->message->write;
+    struct op_walk walk;
+    op_walk_open(&walk, write);
+    const struct op_ahead *next;
+    for (uint32_t at = 0; at < end && (next = op_walk_next(&walk)) != NULL; at++) {
+        if (at < first || next->op.kind != WRITE_INSERT) continue;
+        if (!fragment_key_is_vacant(table->fragment, &next->key)) continue;
+        const struct lock_name name = {write->table_id, next->key.hash};
+        lock_release_vacated(run->shard->locks, name, run->txn->slot);
+    }
+}
+
 /* Registers the transaction as a writer of the table. Returns OLD_SCHEMA if a pending schema change
  * has closed the table to new writers (V3). */
 static enum status write_use_table(struct run *run, uint32_t table_id,
@@ -299,10 +315,12 @@ struct run_end participant_write(struct run *run) {
     if (!write_lock_ops(run, table, &status, &at))
         return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
     if (status != STATUS_OK) return write_failed(run, status, at);
+    const uint32_t locked_count = at;
     status = write_apply_ops(run, table, &at);
     if (status != STATUS_OK) {
         /* A failed request leaves no writes (PARTICIPANT-WRITE-1). */
         txn_undo_request(run->shard, run->txn, write->request_number);
+        write_release_unwritten(run, table, at, locked_count);
         return write_failed(run, status, at);
     }
     struct written written = {
