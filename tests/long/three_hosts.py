@@ -402,7 +402,8 @@ def power_loss_of_two_hosts(day):
 def paused_leader(day):
     host = day.leader()
     day.excuse(host)
-    host.run("bash", "-c", "kill -STOP -1")
+    with day.lock_of(host):
+        host.run("bash", "-c", "kill -STOP -1")
     day.expect_commits(f"while {host.name} is paused", 5)
     host.run("bash", "-c", "kill -CONT -1")
 
@@ -411,8 +412,9 @@ def paused_leader(day):
 
 def partition(day, excused, *faults):
     day.excuse(*excused)
-    for fault, *hosts in faults:
-        fault(*(host.number for host in hosts))
+    with day.lock_of(excused[0]):
+        for fault, *hosts in faults:
+            fault(*(host.number for host in hosts))
     day.expect_commits("during the partition", 6)
     day.hosts.heal()
     day.expect_commits("after the partition", 2, day.running_clients())
