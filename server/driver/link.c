@@ -301,9 +301,9 @@ static void link_on_ready(struct channel *channel, enum loop_interest what) {
     link_mark_dirty(link);
 }
 
-void link_tick(struct link *link) {
+void link_tick(struct link *link, uint64_t now_us) {
     bool is_open = link->machine.state == OPEN;
-    switch (link_health_tick(&link->health, link->channel.socket.fd)) {
+    switch (link_health_tick(&link->health, link->channel.socket.fd, now_us)) {
     case LINK_FINE: return;
     case LINK_WANTS_HEARTBEAT:
         if (is_open) link_keep_alive(link, 0);

@@ -2,7 +2,7 @@
  * invariants are in link_health.h. */
 #include "server/driver/link_health.h"
 
-enum { IDLE_TICKS = 2, LARGE_HEARTBEAT_TICKS = 10 };
+enum { IDLE_TICKS = 2, LARGE_HEARTBEAT_US = 5 * LINK_TICK_US };
 
 static void link_health_read_delivery(struct link_health *health, int fd) {
     if (!health->has_sent && !health->delivery.has_pending) return;
@@ -14,15 +14,17 @@ static void link_health_read_delivery(struct link_health *health, int fd) {
     health->delivery = now;
 }
 
-enum link_verdict link_health_tick(struct link_health *health, int fd) {
+enum link_verdict link_health_tick(struct link_health *health, int fd, uint64_t now_us) {
     link_health_read_delivery(health, fd);
     health->mute_ticks = health->has_received ? 0 : health->mute_ticks + 1;
     health->idle_ticks = health->has_sent ? 1 : health->idle_ticks + 1;
     health->has_sent = health->has_received = false;
     if (health->unacknowledged_ticks >= LINK_UNACKNOWLEDGED_TICKS) return LINK_UNACKNOWLEDGED;
     if (health->mute_ticks >= LINK_MUTE_TICKS) return LINK_MUTE;
-    if (++health->tick_count % LARGE_HEARTBEAT_TICKS == 0 && !health->delivery.is_window_full)
+    if (now_us >= health->large_heartbeat_us && !health->delivery.is_window_full) {
+        health->large_heartbeat_us = (now_us / LARGE_HEARTBEAT_US + 1) * LARGE_HEARTBEAT_US;
         return LINK_WANTS_LARGE_HEARTBEAT;
+    }
     bool is_idle = health->idle_ticks >= IDLE_TICKS && !health->delivery.has_pending;
     return is_idle ? LINK_WANTS_HEARTBEAT : LINK_FINE;
 }

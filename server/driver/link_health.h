@@ -7,8 +7,9 @@
  *
  *   (LINK-HEALTH-1) A small heartbeat is sent after each tick in which nothing was sent, so a busy
  *       connection carries none.
- *   (LINK-HEALTH-2) Once a second, a heartbeat fills a whole packet. It exposes a path that drops
- *       only large packets, which is known as a path MTU black hole (RFC 2923).
+ *   (LINK-HEALTH-2) Twice a second, a heartbeat fills a whole packet. It exposes a path that drops
+ *       only large packets, which is known as a path MTU black hole (RFC 2923). All links of a
+ *       host do that at the same time, so that clients do not wait for one failure after another.
  *   (LINK-HEALTH-3) Time is counted in ticks that this process has executed. A stall of this
  *       process or of its machine counts as one tick, however long it lasts.
  *   (LINK-HEALTH-4) A peer that acknowledges but sends nothing gets LINK_MUTE_TICKS. This bounds
@@ -29,7 +30,8 @@ struct link_health {
     /* The owner sets these when it sends or receives bytes, and each tick clears them. */
     bool has_sent, has_received;
     struct socket_delivery delivery; /* The kernel's last report. */
-    uint32_t unacknowledged_ticks, mute_ticks, idle_ticks, tick_count;
+    uint32_t unacknowledged_ticks, mute_ticks, idle_ticks;
+    uint64_t large_heartbeat_us; /* When the next one is due. */
 };
 
 enum link_verdict {
@@ -40,6 +42,6 @@ enum link_verdict {
     LINK_MUTE,           /* The connection must be closed, because the peer sends nothing. */
 };
 /* Examines the socket `fd`. Call it every LINK_TICK_US, and do not make up for missed calls. */
-enum link_verdict link_health_tick(struct link_health *health, int fd);
+enum link_verdict link_health_tick(struct link_health *health, int fd, uint64_t now_us);
 
 #endif

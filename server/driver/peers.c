@@ -302,7 +302,8 @@ static void peers_tick(struct peers *peers, uint64_t now_us) {
     peers->tick_us = UINT64_MAX;
     LIST_EACH(place, &peers->neighbours) {
         struct link *link = CONTAINER_OF(place, struct neighbour, known)->link;
-        if (link != NULL && link->is_tcp && link->machine.state != CONNECTING) link_tick(link);
+        if (link != NULL && link->is_tcp && link->machine.state != CONNECTING)
+            link_tick(link, now_us);
     }
     LIST_EACH(place, &peers->links) {
         if (CONTAINER_OF(place, struct link, all)->is_tcp)

@@ -115,7 +115,7 @@ void link_abort(struct link *link, enum link_failure failure);
 void link_work(struct link *link);
 void link_flush(struct link *link);
 /* Sends a heartbeat on a TCP link, or closes the link if it has failed (PEERS-8). */
-void link_tick(struct link *link);
+void link_tick(struct link *link, uint64_t now_us);
 
 /* ---- link_handshake.c ---- */
 
