@@ -370,6 +370,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     inbox_decide(controller, decision, MESSAGE_ADMIN);
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
+    hosts_decide_voter(controller, decision);
     moves_decide(controller, decision);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);

@@ -105,12 +105,14 @@ static void log_host(const struct report *report, const struct meta_node *node) 
 
 static void log_host_record(const struct report *report, const struct host_record *host) {
     bool is_new = host->number > report->before->host_count;
-    if (!is_new && report->before->hosts[host->number - 1].is_removed == host->is_removed) return;
+    const struct host_record *before = is_new ? NULL : &report->before->hosts[host->number - 1];
+    bool stays = before != NULL && before->is_removed == host->is_removed;
+    if (stays && before->nodes.controller == host->nodes.controller) return;
+    const char *change = host->is_removed ? "is removed from" : "is admitted to";
     struct buffer text = line_begin(report);
     buffer_printf(&text, "host %.*s at %.*s %s the cluster", (int)host->name.size,
                   (const char *)host->name.data, (int)host->address.size,
-                  (const char *)host->address.data,
-                  host->is_removed ? "is removed from" : "is admitted to");
+                  (const char *)host->address.data, stays ? "becomes a voter of" : change);
     line_end(report, LOG_LEVEL_INFO, &text);
 }
 

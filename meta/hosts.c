@@ -18,6 +18,8 @@
  *       old directory is recognised as stale (N4a).
  *   (HOSTS-7) A new record replaces the oldest removed one once there are REMOVED_KEPT of those.
  *       Daemons admit only recorded keys, so the forgotten host stays locked out.
+ *   (HOSTS-8) A running host without a controller gets a free controller number (N3b). It also gets
+ *       a new serial, because a member of etcd removes only older ones (ETCD-ADMISSION-4).
  */
 #include "meta/hosts.h"
 
@@ -355,6 +357,30 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     decision_put_host(decision, &request.host);
     moves_on_host_admitted(decision, &request.host);
     join_grant(controller, proposed, pending_request, &request.host, &session);
+}
+
+/* ---- succeeding a voter (HOSTS-8) ---- */
+
+static bool host_may_succeed(const struct placement *placement, const struct host_record *host) {
+    if (host->is_removed || host->nodes.controller != 0) return false;
+    /* The supervisor of this node starts the controller. */
+    const struct meta_node *first = placement_node(placement, host->nodes.storage_first);
+    return first != NULL && first->is_live && first->departure == DEPARTURE_NONE;
+}
+
+void hosts_decide_voter(const struct controller *controller, struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    uint16_t vacant = controller_number_free(proposed);
+    if (vacant == 0 || controller->options.fault == CONTROLLER_KEEPS_VACANCY) return;
+    for (uint32_t i = 0; i < proposed->host_count; i++) {
+        if (!host_may_succeed(proposed, &proposed->hosts[i])) continue;
+        struct host_record successor = proposed->hosts[i];
+        successor.nodes.controller = vacant;
+        successor.serial = serial_last(proposed) + 1;
+        decision_put_host(decision, &successor);
+        moves_on_host_admitted(decision, &successor);
+        return;
+    }
 }
 
 struct slice hosts_list_controllers(struct controller *controller) {

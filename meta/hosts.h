@@ -18,6 +18,9 @@ void hosts_decide_invite(struct controller *controller, struct decision *decisio
 void hosts_decide_join(struct controller *controller, struct decision *decision,
                        struct pending_request *pending_request);
 
+/* Lets a running host succeed a voter that has left, if there are both. */
+void hosts_decide_voter(const struct controller *controller, struct decision *decision);
+
 /* Returns the list of host_controllers that a standby knows, in the arena of the effects. It may be
  * empty. A joining host finds the leader with it. */
 struct slice hosts_list_controllers(struct controller *controller);

@@ -72,6 +72,7 @@ server_sources = files(
     'tool/root_password.c',
     'tool/sql.c',
     'tool/plan_machine.c',
+    'tool/promotion.c',
     'tool/recover.c',
     'tool/start.c',
     'tool/start_nodes.c',

@@ -46,8 +46,8 @@ struct host_nodes {
 
 struct host_record {
     uint16_t number; /* The record's place in the list of hosts, counted from 1. */
-    /* How many hosts have joined the cluster up to this one. It is never repeated. A record with 0
-     * here is read back with its `number`. */
+    /* This rises with each host that joins or becomes a voter, and is never repeated. A record with
+     * 0 here is read back with its `number`. */
     uint32_t serial;
     struct slice name;    /* The label that the host's nodes register as their `host`. */
     struct slice address; /* An IP address or a DNS name, without a port or brackets. */

@@ -33,6 +33,7 @@
 #include "server/process/program.h"
 #include "server/process/setting.h"
 #include "server/tool/etcd_member.h"
+#include "server/tool/promotion.h"
 #include "server/tool/tool.h"
 
 #define LOCK_FILE "supervisor"
@@ -65,6 +66,16 @@ static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int 
     while (poll(fds, ARRAY_COUNT(fds), timeout_ms) < 0) continue; /* Retry after EINTR. */
     if (fds[0].revents == 0) return 0;
     return read(supervisor->signal_fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
+}
+
+/* Works like supervisor_wait without a timeout, and starts the nodes of a new voter meanwhile. */
+static int supervisor_watch(struct supervisor *supervisor, int pid_fd) {
+    struct pollfd fds[] = {{.fd = supervisor->signal_fd, .events = POLLIN},
+                           {.fd = pid_fd, .events = POLLIN}};
+    while (promotion_is_watched_by(&supervisor->deployment, &supervisor->node) &&
+           poll(fds, ARRAY_COUNT(fds), PROMOTION_LOOK_MS) <= 0)
+        promotion_look(&supervisor->deployment);
+    return supervisor_wait(supervisor, pid_fd, -1);
 }
 
 /* Reaps the daemon and describes its exit in `how_out`. Returns its exit status, or -1 if it has
@@ -151,7 +162,7 @@ static enum supervisor_next supervisor_run_once(struct supervisor *supervisor,
     if (ports->own >= 0) close(ports->own);
     if (ports->shared >= 0) close(ports->shared);
     int pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
-    int signal_number = pid_fd < 0 ? 0 : supervisor_wait(supervisor, pid_fd, -1);
+    int signal_number = pid_fd < 0 ? 0 : supervisor_watch(supervisor, pid_fd);
     if (pid_fd >= 0) close(pid_fd);
     if (signal_number == 0) return supervisor_on_end(supervisor, pid, began_us);
     if (signal_number == SIGUSR2) {

@@ -224,6 +224,23 @@ Test(hosts, a_removed_host_cannot_create_a_token_on_a_link_that_is_still_open) {
     cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.2", 3)), "revoked"));
 }
 
+Test(hosts, a_running_host_succeeds_a_voter_as_the_newest_host) {
+    admitted(host_at("10.0.0.2", 2));
+    const struct host_record third = admitted(host_at("10.0.0.3", 3)).host;
+    const struct host_record fourth = admitted(host_at("10.0.0.4", 4)).host;
+    const struct host_record fifth = admitted(host_at("10.0.0.5", 5)).host;
+    remove_second_host();
+    cr_assert_eq(world.configuration->hosts[fourth.number - 1].nodes.controller, 0);
+    meta_world_register(&world, fourth.nodes.storage_first, 200, 0);
+    meta_world_register(&world, fifth.nodes.storage_first, 201, 0);
+    const struct host_record *hosts = world.configuration->hosts;
+    cr_assert_eq(hosts[third.number - 1].nodes.controller, 3);
+    cr_assert_eq(hosts[fourth.number - 1].nodes.controller, 2);
+    cr_assert_gt(hosts[fourth.number - 1].serial, fifth.serial);
+    cr_assert_eq(hosts[fifth.number - 1].nodes.controller, 0);
+    cr_assert(meta_world_has_noted(&world, "10.0.0.4 becomes a voter"));
+}
+
 Test(hosts, the_controller_of_a_removed_host_stops) {
     admitted(host_at("10.0.0.2", 2));
     remove_second_host();

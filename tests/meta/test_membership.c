@@ -60,6 +60,19 @@ Test(membership, a_late_notice_of_death_does_not_disconnect_the_next_process) {
     meta_world_close(&world);
 }
 
+Test(membership, a_silent_spare_is_declared_dead_with_the_sql_daemon_of_its_host) {
+    const uint16_t spare = B + 1;
+    open_pair();
+    world.host = "other";
+    meta_world_register(&world, spare, 103, 0);
+    meta_world_register(&world, S, 104, 0);
+    meta_world_live(&world, 1000000, spare, 0);
+    cr_assert(meta_world_is_live(&world, spare) && meta_world_is_live(&world, S));
+    meta_world_live(&world, 800000, A, B);
+    cr_assert_not(meta_world_is_live(&world, spare) || meta_world_is_live(&world, S));
+    meta_world_close(&world);
+}
+
 Test(membership, a_suspect_that_answers_lives_and_a_silent_one_does_not) {
     open_pair();
     meta_world_suspect(&world, B, A, 0);

@@ -1,6 +1,7 @@
 /* test_verdict.c: tests for the controller's verdicts on the directories of storage nodes. */
 #include <criterion/criterion.h>
 
+#include "meta/controller_private.h"
 #include "tests/meta/meta_world.h"
 #include "wire/pack.h"
 
@@ -184,6 +185,17 @@ Test(verdict, an_old_placement_is_refused_however_far_its_revision_has_grown) {
     for (int starts = 0; starts < 5; starts++) meta_world_restart(&world);
     cr_assert_eq(present(request), VERDICT_WAIT);
     cr_assert_not_null(strstr(world.stopped, "meta.sqlite is older"));
+}
+
+Test(verdict, a_directory_from_before_the_move_to_etcd_stops_no_controller) {
+    open_pair(DURABILITY_SYNC);
+    struct register_node request = meta_world_request(&world, A, 201, 5);
+    request.recorded_incarnation += 20;
+    meta_world_restart(&world);
+    world.controller->state.placement.is_shared = true;
+    world.controller->state.placement.incarnation_last = PLACEMENT_MOVED_FLOOR;
+    cr_assert_eq(present(request), VERDICT_REFUSE);
+    cr_assert_null(world.stopped);
 }
 
 Test(verdict, a_controller_that_has_moved_hands_out_no_old_address) {

@@ -134,6 +134,22 @@ def test_a_new_host_replaces_the_member_of_a_dead_one(machines):
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
 
 
+def test_a_running_host_succeeds_a_voter_that_leaves(machines):
+    first, second, third, fourth = machines
+    fourth.join(first.invite())
+    first.tool("leave", "second")
+    assert wait_until(lambda: "etcd: 3 of 3" in fourth.tool("status") and "meta2" in fourth.tool("status"), 90)
+    has_whole_etcd(first)
+    assert etcd_runs(fourth, "etcd2")
+    fourth.tool("down")
+    assert not etcd_processes(fourth)
+    fourth.up()
+    has_whole_etcd(first)
+    third.tool("down")
+    first.tool("kill", "meta1")
+    assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+
+
 def test_etcd_locks_out_a_removed_host_that_has_all_its_files(machines):
     first, second, third, _ = machines
     pinned, of_cluster, key = (f"{second.data}/{name}.pem" for name in ("meta2/pinned-cert", "certificates/host-cert", "certificates/host-key"))
