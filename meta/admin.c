@@ -81,7 +81,9 @@ void admin_decide(struct controller *controller, struct decision *decision,
     pending_request->status = STATUS_OK;
     pending_request->reason = NULL;
     pending_request->payload = SLICE_EMPTY;
-    if (!hosts_check_origin(&decision->proposed, pending_request)) return;
+    if (controller->options.fault != CONTROLLER_OBEYS_REMOVED &&
+        !hosts_check_origin(&decision->proposed, pending_request))
+        return;
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
     case ADMIN_RESTART: restart_decide(controller, pending_request); return;

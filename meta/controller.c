@@ -197,7 +197,8 @@ static void on_loaded(struct controller *controller, const struct config_store_d
                               "away and run `tessera recover`.");
         return;
     }
-    if (hosts_own_is_removed(controller)) {
+    if (hosts_own_is_removed(controller) &&
+        controller->options.fault != CONTROLLER_IGNORES_REMOVAL) {
         effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
         return;
     }

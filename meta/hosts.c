@@ -347,12 +347,16 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     if (!etcd_check(&controller->options.join_access, pending_request, &request)) return;
     const struct host_record *known =
         host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
-    if (known != NULL) { /* HOSTS-1 */
+    if (known != NULL && controller->options.fault != CONTROLLER_FORGETS_KEYS) { /* HOSTS-1 */
         if (known_host_check(decision, pending_request, known, &request.host))
             join_grant(controller, proposed, pending_request, known, &session);
         return;
     }
     if (!host_number(proposed, pending_request, &request.host)) return;
+    while (controller->options.fault == CONTROLLER_SHARES_NUMBERS &&
+           request.host.nodes.storage_first > NODE_STORAGE_FIRST &&
+           placement_node(proposed, request.host.nodes.storage_first - 1) == NULL)
+        request.host.nodes.storage_first--;
     if (!host_is_distinct(decision, pending_request, &request.host)) return;
     decision_put_host(decision, &request.host);
     moves_on_host_admitted(decision, &request.host);
@@ -417,12 +421,13 @@ bool hosts_check_origin(const struct placement *placement,
     return false;
 }
 
-void hosts_mark_removed(struct decision *decision, struct slice name) {
+void hosts_mark_removed(const struct controller *controller, struct decision *decision,
+                        struct slice name) {
     const struct host_record *host =
         host_named(decision->proposed.hosts, decision->proposed.host_count, name);
     if (host == NULL) return;
     struct host_record removed = *host;
     removed.is_removed = true;
     decision_put_host(decision, &removed);
-    tokens_revoke(decision); /* HOSTS-4 */
+    if (controller->options.fault != CONTROLLER_KEEPS_TOKENS) tokens_revoke(decision); /* HOSTS-4 */
 }

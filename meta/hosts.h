@@ -32,6 +32,7 @@ bool hosts_own_is_removed(const struct controller *controller);
 bool hosts_check_origin(const struct placement *placement, struct pending_request *pending_request);
 
 /* Marks the host with this name as removed (HOST-1). It does nothing if there is none. */
-void hosts_mark_removed(struct decision *decision, struct slice name);
+void hosts_mark_removed(const struct controller *controller, struct decision *decision,
+                        struct slice name);
 
 #endif

@@ -267,7 +267,8 @@ bool moves_await_etcd(const struct controller *controller, const struct placemen
     uint32_t working_count = 0;
     for (uint32_t i = 0; i < placement->node_count; i++)
         working_count += node_has_working_member(controller, &placement->nodes[i]);
-    return working_count < HOST_CONTROLLERS_MAX;
+    return working_count < HOST_CONTROLLERS_MAX &&
+           controller->options.fault != CONTROLLER_IGNORES_QUORUM;
 }
 
 /* Returns the stage that all nodes of a leaving host may reach. */
@@ -282,7 +283,8 @@ static enum departure host_next_stage(struct controller *controller,
             return DEPARTURE_LEAVING;
         if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
             return DEPARTURE_LEAVING;
-        if (!is_gone) next = DEPARTURE_EXITING;
+        if (!is_gone && controller->options.fault != CONTROLLER_LOCKS_OUT_EARLY)
+            next = DEPARTURE_EXITING;
     }
     return next;
 }
@@ -298,7 +300,7 @@ static void host_advance(struct controller *controller, struct decision *decisio
         node->departure = next;
         decision_put_node(decision, node);
     }
-    if (next == DEPARTURE_REMOVED) hosts_mark_removed(decision, host);
+    if (next == DEPARTURE_REMOVED) hosts_mark_removed(controller, decision, host);
 }
 
 /* Tells the nodes what the committed placement requires of them. The controller's own process exits

@@ -179,7 +179,7 @@ void moves_decide_leave(struct controller *controller, struct decision *decision
                         slice_equal(proposed->nodes[i].host, host);
     }
     /* No daemon of the host has ever registered, for example because `tessera join` has failed. */
-    if (has_record && !is_new && !is_departing) hosts_mark_removed(decision, host);
+    if (has_record && !is_new && !is_departing) hosts_mark_removed(controller, decision, host);
     if (!is_new || !cluster_is_formed(decision, pending_request)) return;
     if (!host_may_leave(controller, proposed, host, pending_request)) return;
     for (uint32_t i = 0; i < proposed->node_count; i++)

@@ -61,7 +61,9 @@ void elections_close(struct elections *elections) {
 
 void elections_begin(struct elections *elections) {
     struct sim *sim = elections->sim;
-    if (!is_active(elections)) return;
+    /* With host records, sim/host_model.c starts the shared store when its members run. */
+    if (!is_active(elections) || sim_cluster_options(elections->sim_cluster)->has_host_records)
+        return;
     sim_config_store_interrupt(store_of(elections), 0);
     if (sim_cluster_options(elections->sim_cluster)->has_external_store) return;
     elections->old_store = sim_config_store_open(sim);

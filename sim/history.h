@@ -73,6 +73,8 @@ enum history_outcome {
     F(IDENTITY, "identity")       /* wrong files were used, or a number was reused */              \
     F(COPIES, "copies")           /* a planned change gave up a copy that was needed */            \
     F(MEMBERS, "members")         /* the groups do not have the wanted members */                  \
+    F(ADMISSION, "admission")     /* a host was wrongly admitted or refused */                     \
+    F(QUORUM, "quorum")           /* a planned change took a member that etcd needed */            \
     F(HAND_OVER, "hand-over")     /* a client noticed a planned move of a primary */               \
     F(EPOCH, "epoch")             /* a deposed controller was obeyed */                            \
     F(ELECTION, "election")       /* a leader was replaced too late or without need */             \

@@ -93,6 +93,13 @@ static const struct {
     [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_MEMBERS},
     [FAULT_SKIP_SWITCH] = {"skip-switch", FOUND_COPIES, SCENARIO_MEMBERS},
     [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_MEMBERS},
+    [FAULT_FORGET_KEYS] = {"forget-keys", FOUND_ADMISSION, SCENARIO_HOSTS},
+    [FAULT_SHARE_NUMBERS] = {"share-numbers", FOUND_ADMISSION, SCENARIO_HOSTS},
+    [FAULT_KEEP_TOKENS] = {"keep-tokens", FOUND_ADMISSION, SCENARIO_HOSTS},
+    [FAULT_OBEY_REMOVED] = {"obey-removed", FOUND_ADMISSION, SCENARIO_HOSTS},
+    [FAULT_IGNORE_REMOVAL] = {"ignore-removal", FOUND_ADMISSION, SCENARIO_HOSTS},
+    [FAULT_LOCK_OUT_EARLY] = {"lock-out-early", FOUND_MEMBERS, SCENARIO_HOSTS},
+    [FAULT_IGNORE_QUORUM] = {"ignore-quorum", FOUND_QUORUM, SCENARIO_HOSTS},
     [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT, SCENARIO_RESTARTS},
     [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, SCENARIO_RESTARTS},
 };
@@ -170,6 +177,12 @@ struct totals {
     T(members.live_hosts_removed, "live hosts removed")                                            \
     T(members.dead_hosts_removed, "dead hosts removed")                                            \
     T(members.refusals, "commands refused")                                                        \
+    T(joins.joined, "hosts joined")                                                                \
+    T(joins.repeated_joins, "of those at a later attempt")                                         \
+    T(joins.strangers, "strangers refused")                                                        \
+    T(joins.removed, "host records removed")                                                       \
+    T(joins.voters_replaced, "voters replaced")                                                    \
+    T(joins.command_crashes, "crashes during a command")                                           \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
     T(power_failures, "power failures that may lose commits")                                      \
@@ -340,6 +353,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
     if (strcmp(name, "controllers") == 0) return SCENARIO_CONTROLLERS;
     if (strcmp(name, "members") == 0) return SCENARIO_MEMBERS;
+    if (strcmp(name, "hosts") == 0) return SCENARIO_HOSTS;
     if (strcmp(name, "power") == 0) return SCENARIO_POWER;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
@@ -367,6 +381,7 @@ static const char usage[] =
     "                  disks: a full or stalled disk in every seed.\n"
     "                  controllers: three controllers in every seed.\n"
     "                  members: hosts join and leave, and the number of replicas changes.\n"
+    "                  hosts: hosts join with tokens, and those that vote are replaced.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"

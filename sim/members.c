@@ -102,7 +102,7 @@ static void host_kill(struct members *members, uint32_t host) {
 
 void members_step(struct members *members) {
     const struct sim_cluster_options *options = options_of(members);
-    if (options->founder_count == 0) return;
+    if (options->founder_count == 0 || options->has_host_records) return;
     uint32_t host = (uint32_t)random_range(&members->random, 1, options->host_count - 1u);
     uint64_t action = random_below(&members->random, 10);
     if ((members->unjoined & BIT(host)) != 0) {

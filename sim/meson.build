@@ -14,6 +14,8 @@ sim_sources = files(
     'election.c',
     'election_checker.c',
     'history.c',
+    'host_model.c',
+    'hosts.c',
     'job_crash.c',
     'link_cut.c',
     'lock_client.c',

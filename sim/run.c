@@ -34,6 +34,7 @@
 
 #define BUSY_US          1500000
 #define MEMBERS_BUSY_US  8000000
+#define HOSTS_BUSY_US    20000000
 #define AUDIT_TIMEOUT_US 20000000
 #define REST_US          700000
 #define START_US         3000000
@@ -58,6 +59,7 @@ struct run {
     struct link_cuts link_cuts;
     struct elections elections;
     struct members members;
+    struct hosts joins;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
     struct restart_counts restarts;
@@ -338,8 +340,11 @@ static void busy(struct run *run) {
     if (sim_cluster_options(run->sim_cluster)->has_order_clients) store_down_under_scan(run);
     bool changes_members = sim_cluster_options(run->sim_cluster)->founder_count != 0;
     uint64_t end_us = sim_now(run->sim) + (changes_members ? MEMBERS_BUSY_US : BUSY_US);
+    if (sim_cluster_options(run->sim_cluster)->has_host_records)
+        end_us = sim_now(run->sim) + HOSTS_BUSY_US;
     while (sim_now(run->sim) < end_us) {
         members_step(&run->members);
+        hosts_step(&run->joins);
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
         link_cuts_step(&run->link_cuts);
         elections_step(&run->elections);
@@ -435,6 +440,7 @@ static void collect_faults(const struct run *run, struct seed_result *result_out
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
     result_out->members = run->members.counts;
+    result_out->joins = run->joins.counts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
     result_out->job_crashes = run->job_crashes;
@@ -542,6 +548,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     if (options->prints_events) sim_print_events(run.sim);
     elections_open(&run.elections, run.sim_cluster);
     members_open(&run.members, run.sim_cluster);
+    hosts_open(&run.joins, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     elections_begin(&run.elections);
@@ -554,10 +561,12 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     struct outage_counts outages = {0};
     if (options->scenario == SCENARIO_MEMBERS)
         members_finish(&run.members);
+    else if (options->scenario == SCENARIO_HOSTS)
+        hosts_finish(&run.joins);
     else if (options->scenario != SCENARIO_POWER)
         run_scripted_faults(&run, options, &outages);
     wait_for_audit(&run);
-    if (options->scenario != SCENARIO_MEMBERS) outage_check_resync(run.sim_cluster);
+    if (cluster_options.founder_count == 0) outage_check_resync(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);
     sim_cluster_check_idle(run.sim_cluster);
     if (job_count_running(run.sim_cluster) > 0)

@@ -4,6 +4,7 @@
 
 #include "sim/disaster.h"
 #include "sim/election.h"
+#include "sim/hosts.h"
 #include "sim/job_crash.h"
 #include "sim/members.h"
 #include "sim/mix_up.h"
@@ -54,6 +55,7 @@ struct seed_result {
     struct job_crashes job_crashes;
     struct election_counts elections;
     struct members_counts members;
+    struct hosts_counts joins;
     struct mix_up_counts mix_ups;
     struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */

@@ -198,6 +198,19 @@ static void draw_hosts(struct random *random, struct sim_cluster_options *sim_cl
     sim_cluster->host_count = (uint16_t)(host + 1);
 }
 
+/* Gives SCENARIO_HOSTS one node group on the first host, and processes for the later hosts. */
+static void draw_host_records(struct random *random, struct sim_cluster_options *sim_cluster) {
+    sim_cluster->has_host_records = true;
+    sim_cluster->replica_count = (uint16_t)random_range(random, 1, 2);
+    sim_cluster->shards_per_group = MIN(sim_cluster->shards_per_group, 2);
+    sim_cluster->founder_count = sim_cluster->replica_count;
+    sim_cluster->store_count = (uint16_t)(sim_cluster->founder_count + 6);
+    sim_cluster->standby_count = HOST_CONTROLLERS_MAX - 1;
+    sim_cluster->host_count = HOST_CONTROLLERS_MAX;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 /* Gives SCENARIO_POWER two node groups, whose logs lose different tails, and one of the workloads
  * that can tolerate a lost commit. */
 static void draw_power(struct random *random, struct sim_cluster_options *sim_cluster) {
@@ -269,6 +282,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
         sim_cluster.step_work = 256u << random_below(&side_random, 6);
     sim_cluster.faults.published_term_rate = 5000 * (uint32_t)random_below(&side_random, 3);
     if (scenario == SCENARIO_MEMBERS) draw_hosts(&side_random, &sim_cluster);
+    if (scenario == SCENARIO_HOSTS) draw_host_records(&side_random, &sim_cluster);
     if (scenario == SCENARIO_POWER) draw_power(&side_random, &sim_cluster);
     if (scenario == SCENARIO_NARROW) add_ddl_clients(*random, &sim_cluster);
     if (scenario == SCENARIO_WIDE)

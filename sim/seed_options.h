@@ -17,13 +17,14 @@ enum scenario {
     SCENARIO_COLUMNS,
     SCENARIO_MIGRATIONS,
     SCENARIO_REBUILD,
-    SCENARIO_ROUTING,     /* Like SCENARIO_LOCK_ORDER, but the table has short runs of ids (K2). */
+    SCENARIO_ROUTING, /* Like SCENARIO_LOCK_ORDER, but the table has short runs of ids (K2). */
     SCENARIO_LOOKUPS,
     SCENARIO_PARTITIONS,  /* Every seed with several hosts runs a fault of sim/partition.h. */
     SCENARIO_CONTROLLERS, /* Like SCENARIO_NARROW, but every seed has three controllers. */
     SCENARIO_DISKS,       /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */
     SCENARIO_RESTARTS,    /* Like SCENARIO_NARROW, but every seed runs sim/restart.c. */
     SCENARIO_MEMBERS,     /* Hosts join and leave, and the number of replicas changes. */
+    SCENARIO_HOSTS,       /* Hosts join with tokens, and voters are replaced (sim/hosts.h). */
     SCENARIO_POWER,       /* All replicas lose power with `replicated` durability (sim/power.h). */
 };
 

@@ -94,6 +94,8 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     election_checker_observe(&sim_cluster->election_checker, &sim_cluster->history, message,
                              effects);
     if (node < NODE_STORAGE_FIRST) count_deaths(sim_cluster, effects);
+    if (sim_cluster->observer != NULL)
+        sim_cluster->observer(sim_cluster->observer_context, node, message, effects);
     /* A deposed leader may still send an older dictionary, which the nodes ignore. */
     if (node == sim_cluster->election_checker.newest.node) {
         dictionary_checker_observe(&sim_cluster->dictionary_checker, &sim_cluster->history,
@@ -131,6 +133,28 @@ static void assign_hosts(struct sim_cluster *sim_cluster) {
             node = &sim_cluster->stores[process - 1];
         snprintf(node->host, sizeof node->host, "h%u", sim_cluster_host_of(sim_cluster, process));
     }
+}
+
+void sim_cluster_observe_too(struct sim_cluster *sim_cluster, sim_observer *observer,
+                             void *context) {
+    CHECK(sim_cluster->observer == NULL);
+    sim_cluster->observer = observer;
+    sim_cluster->observer_context = context;
+}
+
+void sim_cluster_assign_host(struct sim_cluster *sim_cluster, uint16_t node_number,
+                             const struct host_record *host) {
+    struct sim_cluster_node *node;
+    if (node_number >= NODE_SQL_FIRST)
+        node = &sim_cluster->sql_nodes[node_number - NODE_SQL_FIRST];
+    else if (node_number >= NODE_STORAGE_FIRST)
+        node = &sim_cluster->stores[node_number - NODE_STORAGE_FIRST];
+    else
+        node = &sim_cluster->metas[node_number - NODE_META_FIRST];
+    snprintf(node->host, sizeof node->host, "%.*s", (int)host->name.size,
+             (const char *)host->name.data);
+    memcpy(node->host_key, host->key_fingerprint, sizeof node->host_key);
+    node->has_joined = host->number > 1;
 }
 
 struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) {

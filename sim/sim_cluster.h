@@ -49,6 +49,8 @@ struct sim_cluster_options {
      * (sim/members.h). store_hosts then gives the host of each. */
     uint16_t founder_count;
     uint8_t store_hosts[SIM_CLUSTER_STORES_MAX];
+    /* The later hosts join with tokens, and get their nodes from the controller (sim/hosts.h). */
+    bool has_host_records;
     /* The numbers of key-value clients (sim/workload.h), OLTP clients and bulk clients in each SQL
      * daemon. */
     uint16_t client_count, oltp_client_count, bulk_client_count;
@@ -108,6 +110,12 @@ const struct ddl_history *sim_cluster_ddl_history(const struct sim_cluster *sim_
 /* Returns the cluster handle of a SQL daemon, or NULL if the daemon is down. */
 const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t sql_node);
 const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *sim_cluster);
+/* Adds one observer to the checkers. It is called after them. */
+void sim_cluster_observe_too(struct sim_cluster *sim_cluster, sim_observer *observer,
+                             void *context);
+/* Makes a node run on this host from its next start. sim_cluster_host_of does not change. */
+void sim_cluster_assign_host(struct sim_cluster *sim_cluster, uint16_t node_number,
+                             const struct host_record *host);
 /* Starts all processes. The clients begin to work as soon as their SQL daemon is ready. */
 void sim_cluster_start(struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster);

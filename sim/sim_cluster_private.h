@@ -12,6 +12,9 @@ struct sim_cluster_node {
     uint32_t start_count;
     char name[16];
     char host[16]; /* Empty if the node does not report its host. */
+    /* These describe a host that has a record (sim_cluster_assign_host). */
+    uint8_t host_key[HOST_FINGERPRINT_BYTES];
+    bool has_joined;
     /* The node group of a storage node, from 1. It is 0 until the node holds a shard. */
     uint32_t group;
 };
@@ -38,6 +41,8 @@ struct sim_cluster {
         sql_nodes[SIM_CLUSTER_SQL_NODES_MAX];
     enum workload_phase phases[SIM_CLUSTER_SQL_NODES_MAX];
     bool is_audited;
+    sim_observer *observer; /* The observer of sim_cluster_observe_too, or NULL. */
+    void *observer_context;
     uint64_t revision; /* The newest configuration revision that the controller has sent. */
     uint32_t live_stores, deaths;
     /* The options of the controller that sim_cluster_start_recovery is starting. */

@@ -16,6 +16,13 @@ static enum controller_fault controller_fault_of(enum planted_fault fault) {
         [FAULT_REMOVE_FIRST] = CONTROLLER_REMOVES_FIRST,
         [FAULT_SKIP_SWITCH] = CONTROLLER_SKIPS_SWITCH,
         [FAULT_KEEP_OLD_GROUP] = CONTROLLER_KEEPS_OLD_GROUP,
+        [FAULT_FORGET_KEYS] = CONTROLLER_FORGETS_KEYS,
+        [FAULT_SHARE_NUMBERS] = CONTROLLER_SHARES_NUMBERS,
+        [FAULT_KEEP_TOKENS] = CONTROLLER_KEEPS_TOKENS,
+        [FAULT_OBEY_REMOVED] = CONTROLLER_OBEYS_REMOVED,
+        [FAULT_IGNORE_REMOVAL] = CONTROLLER_IGNORES_REMOVAL,
+        [FAULT_LOCK_OUT_EARLY] = CONTROLLER_LOCKS_OUT_EARLY,
+        [FAULT_IGNORE_QUORUM] = CONTROLLER_IGNORES_QUORUM,
         [FAULT_RECOVER_FIRST] = CONTROLLER_RECOVERS_FIRST,
         [FAULT_REUSE_NUMBERS] = CONTROLLER_REUSES_NUMBERS};
     return faults[fault];
@@ -33,7 +40,7 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .registration_nonce = sim_cluster_start_seed(node),
         .source = source,
         .seed = sim_cluster->seed + 1,
-        .is_joined = node->index > 0,
+        .is_joined = node->index > 0 || node->has_joined,
         .has_external_store = sim_cluster->has_external_store,
         .storage_node_count =
             sim_cluster->founder_count != 0 ? sim_cluster->founder_count : sim_cluster->store_count,
@@ -47,6 +54,7 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .recover_plan_id = node->sim_cluster->recover_plan_id,
         .fault = controller_fault_of(sim_cluster->fault),
         .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};
+    memcpy(options.host_key, node->host_key, sizeof options.host_key);
     return controller_open(&options, now_us, out);
 }
 

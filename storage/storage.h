@@ -96,6 +96,13 @@ enum planted_fault {
     FAULT_REMOVE_FIRST,       /* an old member leaves before the new one is in sync (E1) */
     FAULT_SKIP_SWITCH,        /* the last backup is released without a switch to `sync` (R7) */
     FAULT_KEEP_OLD_GROUP,     /* a node joins a group with the rows of its previous one (E1) */
+    FAULT_FORGET_KEYS,        /* a repeated request to join counts as a new host (N4d) */
+    FAULT_SHARE_NUMBERS,      /* a number is free until its node has registered (N4d) */
+    FAULT_KEEP_TOKENS,        /* the removal of a host revokes no token (N4d) */
+    FAULT_OBEY_REMOVED,       /* a command of a removed host is carried out (N4d) */
+    FAULT_IGNORE_REMOVAL,     /* the controller of a removed host goes on (N4d) */
+    FAULT_LOCK_OUT_EARLY,     /* a host is removed before its daemons have exited (E1) */
+    FAULT_IGNORE_QUORUM,      /* a member of etcd exits while another is down (E1) */
     FAULT_REFUSE_HELD,        /* an old primary refuses requests instead of returning them (E2) */
     FAULT_FORGET_CARRIED_LOCKS, /* a hand-over omits the locks of mere readers (E2) */
     FAULT_FORGET_CARRIED_ROWS,  /* a hand-over omits the pending row versions (E2) */
