@@ -47,6 +47,13 @@ pivot_root . mnt
 umount --lazy /mnt
 exec env -i container=other /lib/systemd/systemd
 """
+INSTALL_NEXT = """
+rm -rf /root/next
+dpkg-deb --raw-extract /root/first.deb /root/next
+sed -i 's/^Version: .*/&+next/' /root/next/DEBIAN/control
+dpkg-deb -Znone --build /root/next /root/next.deb
+dpkg --install /root/next.deb
+"""
 
 
 def build(home):
@@ -219,10 +226,7 @@ def runs_single_daemons(system):
 def upgrades(system):
     single = "systemctl show --value --property=MainPID tessera-stored"
     before = {*system.pids(), system.run(single)}
-    system.run("""dpkg-deb --raw-extract /root/first.deb /root/next
-                  sed -i 's/^Version: .*/&+next/' /root/next/DEBIAN/control
-                  dpkg-deb -Znone --build /root/next /root/next.deb
-                  dpkg --install /root/next.deb""")
+    system.run(INSTALL_NEXT)
     expect(not {*system.pids(), system.run(single)} & {"0", *before}, "a daemon of the old version still runs, or none does")
     expect(system.sql("SELECT SUM(id) FROM d.t") == "6", "rows are missing")
     system.run("grep ^http-port /etc/tessera/tessera.cnf")
@@ -271,6 +275,21 @@ def runs_etcd_in_the_sandbox_beside_that_of_debian(*systems):
         system.eventually("systemctl is-active etcd")
 
 
+def upgrades_one_host_at_a_time(*systems):
+    def controllers():
+        return [system.run(f"tessera pid meta{number} {DATA}") for number, system in enumerate(systems, 1)]
+
+    before = controllers()
+    for system in systems:
+        system.run(INSTALL_NEXT, saying="tessera upgrade")
+    expect(controllers() == before, "the installation has restarted a host")
+    systems[1].run(f"tessera upgrade {DATA}")
+    for system, pid in zip(systems, controllers()):
+        expect(system.run(f"readlink /proc/{pid}/exe") == "/usr/bin/tessera-metad", "a controller still runs the old program")
+        expect_sandbox(system, pid)
+    systems[1].eventually(f"tessera status {DATA}")
+
+
 def survives_the_loss_of_the_first_host(first, second, witness):
     shutil.copy(f"{first.root}/var/lib/tessera/root.cnf", f"{second.root}/root/root.cnf")
     second.run("install -o tessera -m 600 /root/root.cnf /var/lib/tessera")
@@ -309,7 +328,8 @@ def main(home):
     with contextlib.ExitStack() as stack:
         first = stack.enter_context(System(root))
         run_cases(cases, [serves_after_a_power_failure, purges_all_but_the_data], first)
-        run_cases(cases, [joins_three_hosts, runs_etcd_in_the_sandbox_beside_that_of_debian, survives_the_loss_of_the_first_host],
+        run_cases(cases, [joins_three_hosts, runs_etcd_in_the_sandbox_beside_that_of_debian, upgrades_one_host_at_a_time,
+                          survives_the_loss_of_the_first_host],
                   first, *(stack.enter_context(System(copy)) for copy in roots[1:]))
     cases.end()
 
