@@ -311,8 +311,8 @@ static bool certificates_have_same_addresses(const X509 *one, const X509 *other)
            ASN1_STRING_cmp(X509_EXTENSION_get_data(first), X509_EXTENSION_get_data(second)) == 0;
 }
 
-/* Returns whether the certificate for clients has to be generated. `host` is empty on a machine that
- * has no host certificate. A file that cannot be read may be the operator's, so it stays. */
+/* Returns whether the certificate for clients has to be generated. `host` is empty on a machine
+ * that has no host certificate. A file that cannot be read may be the operator's, so it stays. */
 static bool server_is_wanted(const char *client_directory, const struct key_pair *authority,
                              const struct key_pair *host) {
     struct key_pair server = {0}, published = {0};

@@ -49,9 +49,9 @@ struct key_pair_subject {
     bool is_authority; /* The certificate is an intermediate authority's. */
 };
 /* Gives the pair a new certificate that `issuer` signs, and a key unless it has one. If `issuer` is
- * NULL, the result is a self-signed certificate authority. If `issuer` has only a key, the authority
- * still names itself as its issuer. The certificate is valid since
- * yesterday, because the clocks of hosts differ. Returns INVALID if a name is not allowed. */
+ * NULL, the result is a self-signed certificate authority. If `issuer` has only a key, the
+ * authority still names itself as its issuer. The certificate is valid since yesterday, because the
+ * clocks of hosts differ. Returns INVALID if a name is not allowed. */
 MUST_USE enum status key_pair_certify(struct key_pair *pair, const struct key_pair_subject *subject,
                                       const struct key_pair *issuer);
 /* Works like key_pair_certify for an authority whose name is derived from its key. So all hosts

@@ -1,5 +1,5 @@
-/* io/pinned_keys.h: certificates with which a program that knows only authorities, such as etcd or a MySQL client,
- * accepts exactly the hosts that have certain keys.
+/* io/pinned_keys.h: certificates with which a program that knows only authorities, such as etcd or
+ * a MySQL client, accepts exactly the hosts that have certain keys.
  *
  * The cluster's CA cannot do that, because every host has its key, and keeps it after a removal. So
  * each host acts as its own authority here. The parameter `certificates` is the host's folder of

@@ -14,8 +14,8 @@
  *       off at the removal, and etcd still admits it. Its node number proves nothing, because the
  *       successor has the same one.
  *   (HOSTS-6) A node that gets a used number continues that number's record. To the cluster it is
- *       the old node with a new address and an empty directory. So incarnations go on rising, and an
- *       old directory is recognised as stale (N4a).
+ *       the old node with a new address and an empty directory. So incarnations go on rising, and
+ *       an old directory is recognised as stale (N4a).
  *   (HOSTS-7) A new record replaces the oldest removed one once there are REMOVED_KEPT of those.
  *       Daemons admit only recorded keys, so the forgotten host stays locked out.
  *   (HOSTS-8) A running host without a controller gets a free controller number (N3b). It also gets

@@ -9,8 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "io/pinned_keys.h"
-
 #define RELOAD_US      (3600 * UINT64_C(1000000))
 #define RETRY_US       (60 * UINT64_C(1000000))
 #define JOB_POLL_US    100000

@@ -7,8 +7,8 @@
  *       stay in the service's sandbox and cgroup, and log to its journal. Only the owner of the
  *       directory can make such a request.
  *   (FOREGROUND-3) A cluster on one machine is ready for systemd when a SQL daemon serves. One host
- *       of several is also ready when its start has timed out. It may be waiting for hosts that boot
- *       later, and systemd would otherwise stop it for good. A witness has no SQL daemon at all.
+ *       of several is also ready when its start has timed out. It may be waiting for hosts that
+ *       boot later, and systemd would otherwise stop it for good. A witness has no SQL daemon.
  */
 #include "server/tool/foreground.h"
 

@@ -10,9 +10,9 @@ enum join_outcome {
     JOIN_UNKNOWN, /* The request was sent, but no leader has answered it. */
 };
 
-/* Sends the request to the controller at `endpoint`, or to the leader that it names. It fills in the
- * masked token, and talks only to a server whose CA the token names. Any other outcome than JOIN_ADMITTED is explained by a
- * message. The grant is allocated in `arena`. */
+/* Sends the request to the controller at `endpoint`, or to the leader that it names. It fills in
+ * the masked token, and talks only to a server whose CA the token names. Any other outcome than
+ * JOIN_ADMITTED is explained by a message. The grant is allocated in `arena`. */
 enum join_outcome join_client_ask(const char *endpoint, const struct token *token,
                                   const struct join_request *request, struct arena *arena,
                                   struct join_grant *grant_out);
