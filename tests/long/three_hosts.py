@@ -31,6 +31,7 @@ from live import TOOL, Cases, Stopwatch, expect, output_of, wait_until  # noqa: 
 from small_disk import SmallDisk  # noqa: E402
 
 DISK_MIB = 900
+RETURN_SECONDS = 0.25  # This is below every timeout that a returning host could make the others wait for.
 SHUTDOWN = ledger.LOST | {1053}
 ANY_ERROR = range(1 << 16)
 SITUATIONS = {}
@@ -222,7 +223,7 @@ class Day:
         for other in self.others(host):
             other.tool("start", self.node(other, "meta"))
         self.settle()
-        expect(wait_until(lambda: len(self.primaries()) == 2 or time.sleep(0.4), 60), "the primaries are not spread")
+        expect(wait_until(lambda: len(self.primaries()) > 1 or time.sleep(0.4), 60), "the primaries are not spread")
         self.expect_commits("before the fault", 2.5, self.running_clients())  # A standby waits for two seconds (N3a).
         self.restart_measurement()
 
@@ -321,8 +322,13 @@ def lose_power(day, host, seconds=2):
     day.expect_commits(f"while {host.name} is off", seconds)
     day.others(host)[0].query("CREATE DATABASE IF NOT EXISTS d")
     day.others(host)[1].query("DROP DATABASE d")
+    day.restart_measurement()
+    clients = day.running_clients()
     day.power_on(host)
     day.settle()
+    real, own = map(max, zip(*(client.longest for client in clients)))
+    print(f"     the return of {host.name} cost {real:.2f} s ({own:.2f} s)", flush=True)
+    expect(own <= RETURN_SECONDS, f"the return of {host.name} has stalled the others")
 
 
 @situation(1)
@@ -480,6 +486,35 @@ def partition_each_pair(day, fault):
 @situation(2)
 def partial_partitions(day):
     partition_each_pair(day, day.hosts.cut)
+
+
+@situation(2)
+def partial_partitions_with_three_replicas(day):
+    day.members[0].tool("replicas", "3")
+    for fault in (day.hosts.cut, day.hosts.drop):
+        for pair in (day.members[:2], day.members[1::-1]):
+            day.lead_from(pair[0] if fault == day.hosts.cut else pair[1])
+            part_two_hosts(day, fault, pair)
+    day.members[0].tool("replicas", "2")
+
+
+@situation(2)
+def third_replica_during_a_partition(day):
+    """The administrator lets the host that reaches both others copy the rows, after which all serve again."""
+    for third_leads in (False, True):
+        pair = hosts_with_rows(day)
+        [third] = set(day.members) - set(pair)
+        day.lead_from(third if third_leads else pair[0])
+        day.excuse(*pair)
+        day.hosts.cut(*(host.number for host in pair))
+        day.expect_commits("while two hosts are apart", 3)
+        third.tool("replicas", "3", "--background")
+        day.expect_commits("with a third replica", clients=day.running_clients())
+        day.hosts.heal()
+        day.settle()
+        day.restart_measurement()
+        third.tool("replicas", "2")
+        day.settle()
 
 
 @situation(2)
