@@ -270,6 +270,18 @@ static void leave_complete(struct hosts *hosts, struct model_host *host) {
     host->may_exit &= host->is_leaving;
 }
 
+/* SIM-HOSTS-5 */
+static bool has_needless_vacancy(const struct host_model *model) {
+    uint32_t present_count = 0, voter_count = 0;
+    for (uint32_t i = 0; i < model->host_count; i++) {
+        const struct model_host *host = &model->hosts[i];
+        if (host->record.number == 0 || host->stage == HOST_REMOVED) continue;
+        present_count++;
+        voter_count += host->record.nodes.controller != 0;
+    }
+    return voter_count < MIN(present_count, (uint32_t)HOST_CONTROLLERS_MAX);
+}
+
 /* Returns how the cluster differs from the wanted state, or NULL (SIM-HOSTS-3). */
 static const char *cluster_flaw(const struct hosts *hosts) {
     const struct host_model *model = &hosts->model;
@@ -281,6 +293,7 @@ static const char *cluster_flaw(const struct hosts *hosts) {
     for (uint16_t node = NODE_META_FIRST; node < NODE_STORAGE_FIRST + MEMBERS_STORES_MAX; node++)
         if (host_model_owner(model, node) != NULL) nodes |= BIT(node);
     if ((model->listed_nodes & ~nodes) != 0) return "a node of a removed host is still listed";
+    if (has_needless_vacancy(model)) return "no running host succeeds a voter that has left";
     if (model->live_nodes != nodes) return "a node of a present host is not live";
     if (!model->is_shared && __builtin_popcount(model->working_members) == HOST_CONTROLLERS_MAX)
         return "the placement has not moved to etcd";

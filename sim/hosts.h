@@ -10,6 +10,7 @@
  *       configuration lists just the nodes of the others, and all are live and in sync.
  *   (SIM-HOSTS-4) Any host that votes can be replaced, also the first and the leading one. Its
  *       controller stops if it comes back and reads the placement (HOSTS-5).
+ *   (SIM-HOSTS-5) No controller number stays free while a running host has none (N3b).
  */
 #ifndef SIM_HOSTS_H
 #define SIM_HOSTS_H

@@ -98,6 +98,7 @@ enum planted_fault {
     FAULT_KEEP_OLD_GROUP,     /* a node joins a group with the rows of its previous one (E1) */
     FAULT_FORGET_KEYS,        /* a repeated request to join counts as a new host (N4d) */
     FAULT_SHARE_NUMBERS,      /* a number is free until its node has registered (N4d) */
+    FAULT_KEEP_VACANCY,       /* no running host succeeds a voter that has left (N3b) */
     FAULT_KEEP_TOKENS,        /* the removal of a host revokes no token (N4d) */
     FAULT_OBEY_REMOVED,       /* a command of a removed host is carried out (N4d) */
     FAULT_IGNORE_REMOVAL,     /* the controller of a removed host goes on (N4d) */

@@ -118,6 +118,7 @@ foreach fault : [
     'forget-keys',
     'share-numbers',
     'keep-tokens',
+    'keep-vacancy',
     'obey-removed',
     'ignore-removal',
     'lock-out-early',
