@@ -611,6 +611,12 @@ bool table_has_entries(const struct table *table, uint32_t index);
  * asks only the shards that have the rows (K3). Otherwise it asks all shards. */
 bool cluster_uses_index_table(const struct cluster *cluster, const struct table *table,
                               uint32_t index);
+/* Compares the index table of a UNIQUE or GLOBAL index with the table's rows, at the snapshot of a
+ * transaction that has not written. Other indexes count as undamaged. Returns OLD_SNAPSHOT if the
+ * snapshot is older than the table's definition. */
+MUST_USE enum status txn_check_index_table(struct txn *txn, const struct table *table,
+                                           uint32_t index, struct arena *arena,
+                                           bool *is_damaged_out);
 struct entry_spec {
     const struct table *table;
     uint32_t index;

@@ -6,6 +6,7 @@ cluster_sources = files(
     'cluster.c',
     'dictionary/backfill.c',
     'dictionary/ddl.c',
+    'dictionary/index_check.c',
     'dictionary/pin.c',
     'dictionary/row_count.c',
     'dictionary/schema.c',

@@ -14,6 +14,7 @@
  *     dropped index      public                                    write-only   delete-only, absent
  *     everything else    unchanged                                 changed
  *
+ * A GLOBAL index has the states of a unique one, because it has an index table too.
  * An index is built only while new constraints are validated. A rollback is a cleanup without a
  * commit, which removes the new constraints, and then the new indexes.
  *
@@ -142,7 +143,7 @@ static bool add_indexes(struct table_definition *next, const struct table_defini
         if (!is_missing(now, &target->indexes[i])) continue;
         struct index_definition *index = &indexes[next->index_count++];
         *index = alter_index_moved(&target->indexes[i], target, next, arena);
-        index->state = index->kind == INDEX_UNIQUE ? INDEX_DELETE_ONLY : INDEX_WRITE_ONLY;
+        index->state = index_has_table(index) ? INDEX_DELETE_ONLY : INDEX_WRITE_ONLY;
         index->is_invisible = 0; /* ALTER-STEP-3 */
     }
     return true;
@@ -224,13 +225,15 @@ bool alter_prepare(const struct table_definition *now, const struct table_defini
 }
 
 bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
-                        enum index_kind kind) {
+                        enum index_filler filler) {
     bool has_some = false;
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
         if (is_missing(target, index)) continue;
         if (index->state == INDEX_DELETE_ONLY) return false; /* All are filled in the next step. */
-        has_some |= index->kind == kind && index->state == INDEX_WRITE_ONLY;
+        bool is_own =
+            filler == FILLER_SHARDS ? index->kind != INDEX_INVERTED : index_has_table(index);
+        has_some |= is_own && index->state == INDEX_WRITE_ONLY;
     }
     return has_some;
 }
@@ -311,7 +314,7 @@ bool alter_may_prepare(const struct table_definition *now, const struct table_de
 /* Moves an index that is being dropped to its next state. Returns false if it disappears. */
 static bool index_recede(struct index_definition *index) {
     bool is_complete = index->state == INDEX_PUBLIC || index->state == INDEX_BUILT;
-    if (index->state == INDEX_DELETE_ONLY || (!is_complete && index->kind != INDEX_UNIQUE))
+    if (index->state == INDEX_DELETE_ONLY || (!is_complete && !index_has_table(index)))
         return false;
     index->state = is_complete ? INDEX_WRITE_ONLY : INDEX_DELETE_ONLY;
     return true;

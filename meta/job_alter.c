@@ -125,9 +125,7 @@ static bool shards_prepare(struct controller *controller, struct running_job *ru
                            const struct table_definition *target, struct arena *arena) {
     if (table_has_constraint(now, CONSTRAINT_UNVALIDATED))
         return constraints_await(controller, running, now, arena);
-    if (!alter_has_unfilled(now, target, INDEX_UNIQUE) &&
-        !alter_has_unfilled(now, target, INDEX_ORDERED))
-        return true;
+    if (!alter_has_unfilled(now, target, FILLER_SHARDS)) return true;
     if (!running->run.is_active) backfill_begin(controller, running, now, target);
     return run_is_done(&running->run);
 }
@@ -138,7 +136,7 @@ static bool needs_answer(const struct job *job, const struct table_definition *n
                          const struct table_definition *target, struct arena *arena) {
     struct table_definition next;
     return table_has_constraint(now, CONSTRAINT_UNVALIDATED) ||
-           alter_has_unfilled(now, target, INDEX_UNIQUE) ||
+           alter_has_unfilled(now, target, FILLER_REQUESTER) ||
            (job->confirms && !alter_prepare(now, target, arena, &next));
 }
 

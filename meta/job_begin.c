@@ -14,7 +14,7 @@ void job_assign_ids(struct decision *decision, struct table_definition *definiti
     for (uint32_t i = 1; i < definition->index_count; i++) {
         if (indexes[i].id == 0) indexes[i].id = (*next_index_id)++;
         indexes[i].state = INDEX_PUBLIC;
-        if (indexes[i].kind == INDEX_UNIQUE && indexes[i].index_table_id == 0)
+        if (index_has_table(&indexes[i]) && indexes[i].index_table_id == 0)
             indexes[i].index_table_id = decision_next_table_id(decision);
     }
     definition->indexes = indexes;

@@ -218,10 +218,13 @@ struct table_definition alter_commit(const struct table_definition *now,
  */
 bool alter_clean_up(const struct table_definition *now, uint32_t first_gone_id, struct arena *arena,
                     struct table_definition *next_out);
-/* Returns whether `now` has a new index of this kind that is write-only and still needs a backfill.
+/* The shards backfill their own part of a new index, and the requester backfills its index table.
+ */
+enum index_filler { FILLER_SHARDS, FILLER_REQUESTER };
+/* Returns whether `now` has a new index that is write-only and still needs a backfill by `filler`.
  */
 bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
-                        enum index_kind kind);
+                        enum index_filler filler);
 /* Returns the secondary index with this id, or NULL. */
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
 

@@ -1,7 +1,7 @@
 /* stored.c: creates, alters and drops the physical tables of a table definition.
  *
- * The shards store one physical table for each partition, and one index table for each unique index
- * of each partition (row/table/table_stored.c).
+ * The shards store one physical table for each partition, and one index table for each UNIQUE or
+ * GLOBAL index of each partition (row/table/table_stored.c).
  *
  *   (STORED-1) Each physical table has its own id, which is never reused. An id that a new
  *       definition lacks is dropped, and an id that is new is created. So adding or dropping a
@@ -53,7 +53,7 @@ static void partition_assign_ids(struct decision *decision,
     for (uint32_t i = 0; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
         index_tables[i] = 0;
-        if (index->kind != INDEX_UNIQUE) continue;
+        if (!index_has_table(index)) continue;
         index_tables[i] = index_table_id_in(before, same, index->id);
         if (index_tables[i] == 0) index_tables[i] = decision_next_table_id(decision);
     }
@@ -160,9 +160,9 @@ static bool values_are_same(const struct partition_definition *a,
     return true;
 }
 
-static bool has_new_unique(const struct table_definition *after) {
+static bool has_new_index_table(const struct table_definition *after) {
     for (uint32_t i = 1; i < after->index_count; i++)
-        if (after->indexes[i].kind == INDEX_UNIQUE && after->indexes[i].id == 0) return true;
+        if (index_has_table(&after->indexes[i]) && after->indexes[i].id == 0) return true;
     return false;
 }
 
@@ -183,7 +183,7 @@ bool stored_may_change(const struct table_definition *before,
                        const struct table_definition *after) {
     const struct partitioning *old = before->partitioning, *new = after->partitioning;
     if (old == NULL || new == NULL) return old == new;
-    if (has_new_unique(after)) return false;
+    if (has_new_index_table(after)) return false;
     if (!levels_are_alike(before, old, after, new) ||
         !levels_are_alike(before, old->sub, after, new->sub))
         return false;
@@ -231,8 +231,8 @@ uint64_t stored_bytes(const struct table_definition *definition, struct arena *a
     uint64_t bytes = job_definition_bytes(&own, arena).size;
     for (uint32_t i = 1; i < own.index_count && bytes * count <= STORED_BYTES_MAX; i++) {
         const uint16_t *columns;
-        if (own.indexes[i].kind != INDEX_UNIQUE) continue;
-        bytes += job_definition_bytes(table_of_unique_index(&own, i, arena, &columns), arena).size;
+        if (!index_has_table(&own.indexes[i])) continue;
+        bytes += job_definition_bytes(table_of_index(&own, i, arena, &columns), arena).size;
     }
     return bytes * count;
 }
@@ -252,7 +252,7 @@ static bool index_table_widens(const struct stored_change *change, uint32_t inde
                                struct arena *arena) {
     const uint16_t *columns;
     const struct table_definition *after =
-        table_of_unique_index(change->definition, index, arena, &columns);
+        table_of_index(change->definition, index, arena, &columns);
     for (uint32_t i = 0; i < after->column_count; i++) {
         int32_t old = table_same_column(change->definition, columns[i], change->before);
         const struct column_type *type = &after->columns[i].type;
@@ -277,8 +277,8 @@ void stored_enter(struct schema_run *run, const struct stored_change *change) {
     }
     bool is_altered[TABLE_INDEX_COUNT_MAX] = {change->alter != 0};
     for (uint32_t i = 1; i < altered.index_count && change->before != NULL && is_altered[0]; i++)
-        is_altered[i] = altered.indexes[i].kind == INDEX_UNIQUE &&
-                        index_table_widens(change, i, &run->run_arena);
+        is_altered[i] =
+            index_has_table(&altered.indexes[i]) && index_table_widens(change, i, &run->run_arena);
     for (int pass = 0; pass < 2; pass++) {
         struct stored_table stored = {0};
         while (table_next_stored(change->definition, &stored)) {

@@ -8,8 +8,8 @@
 #define KEY_END        24
 #define ID_END         500
 
-/* The indexed columns. They all have the same value in a row, which is the row's key. */
-static const char *const key_columns[] = {"code", "twin"};
+/* The indexed columns. `twin` repeats the row's key `code`, and three keys share a `team`. */
+static const char *const key_columns[] = {"code", "twin", "team"};
 
 static struct history *history_of(const struct sql_client *client) {
     return client->options.common.history;
@@ -25,7 +25,9 @@ static const char *some_column(struct sql_client *client) {
 
 static void change_indexes(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
-    if (!sql_run(&answer, "CREATE UNIQUE INDEX by_twin ON badges (twin)") &&
+    const bool is_unique = random_chance(&client->random, 0.5);
+    if (!sql_run(&answer, "CREATE %s INDEX by_twin ON badges (twin) GLOBAL",
+                 is_unique ? "UNIQUE" : "") &&
         sql_run(&answer, "DROP INDEX by_twin ON badges"))
         return;
     history_of(client)->changes += answer.error == 0;
@@ -79,7 +81,7 @@ static bool change_passing(struct sql_client_answer *answer) {
 static void find_permanent(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     const uint32_t key = some_number(client, 1, PERMANENT_KEYS);
-    const char *column = some_column(client);
+    const char *column = random_chance(&client->random, 0.5) ? "code" : "twin";
     if (sql_run(&answer, "SELECT id FROM badges WHERE %s = %u", column, key) &&
         answer.row_count != 1)
         history_violation(history_of(client), FOUND_INDEX, "%lu rows have %s = %u",
@@ -137,7 +139,8 @@ static void make_table(struct sql_client *client) {
                    sql_run(&answer, "USE lookups") &&
                    sql_run(&answer, "SET innodb_lock_wait_timeout = 1") &&
                    sql_run(&answer, "CREATE TABLE IF NOT EXISTS badges (id INT PRIMARY KEY, "
-                                    "code INT UNIQUE, n INT, twin INT AS (code) STORED)") &&
+                                    "code INT UNIQUE, n INT, twin INT AS (code) STORED, "
+                                    "team INT AS (code DIV 3 * 3) STORED, KEY (team) GLOBAL)") &&
                    sql_run(&answer, "SELECT COUNT(*) FROM badges");
     if (is_made && answer.numbers[0] == 0)
         is_made =

@@ -1,7 +1,8 @@
 /* sim/lookup_client.h: SQL clients that look keys up through index tables while the keys move.
  *
  * These clients check rule K3 in a cluster with enough shards for it. Writers move the keys of the
- * table `badges` between rows, and so between shards. One client adds and drops an index meanwhile.
+ * table `badges` between rows, and so between shards. One client adds and drops a UNIQUE or
+ * GLOBAL index meanwhile.
  *
  *   (LOOKUP-CLIENT-1) A permanent key belongs to exactly one row after every commit, so every
  *       lookup finds it, with or without a snapshot or a lock.

@@ -557,12 +557,14 @@ void store_step(struct store *store, const struct event *event, struct effects *
 
 /* ---- status ---- */
 
-/* Partitions are hidden tables too, so only the name that table_of_unique_index gives tells. */
+/* Partitions are hidden tables too, so only the name that table_of_index gives tells. */
 static bool is_index_table(struct slice definition) {
-    const struct slice prefix = SLICE_LITERAL("$unique_");
+    const struct slice unique = SLICE_LITERAL("$unique_"), global = SLICE_LITERAL("$global_");
     struct table_head head;
-    return table_read_head(definition, &head) == STATUS_OK && (head.options & TABLE_HIDDEN) != 0 &&
-           head.name.size > prefix.size && memcmp(head.name.data, prefix.data, prefix.size) == 0;
+    if (table_read_head(definition, &head) != STATUS_OK || (head.options & TABLE_HIDDEN) == 0)
+        return false;
+    return slice_equal(slice_part(head.name, 0, unique.size), unique) ||
+           slice_equal(slice_part(head.name, 0, global.size), global);
 }
 
 /* Returns the number of rows in the shard's tables, without the dictionary and the index tables. It

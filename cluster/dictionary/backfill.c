@@ -1,4 +1,4 @@
-/* backfill.c: fills a new unique index from the existing rows of its table.
+/* backfill.c: fills the index table of a new UNIQUE or GLOBAL index from the existing rows.
  *
  * This is the backfill step of F1's online schema change (Rae et al., "Online, Asynchronous Schema
  * Change in F1", PVLDB 2013). The index is write-only by now, so every SQL daemon maintains it for
@@ -343,7 +343,7 @@ enum status cluster_backfill(struct cluster *cluster, struct waiter *waiter,
     enum status status = STATUS_OK;
     for (uint32_t i = 1; i < table->definition->index_count && status == STATUS_OK; i++) {
         const struct index_definition *index = &table->definition->indexes[i];
-        if (index->kind != INDEX_UNIQUE || !index_is_uncommitted(index)) continue;
+        if (!index_has_table(index) || !index_is_uncommitted(index)) continue;
         backfill_open(backfill, cluster, waiter, table, i);
         backfill->options = options;
         status = backfill_run(backfill);

@@ -135,21 +135,21 @@ static enum status ddl_request(struct ddl_call *call) {
     }
 }
 
-static bool has_write_only_unique(const struct table_definition *definition) {
+static bool has_write_only_table(const struct table_definition *definition) {
     for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].kind == INDEX_UNIQUE &&
+        if (index_has_table(&definition->indexes[i]) &&
             definition->indexes[i].state == INDEX_WRITE_ONLY)
             return true;
     return false;
 }
 
-/* Backfills the table's new unique indexes, if the job is at that step. */
+/* Backfills the table's new index tables, if the job is at that step. */
 static enum status ddl_fill(const struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
     struct schema *schema = schema_hold(cluster);
     const struct table *table = schema_table_by_id(schema, call->done.table_id);
     enum status status = STATUS_OK;
-    if (table != NULL && has_write_only_unique(table->definition))
+    if (table != NULL && has_write_only_table(table->definition))
         status = cluster_backfill(cluster, call->waiter, table, &call->backfill);
     schema_release(cluster, schema);
     return status;
@@ -195,7 +195,7 @@ static void ddl_report(struct ddl_call *call, enum status outcome, uint32_t vers
 }
 
 /* Exchanges requests with the controller until its reply is final. After the reply BUSY, it
- * backfills the new unique indexes. It then continues, unless the caller of cluster_ddl has work of
+ * backfills the new index tables. It then continues, unless the caller of cluster_ddl has work of
  * its own. */
 static enum status ddl_exchange(struct ddl_call *call) {
     while (true) {

@@ -38,7 +38,7 @@ static const struct key_layout *row_partition_of(const struct table *table,
 static void index_table_open(struct schema_table *entry, uint32_t index, struct arena *arena) {
     struct index_table *index_table = &entry->index_tables[index];
     struct table_definition *definition =
-        table_of_unique_index(entry->table.definition, index, arena, &index_table->base_columns);
+        table_of_index(entry->table.definition, index, arena, &index_table->base_columns);
     index_table->layout = row_layout_of_table(definition, arena);
     index_table->key =
         key_layout_of_index(definition, 0, index_table->layout, KEY_INDEX_PARTS, arena);
@@ -47,7 +47,7 @@ static void index_table_open(struct schema_table *entry, uint32_t index, struct 
     if (!index_is_multi_valued(&entry->table.definition->indexes[index]) &&
         table_routing_part_count(&entry->table, index, arena) == 0)
         index_table->row_partition = row_partition_of(&entry->table, index_table, arena);
-    entry->has_unique = true;
+    entry->has_index_tables = true;
 }
 
 /* Decodes a table definition and derives its row and key layouts. Returns NULL if it is invalid. */
@@ -77,7 +77,7 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
                                                      &arena, &entry->table.child_keys);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         keys[i] = key_layout_of_index(definition, i, layout, KEY_INDEX_PARTS, &arena);
-        if (definition->indexes[i].kind == INDEX_UNIQUE) index_table_open(entry, i, &arena);
+        if (index_has_table(&definition->indexes[i])) index_table_open(entry, i, &arena);
     }
     entry->table.partitions = partition_rule_of(definition, layout, &arena);
     entry->counts = &schema->schemas->counts;

@@ -22,13 +22,14 @@
 #include "cluster/cluster.h"
 #include "cluster/dictionary/cow_map.h"
 
-/* The internal table that enforces a unique index. It is sharded by the unique key, and each row
- * holds a unique key and the primary key of the base row. It is derived from the base table's
+/* The internal table of a UNIQUE or GLOBAL index. It is sharded by the index's key, and each row
+ * holds such a key and the primary key of the base row. It is derived from the base table's
  * definition. */
 struct index_table {
-    const struct table_definition *definition; /* NULL if the index is not unique. */
+    const struct table_definition *definition; /* NULL if the index has no such table. */
     const struct row_layout *layout;
-    /* The layout of the index table's primary key, which is the unique key. */
+    /* The layout of the index table's primary key. For a GLOBAL index, that is the index's key
+     * followed by the row's primary key. */
     const struct key_layout *key;
     /* The layout of the key by which the index table is sharded. */
     const struct key_layout *partition;
@@ -43,7 +44,7 @@ struct index_table {
 struct schema_table {
     struct table table;               /* The public part, which sql/ sees. */
     struct index_table *index_tables; /* Parallel to definition->indexes. */
-    bool has_unique;
+    bool has_index_tables;
     /* Whether a pin of each kind is outdated in the dictionary version `compared_version`. */
     bool is_outdated[PIN_KIND_COUNT];
     uint32_t compared_version;

@@ -15,9 +15,10 @@
  * selectivity of a range counts the buckets inside it, and interpolates linearly in the two buckets
  * at its ends. The same shards return sample rows, for conditions on columns without an index.
  *
- * A table with runs of ids (K2) is not spread that evenly. A small one has rows in only a few shards,
- * and one shard sees only some stretches of the ids, and of every column that grows with them. The
- * histograms of such a table's shards are therefore merged into one, weighted by their rows.
+ * A table with runs of ids (K2) is not spread that evenly. A small one has rows in only a few
+ * shards, and one shard sees only some stretches of the ids, and of every column that grows with
+ * them. The histograms of such a table's shards are therefore merged into one, weighted by their
+ * rows.
  *
  * The entries of dropped tables are reused, because every TRUNCATE creates a new table id.
  */
@@ -136,6 +137,8 @@ static void round_request(struct cluster *cluster, struct statistics_round *roun
                                         .sampled = sampled_place(table->definition, stored, map, i),
                                         .number = round->request_count++,
                                         .round = round};
+        /* The base table's histogram of a GLOBAL index is kept, because it also counts NULLs. */
+        if (table->definition->indexes[stored->index].is_global) rpcs[i].sampled = SAMPLED_SHARDS;
         rpc->owner = RPC_OF_STATISTICS;
         rpc->arena = &round->gathered_arena;
         struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_STATISTICS, map->shards[i]);

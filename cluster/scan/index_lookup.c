@@ -23,7 +23,8 @@
  *       A row with the key is the only one, so other shards have nothing to lock. If the guessed
  *       shard has no such row, the caller asks all shards.
  *   (INDEX-LOOKUP-6) A lookup keeps at most VISITS_MAX pairs of a key and a shard in memory. If it
- *       needs more, it asks all shards.
+ *       needs more, it asks all shards. So does a lookup in a GLOBAL index whose keys have so many
+ *       matches that nearly every shard has one, and it reads no further entries.
  */
 #include "cluster/scan/index_lookup.h"
 
@@ -36,6 +37,8 @@
  * whenever the statement needs a snapshot anyway. */
 #define SHARDS_MIN 5
 #define VISITS_MAX (1u << 18)
+/* Keys that average this many matches in each shard have rows in nearly all of them. */
+#define MATCHES_PER_SHARD_MAX 4
 /* The ordinal of a visit that stands for all keys of the scan. */
 #define ORDINAL_ALL UINT32_MAX
 
@@ -119,10 +122,13 @@ static uint16_t lookup_partition(const struct lookup *lookup, uint32_t at) {
                                                   : (uint16_t)(lookup->partitions.places[at] + 1);
 }
 
+static bool lookup_is_global(const struct lookup *lookup) {
+    return lookup->spec.table->definition->indexes[lookup->spec.index].is_global;
+}
+
 static bool lookup_is_one_unique_key(const struct lookup *lookup) {
-    const struct split_spec *spec = &lookup->spec;
-    return spec->position_count == 1 && lookup->partitions.count == 1 &&
-           spec->table->definition->indexes[spec->index].kind == INDEX_UNIQUE;
+    return lookup->spec.position_count == 1 && lookup->partitions.count == 1 &&
+           !lookup_is_global(lookup);
 }
 
 static uint16_t shard_of_key(const struct lookup *lookup, uint32_t ordinal) {
@@ -182,6 +188,9 @@ static struct scan_split split_of_visits(const struct lookup *lookup, const stru
         ordinals[split.position_count++] = visits[i].ordinal;
         if (side == SIDE_ROWS)
             buffer_append(&positions, key->position);
+        else if (lookup_is_global(lookup))
+            pack_range(&positions,
+                       &(struct pack_range){RANGE_UPPER_PREFIX, key->entry, key->entry});
         else
             pack_point(&positions, key->entry);
     }
@@ -251,6 +260,14 @@ static bool lookup_is_worthwhile(const struct lookup *lookup) {
            (uint64_t)lookup->spec.position_count * lookup->partitions.count <= VISITS_MAX;
 }
 
+/* Returns the number of entries at which the lookup gives up, or 0 for none (INDEX-LOOKUP-6). */
+static uint32_t lookup_entry_limit(const struct lookup *lookup) {
+    const uint64_t shard_count = cluster_shard_count(lookup->txn->cluster, lookup->spec.table);
+    const uint64_t limit = MATCHES_PER_SHARD_MAX * shard_count * lookup->spec.position_count *
+                           lookup->partitions.count;
+    return lookup_is_global(lookup) ? (uint32_t)MIN(limit, (uint64_t)VISITS_MAX) : 0;
+}
+
 /* Adds a visit for the row of each entry that `scan` returns. Returns END after the last one, and
  * TOO_LARGE if there are too many. */
 static enum status visit_rows(struct lookup *lookup, struct scan *scan) {
@@ -262,7 +279,8 @@ static enum status visit_rows(struct lookup *lookup, struct scan *scan) {
             if (entry->ordinal >= lookup->spec.position_count) return STATUS_CORRUPT;
             const struct visit visit = {scan->parts[entry->part]->partition,
                                         shard_of_row(lookup, entry->bytes), entry->ordinal};
-            if (!visit_add(lookup, visit)) return STATUS_TOO_LARGE;
+            if (!visit_add(lookup, visit) || lookup->visit_count == scan->spec.row_limit)
+                return STATUS_TOO_LARGE;
         }
     return status;
 }
@@ -283,7 +301,9 @@ static enum status lookup_at_snapshot(struct lookup *lookup, struct scan_targets
     struct scan_targets targets = targets_of_visits(lookup, SIDE_ENTRIES);
     targets.entries_of = &lookup->spec;
     const struct scan_spec spec = {.table = &entries.schema_table.table,
-                                   .position_kind = POSITION_POINTS,
+                                   .position_kind =
+                                       lookup_is_global(lookup) ? POSITION_RANGES : POSITION_POINTS,
+                                   .row_limit = lookup_entry_limit(lookup),
                                    .position_count = lookup->spec.position_count,
                                    .takes_stubs = 1};
     struct scan *scan;

@@ -48,12 +48,12 @@ static bool is_column_of(const struct index_definition *index, uint16_t column) 
     return false;
 }
 
-/* Returns UNSUPPORTED if a pushed-down UPDATE or DELETE would affect a unique index. A row's
- * entries in the internal tables that enforce uniqueness may be in other shards, so only txn_write
+/* Returns UNSUPPORTED if a pushed-down UPDATE or DELETE would affect a UNIQUE or GLOBAL index.
+ * A row's entries in their index tables may be in other shards, so only txn_write
  * can maintain them. */
 static enum status change_check(const struct change_spec *spec, struct arena *arena) {
     const struct schema_table *entry = schema_table_of(spec->table);
-    if (!entry->has_unique) return STATUS_OK;
+    if (!entry->has_index_tables) return STATUS_OK;
     if (spec->kind == CHANGE_DELETE) return STATUS_UNSUPPORTED;
     struct program *program;
     enum status status = program_open(spec->program, spec->table->layout, arena, &program);
@@ -63,7 +63,8 @@ static enum status change_check(const struct change_spec *spec, struct arena *ar
     const struct table_definition *definition = spec->table->definition;
     for (uint32_t i = 0; i < count; i++)
         for (uint32_t j = 0; j < definition->index_count; j++)
-            if (definition->indexes[j].kind != INDEX_ORDERED &&
+            if ((definition->indexes[j].kind != INDEX_ORDERED ||
+                 definition->indexes[j].is_global) &&
                 is_column_of(&definition->indexes[j], columns[i]))
                 return STATUS_UNSUPPORTED;
     return STATUS_OK;

@@ -1,4 +1,4 @@
-/* write.c: writes batches of rows, and maintains the index tables of their unique indexes.
+/* write.c: writes batches of rows, and maintains the index tables of UNIQUE and GLOBAL indexes.
  *
  * Each row write becomes one or more operations. An operation has a target, which is the table or
  * the index table of a unique index, and a shard. Each partition has its own targets. The
@@ -31,6 +31,8 @@
  *   (WRITE-9) A duplicate in an index that ALTER TABLE has not committed yet does not fail the
  *       batch. The batch reports the violation to the ALTER, and is sent again without new entries
  *       for such indexes (V12).
+ *   (WRITE-10) The key of an entry in a GLOBAL index contains the row's primary key, so the row's
+ *       lock already protects it. It is written by a put, which cannot fail as a duplicate.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -123,7 +125,7 @@ struct write_batch {
     /* The write at locked_at has met a range lock. It must check its unique keys before it waits,
      * because InnoDB reports a duplicate key first (WRITE-8). */
     bool checks_entries;
-    bool omits_entries;    /* Uncommitted indexes get no new entries (WRITE-9). */
+    bool omits_entries;    /* Uncommitted unique indexes get no new entries (WRITE-9). */
     bool is_commit;        /* The request also commits the transaction (WRITE-3). */
     bool is_first_request; /* The transaction has sent no locking or writing request before. */
     /* Some row is too long even after its long values are moved out, because the key lists of its
@@ -226,8 +228,9 @@ static bool entry_op(const struct write_batch *batch, uint32_t index, struct sli
     stub_project(table->layout, row, index_table->base_columns, index_table->layout, &entry);
     op_out->row = buffer_slice(&entry);
     op_out->key = key_bytes(index_table->key, op_out->row, batch->arena);
-    /* The internal table of a unique index is sharded by its whole key. */
-    op_out->partition = op_out->key;
+    op_out->partition = table->definition->indexes[index].is_global
+                            ? key_bytes(index_table->partition, op_out->row, batch->arena)
+                            : op_out->key;
     return true;
 }
 
@@ -248,8 +251,9 @@ static void entry_delete(struct write_batch *batch, uint32_t index, struct batch
 static void batch_add_entry(struct write_batch *batch, uint32_t index,
                             const struct row_write *write) {
     const struct index_definition *definition = &batch->spec->table->definition->indexes[index];
-    bool takes_entries = definition->state != INDEX_DELETE_ONLY &&
-                         !(batch->omits_entries && index_is_uncommitted(definition));
+    bool takes_entries =
+        definition->state != INDEX_DELETE_ONLY &&
+        (definition->is_global || !batch->omits_entries || !index_is_uncommitted(definition));
     struct batch_op old_op, new_op;
     bool has_old = write->kind != ROW_INSERT && entry_op(batch, index, write->old_row, &old_op);
     bool has_new = write->kind != ROW_DELETE && entry_op(batch, index, write->row, &new_op);
@@ -261,7 +265,7 @@ static void batch_add_entry(struct write_batch *batch, uint32_t index,
     }
     if (has_old) entry_delete(batch, index, &old_op);
     if (!has_new || !takes_entries) return;
-    new_op.kind = WRITE_INSERT;
+    new_op.kind = definition->is_global ? WRITE_PUT : WRITE_INSERT; /* WRITE-10 */
     batch_add(batch, index, &new_op);
 }
 
@@ -326,10 +330,10 @@ static void batch_add_row(struct write_batch *batch, const struct row_write *wri
         break;
     }
     }
-    if (!batch->entry->has_unique) return;
+    if (!batch->entry->has_index_tables) return;
     const struct table_definition *definition = batch->spec->table->definition;
     for (uint32_t i = 1; i < definition->index_count; i++) {
-        if (definition->indexes[i].kind != INDEX_UNIQUE) continue;
+        if (!index_has_table(&definition->indexes[i])) continue;
         if (index_is_multi_valued(&definition->indexes[i]))
             batch_add_keys(batch, i, write);
         else
@@ -482,7 +486,10 @@ static bool batch_is_check(const struct write_batch *batch) {
  * the first refusal, and the unsent requests keep the status OK. */
 static enum status batch_send_in_order(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->group_count; i++) {
-        if (batch_is_check(batch) && batch->groups[i]->target->index == 0) continue;
+        const uint32_t index = batch->groups[i]->target->index;
+        if (batch_is_check(batch) &&
+            batch->spec->table->definition->indexes[index].kind != INDEX_UNIQUE)
+            continue;
         enum status status = group_send(batch, batch->groups[i]);
         if (status == STATUS_OK) status = group_await(batch, batch->groups[i]);
         if (status != STATUS_OK || batch->groups[i]->status != STATUS_OK) return status;

@@ -200,11 +200,11 @@ static bool contains_column(const uint16_t *columns, uint16_t count, uint16_t co
     return false;
 }
 
-/* A unique index keeps its entries in an internal table. This function lists the base table's
- * columns that the internal table has, and returns their count. The index's columns come first,
- * then the remaining primary key columns. */
-static uint16_t unique_columns(const struct table_definition *table, uint32_t index,
-                               uint16_t *columns) {
+/* A UNIQUE or GLOBAL index keeps its entries in an internal table. This function lists the base
+ * table's columns that the internal table has, and returns their count. The index's columns come
+ * first, then the remaining primary key columns. */
+static uint16_t entry_columns(const struct table_definition *table, uint32_t index,
+                              uint16_t *columns) {
     if (index_is_multi_valued(&table->indexes[index])) {
         columns[0] = index_list_column(&table->indexes[index]);
         return 1;
@@ -220,57 +220,76 @@ static uint16_t unique_columns(const struct table_definition *table, uint32_t in
     return count;
 }
 
-/* Builds the primary key of the internal table that holds a unique index's entries. `base` is the
- * column list from unique_columns. */
-static struct index_definition *unique_primary(const struct index_definition *unique,
-                                               const uint16_t *base, uint16_t count,
-                                               struct arena *arena) {
-    struct index_part *parts = arena_array(arena, struct index_part, unique->part_count);
+uint32_t table_global_key_rest(const struct table_definition *table,
+                               const struct index_definition *index,
+                               struct index_part parts_out[INDEX_PART_COUNT_MAX]) {
+    const struct index_definition *primary = table_primary(table);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < primary->part_count; i++) {
+        bool is_there = false;
+        for (uint32_t j = 0; j < index->part_count; j++)
+            is_there |= index->parts[j].column == primary->parts[i].column &&
+                        index->parts[j].prefix_chars == 0;
+        if (!is_there) parts_out[count++] = primary->parts[i];
+    }
+    return count;
+}
+
+/* Builds the primary key of the internal table that holds an index's entries. `base` is the column
+ * list from entry_columns. */
+static struct index_definition *entry_primary(const struct table_definition *table,
+                                              const struct index_definition *index,
+                                              const uint16_t *base, struct arena *arena) {
+    struct index_part *parts =
+        arena_array(arena, struct index_part, index->part_count + INDEX_PART_COUNT_MAX);
     struct index_definition *primary = arena_new(arena, struct index_definition);
     *primary = (struct index_definition){
         .name = SLICE_LITERAL("PRIMARY"), .kind = INDEX_PRIMARY, .part_count = 1, .parts = parts};
-    if (index_is_multi_valued(unique)) return primary;
-    primary->part_count = unique->part_count;
-    for (uint16_t i = 0; i < unique->part_count; i++) {
-        parts[i] = unique->parts[i];
-        for (uint16_t j = 0; j < count; j++) {
-            if (base[j] == unique->parts[i].column) parts[i].column = j;
-        }
+    if (index_is_multi_valued(index)) return primary;
+    memcpy(parts, index->parts, index->part_count * sizeof *parts);
+    primary->part_count = index->part_count;
+    if (index->is_global)
+        primary->part_count +=
+            (uint16_t)table_global_key_rest(table, index, parts + index->part_count);
+    for (uint16_t i = 0; i < primary->part_count; i++) {
+        uint16_t column = 0;
+        while (base[column] != parts[i].column) column++;
+        parts[i].column = column;
     }
     return primary;
 }
 
-struct table_definition *table_of_unique_index(const struct table_definition *table, uint32_t index,
-                                               struct arena *arena,
-                                               const uint16_t **base_columns_out) {
-    CHECK(index < table->index_count && table->indexes[index].kind == INDEX_UNIQUE);
-    const struct index_definition *unique = &table->indexes[index];
+struct table_definition *table_of_index(const struct table_definition *table, uint32_t index,
+                                        struct arena *arena, const uint16_t **base_columns_out) {
+    CHECK(index < table->index_count && index_has_table(&table->indexes[index]));
+    const struct index_definition *own = &table->indexes[index];
     uint16_t *base =
-        arena_array(arena, uint16_t, unique->part_count + table_primary(table)->part_count);
-    uint16_t count = unique_columns(table, index, base);
+        arena_array(arena, uint16_t, own->part_count + table_primary(table)->part_count);
+    uint16_t count = entry_columns(table, index, base);
     struct column_definition *columns = arena_array(arena, struct column_definition, count);
     for (uint16_t i = 0; i < count; i++) {
         const struct column_definition *from = &table->columns[base[i]];
         columns[i] = (struct column_definition){.name = from->name, .type = from->type};
         columns[i].type.flags |= COLUMN_NOT_NULL; /* keys with a NULL are not stored */
     }
-    const struct index_definition *primary = unique_primary(unique, base, count, arena);
+    const struct index_definition *primary = entry_primary(table, own, base, arena);
     *base_columns_out = base;
     struct table_definition *hidden = arena_new(arena, struct table_definition);
     *hidden = (struct table_definition){
-        .id = unique->index_table_id,
+        .id = own->index_table_id,
         .schema_version = table->schema_version,
         .bucket_map_version = table->bucket_map_version,
         .base_table_id = table->id,
         .database = table->database,
-        .name = slice_of_text(
-            arena_printf(arena, "$unique_%llu_%u", (unsigned long long)table->id, unique->id)),
+        .name =
+            slice_of_text(arena_printf(arena, "$%s_%llu_%u", own->is_global ? "global" : "unique",
+                                       (unsigned long long)table->id, own->id)),
         .options = TABLE_HIDDEN,
         .collation = table->collation,
         .collation_weights_version = table->collation_weights_version,
         .column_count = count,
         .index_count = 1,
-        .partition_part_count = primary->part_count,
+        .partition_part_count = own->is_global ? own->part_count : primary->part_count,
         .columns = columns,
         .indexes = primary,
     };
@@ -333,6 +352,13 @@ static bool part_legal(const struct table_definition *table, const struct index_
     return index_kind != INDEX_PRIMARY || !column_type_is_nullable(type);
 }
 
+static bool global_legal(const struct table_definition *table,
+                         const struct index_definition *index) {
+    struct index_part rest[INDEX_PART_COUNT_MAX];
+    return index->kind == INDEX_ORDERED && !index_is_multi_valued(index) &&
+           index->part_count + table_global_key_rest(table, index, rest) <= INDEX_PART_COUNT_MAX;
+}
+
 static bool index_legal(const struct table_definition *table, uint32_t place) {
     const struct index_definition *index = &table->indexes[place];
     bool is_primary = index->kind == INDEX_PRIMARY;
@@ -344,8 +370,7 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
         if ((index->parts[i].flags & INDEX_PART_ARRAY) && index_array_part(index) != i)
             return false;
     }
-    if (index->is_global && (index->kind != INDEX_ORDERED || index_is_multi_valued(index)))
-        return false;
+    if (index->is_global && !global_legal(table, index)) return false;
     if (index_has_key_list(index) &&
         table->columns[index_list_column(index)].type.kind != COLUMN_LONGBLOB)
         return false;

@@ -34,7 +34,7 @@
 #define INDEX_KEY_BYTES_MAX 3072
 #define PARTITION_COUNT_MAX 1024 /* counts subpartitions, if the table has them */
 /* The most physical tables that the shards store for one table: one for its rows and one for each
- * unique index, repeated for each partition (struct stored_table). */
+ * UNIQUE or GLOBAL index, repeated for each partition (struct stored_table). */
 #define TABLE_STORED_MAX 8192
 
 enum default_kind {
@@ -141,11 +141,15 @@ struct index_definition {
     uint8_t is_global;
     uint16_t part_count;
     const struct index_part *parts;
-    /* For a UNIQUE index: the id of the internal table that holds its entries. Otherwise 0. */
+    /* The id of the internal table that holds the entries of a UNIQUE or GLOBAL index, or 0. */
     uint64_t index_table_id;
     struct slice comment;
 };
 
+/* Returns whether the index has an index table, which is sharded by the index's columns. */
+static inline bool index_has_table(const struct index_definition *index) {
+    return index->kind == INDEX_UNIQUE || index->is_global;
+}
 /* Returns whether the index belongs to an ALTER TABLE that has not committed, or that has failed.
  * An index that is being dropped is invisible instead (ALTER-STEP-3). */
 static inline bool index_is_uncommitted(const struct index_definition *index) {
@@ -483,18 +487,24 @@ void table_add_row_id(struct table_definition *table, struct arena *arena);
  * key is the index's columns, and its other columns are the rest of the base table's primary key.
  * (*base_columns_out)[i] is the base column of its column i. A row with a NULL in the index has no
  * entry. For a multi-valued index the table has a single column, which holds one key of the row's
- * list. */
-struct table_definition *table_of_unique_index(const struct table_definition *table, uint32_t index,
-                                               struct arena *arena,
-                                               const uint16_t **base_columns_out);
+ * list. The table of a GLOBAL index has the same columns and is sharded in the same way, but its
+ * primary key goes on with that of the base table. */
+struct table_definition *table_of_index(const struct table_definition *table, uint32_t index,
+                                        struct arena *arena, const uint16_t **base_columns_out);
+
+/* Lists the parts of the base table's primary key that follow those of a GLOBAL index in the
+ * primary key of its index table, and returns their number. */
+uint32_t table_global_key_rest(const struct table_definition *table,
+                               const struct index_definition *index,
+                               struct index_part parts_out[INDEX_PART_COUNT_MAX]);
 
 /* One of the physical tables that the shards store for a definition. These are the table itself,
- * the index table of each unique index, and the same again for each partition. The table itself has
- * no rows if it is partitioned. */
+ * the index table of each UNIQUE or GLOBAL index, and the same again for each partition. The table
+ * itself has no rows if it is partitioned. */
 struct stored_table {
     uint64_t id;
     uint32_t partition; /* the 1-based partition number, or 0 for the table itself */
-    uint32_t index;     /* the unique index whose entries it holds, or 0 if it holds rows */
+    uint32_t index;     /* the index whose entries it holds, or 0 if it holds rows */
     uint32_t ordinal;   /* the 1-based position in the iteration */
 };
 /* Advances *stored_io to the definition's next physical table. Start with a zeroed struct. Returns

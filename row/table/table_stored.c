@@ -2,8 +2,9 @@
  *
  *   definition --> the table | its index tables | partition 1 | its index tables | partition 2 ..
  *
- * Each unique index has an index table. The definitions of all physical tables follow from the
- * table's columns and indexes, so they are derived on demand. The dictionary stores only their ids.
+ * Each UNIQUE or GLOBAL index has an index table. The definitions of all physical tables follow
+ * from the table's columns and indexes, so they are derived on demand. The dictionary stores only
+ * their ids.
  */
 #include "row/table/table.h"
 
@@ -21,7 +22,7 @@ bool table_next_stored(const struct table_definition *table, struct stored_table
     if (stored_io->ordinal++ > 0) {
         do stored_io->index++;
         while (stored_io->index < table->index_count &&
-               table->indexes[stored_io->index].kind != INDEX_UNIQUE);
+               !index_has_table(&table->indexes[stored_io->index]));
         if (stored_io->index >= table->index_count) {
             if (stored_io->partition == partition_count) return false;
             stored_io->partition++;
@@ -34,8 +35,7 @@ bool table_next_stored(const struct table_definition *table, struct stored_table
 
 uint32_t table_stored_count(const struct table_definition *table) {
     uint32_t of_one = 1;
-    for (uint32_t i = 1; i < table->index_count; i++)
-        of_one += table->indexes[i].kind == INDEX_UNIQUE;
+    for (uint32_t i = 1; i < table->index_count; i++) of_one += index_has_table(&table->indexes[i]);
     return of_one * (1 + (table->partitioning == NULL ? 0u : table->partitioning->count));
 }
 
@@ -49,7 +49,7 @@ static struct table_definition *table_of_partition(const struct table_definition
         arena_array(arena, struct index_definition, table->index_count);
     for (uint32_t i = 0; i < table->index_count; i++) {
         indexes[i] = table->indexes[i];
-        if (indexes[i].kind == INDEX_UNIQUE)
+        if (index_has_table(&indexes[i]))
             indexes[i].index_table_id =
                 partition->index_table_ids == NULL ? 0 : partition->index_table_ids[i];
     }
@@ -72,7 +72,7 @@ struct table_definition *table_of_stored(const struct table_definition *table,
         *own = *table;
     }
     own->partitioning = NULL;
-    return stored->index == 0 ? own : table_of_unique_index(own, stored->index, arena, &columns);
+    return stored->index == 0 ? own : table_of_index(own, stored->index, arena, &columns);
 }
 
 /* ---- comparing the storage formats of two tables ---- */

@@ -238,6 +238,10 @@ MUST_USE enum status ddl_index_add_implicit(struct ddl_table *table, const struc
 /* Drops the implicit indexes that other keys make redundant, names the unnamed keys, and checks all
  * keys against the final types of their columns. */
 MUST_USE enum status ddl_indexes_finish(struct ddl_table *table);
+/* Checks the GLOBAL indexes of a definition that has its primary key: the size of their keys, and
+ * the cluster's format level (E7). */
+MUST_USE enum status ddl_global_indexes_check(struct ddl_table *table,
+                                              const struct table_definition *definition);
 /* Applies a PARTITION BY clause. The table's columns must have been added. */
 MUST_USE enum status ddl_partition_by(struct ddl_table *table, const struct ast_partitioning *ast);
 /* Loads the partitioning of an existing definition into `table`. */

@@ -11,6 +11,7 @@
  */
 #include "sql/ddl/ddl.h"
 
+#include "base/format_level.h"
 #include "base/grow.h"
 #include "sql/common/sql_mode.h"
 
@@ -161,10 +162,23 @@ static struct index_definition *index_push(struct ddl_table *table) {
     return &table->indexes[table->index_count++];
 }
 
+/* Applies the option GLOBAL. A unique key is already sharded by its columns, and stays as it is. */
+static enum status global_set(struct ddl_table *table, const struct ast_key *key,
+                              struct index_definition *index) {
+    if (!key->is_global || index->kind == INDEX_UNIQUE) return STATUS_OK;
+    if (index->kind != INDEX_ORDERED || index_is_multi_valued(index))
+        return diagnostics_unsupported(table->diagnostics,
+                                       "GLOBAL on a FULLTEXT, SPATIAL or multi-valued index");
+    index->is_global = 1;
+    return STATUS_OK;
+}
+
 enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     struct index_definition made = {.kind =
                                         key->kind == AST_KEY_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED};
     struct index_part *parts = NULL;
+    if (key->kind == AST_KEY_FOREIGN && key->is_global)
+        return diagnostics_unsupported(table->diagnostics, "GLOBAL on a foreign key");
     if (key->kind == AST_KEY_FOREIGN) return ddl_foreign_key_add(table, key);
     enum status status = key->kind == AST_KEY_FULLTEXT    ? ddl_full_text_parts(table, key, &made)
                          : ddl_key_is_spatial(table, key) ? ddl_spatial_parts(table, key, &made)
@@ -186,8 +200,9 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     made.comment = arena_copy(table->arena, key->comment);
     if (parts != NULL) made.part_count = (uint16_t)key->parts.count;
     if (parts != NULL) made.parts = parts;
-    *index_push(table) = made;
-    return STATUS_OK;
+    status = global_set(table, key, &made);
+    if (status == STATUS_OK) *index_push(table) = made;
+    return status;
 }
 
 enum status ddl_index_add_implicit(struct ddl_table *table, const struct ast_key *key) {
@@ -235,7 +250,7 @@ static void drop_redundant(struct ddl_table *table) {
         struct index_definition *key = index->is_implicit ? replacement_of(table, i) : NULL;
         is_dropped[i] = key != NULL;
         /* A new index with the same entries takes over the old one instead of being built. */
-        if (key != NULL && key->id == 0 && key->kind == INDEX_ORDERED &&
+        if (key != NULL && key->id == 0 && key->kind == INDEX_ORDERED && !key->is_global &&
             key->part_count == index->part_count)
             key->id = index->id;
     }
@@ -318,5 +333,35 @@ enum status ddl_indexes_finish(struct ddl_table *table) {
         status = name_finish(table, i);
         if (status == STATUS_OK) status = key_fit(table, &table->indexes[i]);
     }
+    return status;
+}
+
+/* The key of a GLOBAL index's table goes on with the primary key, and has the limits of any key. */
+static enum status global_check(struct ddl_table *table, const struct table_definition *definition,
+                                const struct index_definition *index) {
+    struct index_part rest[INDEX_PART_COUNT_MAX];
+    const uint32_t count = index->part_count + table_global_key_rest(definition, index, rest);
+    uint64_t bytes = 0;
+    if (count > KEY_PARTS_MAX)
+        return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEY_PARTS, KEY_PARTS_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct index_part *part =
+            i < index->part_count ? &index->parts[i] : &rest[i - index->part_count];
+        bytes += column_type_key_bytes(&definition->columns[part->column].type, part->prefix_chars);
+    }
+    if (bytes > KEY_BYTES_MAX)
+        return diagnostics_error(table->diagnostics, ER_TOO_LONG_KEY, KEY_BYTES_MAX);
+    if (cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_ROUTING)
+        return STATUS_OK;
+    return diagnostics_unsupported(table->diagnostics,
+                                   "GLOBAL indexes until you run `tessera upgrade --finish`");
+}
+
+enum status ddl_global_indexes_check(struct ddl_table *table,
+                                     const struct table_definition *definition) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 1; i < definition->index_count && status == STATUS_OK; i++)
+        if (definition->indexes[i].is_global)
+            status = global_check(table, definition, &definition->indexes[i]);
     return status;
 }

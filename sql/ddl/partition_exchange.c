@@ -58,6 +58,7 @@ static bool index_matches(const struct table_definition *a, const struct index_d
     if (place < 0) return false;
     const struct index_definition *other = &b->indexes[place];
     if (index->kind != other->kind || index->part_count != other->part_count) return false;
+    if (index->is_global != other->is_global) return false;
     for (uint32_t i = 0; i < index->part_count; i++) {
         const struct index_part *left = &index->parts[i], *right = &other->parts[i];
         if (left->flags != right->flags || left->prefix_chars != right->prefix_chars) return false;

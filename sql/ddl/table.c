@@ -297,6 +297,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (presented != NULL && presented->is_invisible)
         return diagnostics_error(table->diagnostics, ER_PK_INDEX_CANT_BE_INVISIBLE);
     status = ddl_checks_finish(table, definition);
+    if (status == STATUS_OK) status = ddl_global_indexes_check(table, definition);
     if (status == STATUS_OK) status = ddl_foreign_keys_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
     if (status == STATUS_OK) status = ddl_run_length_finish(table, definition);

@@ -66,6 +66,33 @@ static bool positions_find(struct execution *execution, const struct access_path
     return true;
 }
 
+static bool arm_has_null(const struct access_path *arm) {
+    for (uint32_t i = 0; i < arm->part_count; i++)
+        if (access_part_has_null(&arm->parts[i])) return true;
+    return false;
+}
+
+/* Returns whether a locking scan has one constant unique key, and waits for its lock. Other locking
+ * scans do not use an index table, because they lock in all shards (K3). */
+static bool locks_one_key(const struct plan_scan *scan) {
+    const struct access_path *path = scan->path;
+    for (uint32_t i = 0; i < path->part_count; i++)
+        if (path->parts[i].interval_count != 1) return false;
+    return path->kind == ACCESS_POINT && path->arm_count == 0 && arm_is_known(path) &&
+           scan->bound->wait_policy == WAIT_TIMEOUT && path->table->partitions == NULL;
+}
+
+/* Returns whether the scan finds the shards of its rows in the table of its index (K3). */
+static bool uses_index_table(const struct execution *execution, const struct plan_scan *scan) {
+    const struct access_path *path = scan->path;
+    if (!cluster_uses_index_table(execution->context->cluster, path->table, path->index) ||
+        equal_part_count(path) < path->table->definition->indexes[path->index].part_count)
+        return false;
+    for (uint32_t i = 0; i < arm_count_of(path); i++)
+        if (arm_has_null(arm_of(path, i))) return false;
+    return scan->loose == NULL && (scan->bound->lock_mode == LOCK_NONE || locks_one_key(scan));
+}
+
 struct fan_out {
     uint32_t count, total;
     const char *unit; /* This follows the numbers if `count` is not for the whole scan. */
@@ -76,6 +103,7 @@ static struct fan_out fan_out_of(struct execution *execution, const struct plan_
     const struct access_path *path = scan->path;
     const uint32_t needed = table_routing_part_count(path->table, path->index, execution->arena);
     struct scan_spec spec;
+    if (uses_index_table(execution, scan)) return (struct fan_out){2, total, " per match"};
     if (needed == 0 || path->skips || scan->loose != NULL)
         return (struct fan_out){total, total, ""};
     if (positions_find(execution, path, &spec))
@@ -127,6 +155,8 @@ static void put_advice(struct buffer *out, const struct plan_scan *scan) {
     const struct table_definition *table = path->table->definition;
     const uint32_t equal_count = access_is_inverted(path) ? 0 : equal_part_count(path);
     const int32_t column = path->kind == ACCESS_FULL ? compared_column(scan) : -1;
+    const struct index_definition *index = &table->indexes[path->index];
+    if (index_has_table(index) && equal_count == index->part_count) return;
     if (path->index == 0 && equal_count > 0 && equal_count < table->partition_part_count) {
         buffer_printf(out, " PARTITION BY KEY ");
         put_parts(out, table, 0, equal_count);

@@ -35,6 +35,9 @@ struct maker {
     /* The whole multi-valued index must be read. The JSON condition (such as JSON_OVERLAPS) cannot
      * be reduced to a list of array elements, or would need more than ACCESS_POSITIONS_MAX keys. */
     bool is_whole;
+    /* Ranges that only touch are not merged, because a GLOBAL index can route the keys 1 and 2 but
+     * not the range from 1 to 2 (K3). */
+    bool keeps_apart;
 };
 
 static void maker_add(struct maker *maker, const struct access_position *position) {
@@ -347,9 +350,9 @@ static void positions_join(struct maker *maker) {
     for (uint32_t i = 1; i < maker->count; i++) {
         struct access_position *last = &maker->positions[kept];
         const struct access_position *next = sorted[i].item;
-        bool is_inside = is_points
-                             ? slice_equal(last->lower, next->lower)
-                             : last->has_no_upper || slice_compare(next->lower, last->upper) <= 0;
+        bool is_inside = is_points ? slice_equal(last->lower, next->lower)
+                                   : last->has_no_upper || slice_compare(next->lower, last->upper) <
+                                                               (maker->keeps_apart ? 0 : 1);
         if (!is_inside) {
             maker->positions[++kept] = *next;
         } else if (!is_points && !last->has_no_upper) {
@@ -443,6 +446,7 @@ enum status access_find(const struct access_path *path, struct eval_context *con
         const struct table_definition *definition = path->table->definition;
         maker.values =
             arena_array(arena, struct value, definition->indexes[path->index].part_count);
+        maker.keeps_apart = definition->indexes[path->index].is_global;
         if (path->array != NULL) maker.keys = path->array->keys;
         enum status status = make_path(&maker, path);
         if (status != STATUS_OK) return status;

@@ -21,7 +21,8 @@ static bool column_is_plain(const struct table_definition *table, uint32_t colum
     if (definition->type.kind == COLUMN_TIMESTAMP || definition->options != 0) return false;
     for (uint32_t i = 0; i < table->index_count; i++) {
         const struct index_definition *index = &table->indexes[i];
-        bool is_of_shards = index->kind == INDEX_ORDERED && !index_is_multi_valued(index);
+        bool is_of_shards =
+            index->kind == INDEX_ORDERED && !index->is_global && !index_is_multi_valued(index);
         if (!is_of_shards && index_has_column(index, column)) return false;
     }
     return !partitioning_has_column(table->partitioning, column);
@@ -51,7 +52,7 @@ static bool table_is_plain(const struct table_definition *table, const struct bo
                                        : is_referring(table, &bound->targets[0]);
     if (is_related) return false;
     for (uint32_t i = 0; i < table->index_count; i++) {
-        if (bound->is_delete && table->indexes[i].kind == INDEX_UNIQUE) return false;
+        if (bound->is_delete && index_has_table(&table->indexes[i])) return false;
     }
     for (uint32_t i = 0; !bound->is_delete && i < table->column_count; i++) {
         if (table->columns[i].options & COLUMN_ON_UPDATE_NOW) return false;

@@ -37,11 +37,10 @@ void session_stage_begin(struct session *session, enum stage_kind kind,
 
 void session_stage_begin_alter(struct session *session, const struct table_definition *wanted) {
     uint32_t pass_count = 0;
-    /* The shards backfill every new index. For a unique one, this daemon then reads the rows again
-     * to fill the index table. */
+    /* The shards backfill every new index. For a UNIQUE or GLOBAL one, this daemon then reads the
+     * rows again to fill the index table. */
     for (uint32_t i = 1; i < wanted->index_count; i++)
-        if (wanted->indexes[i].id == 0)
-            pass_count += wanted->indexes[i].kind == INDEX_UNIQUE ? 2 : 1;
+        if (wanted->indexes[i].id == 0) pass_count += index_has_table(&wanted->indexes[i]) ? 2 : 1;
     session_stage_begin(session, pass_count > 0 ? STAGE_BUILD_INDEX : STAGE_ALTER, wanted);
     session->stage->pass_count = pass_count;
 }

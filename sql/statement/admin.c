@@ -156,6 +156,23 @@ static const struct table_definition *names_copy(struct arena *arena,
     return copy;
 }
 
+/* Compares the index tables with the rows, at the snapshot that the session has just taken. */
+static enum status check_index_tables(struct session *session, const struct table_definition *names,
+                                      const char **damage_out) {
+    struct arena *arena = session->frame->arena;
+    const struct table *table = catalog_find(session, names->database, names->name);
+    for (uint32_t i = 1; table != NULL && i < table->definition->index_count; i++) {
+        bool is_damaged;
+        enum status status =
+            txn_check_index_table(session->transaction->txn, table, i, arena, &is_damaged);
+        if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+        if (is_damaged)
+            *damage_out = arena_printf(arena, "the entries of index %s differ from the rows",
+                                       arena_text(arena, table->definition->indexes[i].name));
+    }
+    return STATUS_OK;
+}
+
 /* Counts the rows through the primary key and through each index, and sets *damage_out if the
  * counts differ. All counts use one snapshot, because other sessions may be writing. */
 static enum status check_table(struct session *session, const struct table *table,
@@ -165,6 +182,7 @@ static enum status check_table(struct session *session, const struct table *tabl
     uint64_t rows = 0, found = 0;
     transaction_begin_reading(session);
     enum status status = count_rows(session, definition, 0, &rows);
+    if (status == STATUS_OK) status = check_index_tables(session, definition, damage_out);
     for (uint32_t i = 1; i < definition->index_count && status == STATUS_OK; i++) {
         status = count_rows(session, definition, i, &found);
         if (status == STATUS_OK && found != rows)

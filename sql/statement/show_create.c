@@ -187,6 +187,7 @@ static void put_index(struct session *session, struct buffer *out,
         append_string(out, index->comment);
     }
     if (index->is_invisible) append(out, " /*!80000 INVISIBLE */");
+    if (index->is_global) append(out, " /*T![global_index] GLOBAL */");
     put_parser(out, definition, index);
 }
 

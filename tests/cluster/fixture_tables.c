@@ -26,6 +26,7 @@ static struct table_definition *definition_make(struct arena *arena, const char 
     indexes[1] = (struct index_definition){.name = SLICE_LITERAL("by_value"),
                                            .kind = kind == TEST_CLUSTER_UNIQUE ? INDEX_UNIQUE
                                                                                : INDEX_ORDERED,
+                                           .is_global = kind == TEST_CLUSTER_GLOBAL,
                                            .part_count = 1,
                                            .parts = &parts[1]};
     definition->database = TEST_CLUSTER_DATABASE;
@@ -65,6 +66,7 @@ enum status test_cluster_add_index(struct test_cluster_fiber *fiber, const char 
     indexes[definition.index_count].index_table_id = 0;
     indexes[definition.index_count].kind =
         kind == TEST_CLUSTER_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED;
+    indexes[definition.index_count].is_global = kind == TEST_CLUSTER_GLOBAL;
     definition.index_count++;
     definition.indexes = indexes;
     struct ddl_change change = {.kind = DDL_ALTER_TABLE,

@@ -9,6 +9,7 @@ cluster_tests = [
     'dictionary/ddl',
     'dictionary/dictionary',
     'dictionary/exchange',
+    'dictionary/index_check',
     'dictionary/jobs',
     'rpc/sql_peer',
     'temp_table/temp_table',

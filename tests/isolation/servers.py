@@ -77,7 +77,8 @@ class Server:
         if case.schema == self.schema:
             statements = self.emptying(case.tables)
         else:
-            statements = [f"DROP DATABASE {self.database}", f"CREATE DATABASE {self.database}", f"USE {self.database}", *case.schema]
+            statements = [f"DROP DATABASE {self.database}", f"CREATE DATABASE {self.database}", f"USE {self.database}",
+                          *self.declared(case.schema)]
         self.schema = None
         self.monitors[0].query("; ".join([*statements, *case.rows]))
         if not any(step.is_ddl for step in case.steps):
@@ -86,6 +87,10 @@ class Server:
             for connection in self.connections.values():
                 connection.query(f"SET SESSION TRANSACTION ISOLATION LEVEL {case.level}")
             self.level = case.level
+
+    def declared(self, schema):
+        """Returns the statements with which this server creates the schema."""
+        return schema
 
     def final_rows(self, case):
         names = {row[0] for row in self.monitors[0].query("SHOW TABLES")} if self.schema is None else case.tables
@@ -179,6 +184,12 @@ class Tessera(Server):
                 with contextlib.suppress(SqlError):  # An old build has no runs.
                     connection.query(f"SET tessera_shard_run_length = {length}")
         super().prepare(case)
+
+    def declared(self, schema):
+        """Makes the index `k` GLOBAL in half of the schemas, which must not change any lock."""
+        if zlib.crc32(" ".join(schema).encode()) >> 8 & 1:
+            return schema
+        return [sql.replace("KEY k (k)", "KEY k (k) /*T![global_index] GLOBAL */") for sql in schema]
 
     def shows_a_wait(self):
         """Returns whether the process list shows a statement that waits for a row lock. An old build of Tessera does

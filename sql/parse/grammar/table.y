@@ -81,6 +81,8 @@ column_attribute ::= PRIMARY KEY. { p->column->is_primary = true; }
 column_attribute ::= KEY. { p->column->is_primary = true; }
 column_attribute ::= UNIQUE. [LOWEST] { p->column->is_unique = true; }
 column_attribute ::= UNIQUE KEY. { p->column->is_unique = true; }
+column_attribute ::= UNIQUE GLOBAL|LOCAL. { p->column->is_unique = true; }
+column_attribute ::= UNIQUE KEY GLOBAL|LOCAL. { p->column->is_unique = true; }
 column_attribute ::= COMMENT text(T). { p->column->has_comment = true; p->column->comment = T; }
 column_attribute ::= collate_clause(C). { p->column->type->collation = p->column->collation = C; }
 column_attribute ::= COLUMN_FORMAT column_format(W). { p->column->format = W; }
@@ -151,6 +153,8 @@ key_option ::= COMMENT text(T). { p->key->comment = T; }
 key_option ::= WITH PARSER ident(N). { p->key->parser = N; }
 key_option ::= VISIBLE. { p->key->visible = AST_YES; }
 key_option ::= INVISIBLE. { p->key->visible = AST_NO; }
+key_option ::= GLOBAL. { p->key->is_global = true; }
+key_option ::= LOCAL. { p->key->is_global = false; }
 key_option ::= ENGINE_ATTRIBUTE equal_opt text.
 key_option ::= SECONDARY_ENGINE_ATTRIBUTE equal_opt text.
 %type key_parts {struct ast_key_parts *}

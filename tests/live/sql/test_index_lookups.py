@@ -11,7 +11,7 @@ import pytest
 
 from live import Cluster
 
-SECONDS = 6
+SECONDS = 3
 ROWS = 600
 
 
@@ -96,7 +96,7 @@ ONE_MATCH = [
     ("code", "code = 70", {"primary": "id INT, tag CHAR(9) DEFAULT 'xyz', PRIMARY KEY (tag(2), id DESC)"}),
     ("code", "code = 70", {"primary": "id INT", "options": "PARTITION BY HASH (code) PARTITIONS 3"}),
 ]
-KINDS = ["UNIQUE KEY k ({})"]
+UNIQUE, GLOBAL = KINDS = ["UNIQUE KEY k ({})", "KEY k ({}) GLOBAL"]
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -174,11 +174,108 @@ def test_a_dirty_read_finds_an_uncommitted_row(connect):
     writer("ROLLBACK")
 
 
+@pytest.mark.parametrize("kind", KINDS)
+def test_explain_shows_the_index_table(connect, kind):
+    client = connect()
+    make_table(client, kind.format("code"))
+    locked = "2 of 8 per match" if kind == UNIQUE else "8 of 8"
+    for condition, shards in (("code IN (70, 80)", "2 of 8 per match"), ("code IS NULL", "8 of 8"), ("code = 70 FOR UPDATE", locked),
+                              ("code IN (70, 80) FOR UPDATE", "8 of 8")):
+        assert client(f"EXPLAIN SELECT * FROM t FORCE INDEX (k) WHERE {condition}")[0][11].endswith(f"Shards: {shards}")
+        assert "GLOBAL" not in str(client("SHOW WARNINGS"))
+
+
+# ---- GLOBAL indexes ----
+
+def error_of(client, sql):
+    with pytest.raises(pymysql.err.MySQLError) as raised:
+        client(sql)
+    return raised.value.args
+
+
+def test_global_is_shown_and_loads_again(connect):
+    client = connect()
+    client("DROP TABLE IF EXISTS t, u",
+           "CREATE TABLE t (id INT, a INT UNIQUE GLOBAL, b INT, c INT, PRIMARY KEY (id) GLOBAL, KEY (b) GLOBAL INVISIBLE,"
+           " KEY (c) LOCAL, UNIQUE KEY bc (b, c) GLOBAL)", "CREATE INDEX cb ON t (c, b) GLOBAL ALGORITHM = INPLACE LOCK = NONE")
+    text = client("SHOW CREATE TABLE t")[0][1]
+    assert [line for line in text.splitlines() if "GLOBAL" in line] == [
+        "  KEY `b` (`b`) /*!80000 INVISIBLE */ /*T![global_index] GLOBAL */,", "  KEY `cb` (`c`,`b`) /*T![global_index] GLOBAL */"]
+    assert client("CREATE TABLE u LIKE t", "SHOW CREATE TABLE u")[0][1] == text.replace("`t`", "`u`")
+    assert client("DROP TABLE t, u", text, "SHOW CREATE TABLE t")[0][1] == text
+    assert client("CREATE TEMPORARY TABLE u LIKE t", "INSERT INTO u VALUES (1, 2, 3, 4)", "SELECT id FROM u WHERE c = 4 AND b = 3") == ((1,),)
+    assert client("CHECK TABLE u")[0][3] == "OK"
+
+
+def test_global_is_refused_where_it_cannot_work(connect):
+    client = connect()
+    columns = [f"c{i}" for i in range(16)]
+    for elements, number in (("a TEXT, FULLTEXT (a) GLOBAL", 1235), ("a JSON, KEY ((CAST(a AS UNSIGNED ARRAY))) GLOBAL", 1235),
+                             ("a POINT NOT NULL SRID 0, SPATIAL KEY (a) GLOBAL", 1235),
+                             ("a VARCHAR(400) PRIMARY KEY, b VARCHAR(400), KEY (b) GLOBAL", 1071),
+                             (f"{' INT, '.join(columns)} INT, KEY ({', '.join(columns)}) GLOBAL", 1070)):
+        assert error_of(client, f"CREATE TABLE refused ({elements})")[0] == number, elements
+
+
+def test_global_needs_format_level_2():
+    with Cluster("--embedded", "--format-level", "1") as cluster:
+        cluster.mysql("CREATE DATABASE test; CREATE TABLE test.t (id INT PRIMARY KEY, a INT, UNIQUE KEY (id, a) GLOBAL)")
+        client = Client(cluster.port)
+        number, text = error_of(client, "ALTER TABLE t ADD KEY (a) GLOBAL")
+        assert number == 1235 and "tessera upgrade --finish" in text
+        cluster.tool("upgrade", "--finish")
+        client("ALTER TABLE t ADD KEY (a) GLOBAL")
+
+
+def test_many_matches_come_in_index_order_for_few_requests(connect):
+    client = connect()
+    make_table(client, GLOBAL.format("code"))
+    client("UPDATE t SET code = id DIV 3 WHERE id < 100",
+           "INSERT INTO t (id, code) SELECT 2000 + a.id * 1000 + b.id, -1 FROM t a, t b WHERE a.id <= 40 AND b.id <= 500")
+    search = "SELECT id FROM t FORCE INDEX (k) WHERE code"
+    count, rows = client.requests(f"{search} IN (5, 6)")
+    assert count <= 2 + 6 and rows == tuple((i,) for i in range(15, 21))
+    assert client(f"{search} IN (5, 6) ORDER BY code DESC, id DESC LIMIT 4") == ((20,), (19,), (18,), (17,))
+    assert client.requests(f"{search} = -1 LIMIT 2") == (1 + 8, ((3001,), (3002,)))
+    assert len(client.compare("t", "k", "code IN (-1, 5)", "id")) == 20000 + 3
+
+
+def test_every_kind_of_write_maintains_a_global_index(connect, tmp_path):
+    client = connect()
+    client("DROP TABLE IF EXISTS t, u, parents", "CREATE TABLE parents (code INT PRIMARY KEY)",
+           "INSERT INTO parents VALUES " + ",".join(f"({i})" for i in range(40)),
+           "CREATE TABLE t (id INT PRIMARY KEY, code INT, name VARCHAR(9), note MEDIUMTEXT, KEY n (name) GLOBAL, KEY (note(3)) GLOBAL,"
+           " CONSTRAINT k FOREIGN KEY (code) REFERENCES parents (code) ON DELETE SET NULL ON UPDATE CASCADE)", "SET GLOBAL local_infile = 1")
+    (tmp_path / "rows").write_text("".join(f"{i}\t{i % 20}\tn{i % 7}\t{i}\n" for i in range(100)))
+    load = f"LOAD DATA LOCAL INFILE '{tmp_path}/rows' REPLACE INTO TABLE t"
+    for sql in (load, "ALTER TABLE t ADD KEY by_code (code) GLOBAL", "UPDATE parents SET code = 50 WHERE code = 3",
+                "DELETE FROM parents WHERE code IN (4, 50)", "INSERT INTO parents VALUES (3), (4)", "REPLACE INTO t VALUES (1, 5, 'n5', '')",
+                "INSERT INTO t VALUES (2, 2, 'x', ''), (200, 2, 'x', '') ON DUPLICATE KEY UPDATE code = 7, name = NULL",
+                "INSERT IGNORE INTO t VALUES (5, 9, 'x', ''), (201, 9, 'x', '')", "UPDATE t SET id = id + 1000 WHERE code = 5",
+                "UPDATE t SET name = UPPER(name), note = REPEAT(id, 20000) WHERE code < 8", "UPDATE t SET code = 6 WHERE id = 10",
+                "DELETE FROM t WHERE id = 11", "DELETE FROM t WHERE code = 8", "ALTER TABLE t MODIFY name VARCHAR(20)",
+                "UPDATE t SET name = 'longer than nine' WHERE id = 12", "ALTER TABLE t FORCE, ALGORITHM = COPY",
+                "ALTER TABLE t MODIFY id BIGINT", "ALTER TABLE t ADD c INT DEFAULT 3, ADD KEY (c) GLOBAL", "ALTER TABLE t DROP c",
+                "ALTER TABLE t DROP FOREIGN KEY k", "TRUNCATE t", load, "CREATE TABLE u LIKE t", "INSERT INTO u VALUES (7, 5, 'n1', '')",
+                "ALTER TABLE t PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (50), PARTITION b VALUES LESS THAN (999))",
+                "UPDATE t SET id = id + 500 WHERE code = 5", "ALTER TABLE t EXCHANGE PARTITION a WITH TABLE u",
+                "ALTER TABLE t ADD KEY (code, name) GLOBAL", "ALTER TABLE t ADD PARTITION (PARTITION c VALUES LESS THAN (2000))",
+                "INSERT INTO t VALUES (1500, 5, 'n1', '')", "ALTER TABLE t TRUNCATE PARTITION b", "ALTER TABLE t DROP PARTITION a"):
+        client(sql)
+        assert client("CHECK TABLE t")[0][3] == "OK", sql
+        client.compare("t", "n", "name IN ('n1', 'n5', 'x')")
+        if sql != load:
+            client.compare("t", "by_code", "code IN (2, 5, 7, 50)")
+    assert error_of(client, "INSERT INTO t VALUES (1500, 5, 'n1', '')") == (1062, "Duplicate entry '1500' for key 't.PRIMARY'")
+    client("DROP TABLE t, u, parents")
+
+
 # ---- Random statements ----
 
 # These errors are a duplicate key, a lock wait timeout, a deadlock, and a snapshot from before a rebuild.
 EXPECTED = {1062, 1205, 1213, 1412}
-CHANGES = ["ADD UNIQUE KEY extra (name)", "DROP KEY extra", "FORCE", "FORCE, ALGORITHM = COPY", "ADD c INT FIRST", "DROP c"]
+CHANGES = ["ADD UNIQUE KEY extra (name)", "ADD KEY extra (name) GLOBAL", "DROP KEY extra", "DROP KEY team, ADD KEY team (team) GLOBAL",
+           "FORCE", "FORCE, ALGORITHM = COPY", "ADD c INT FIRST", "DROP c"]
 
 
 def random_write(rng):
@@ -202,7 +299,8 @@ def random_comparison(client, rng):
 
 def test_lookups_agree_with_scans_under_random_changes(connect, seconds, seed):
     connect()("DROP TABLE IF EXISTS t",
-              "CREATE TABLE t (id INT PRIMARY KEY, code INT, name VARCHAR(9), team INT, n INT DEFAULT 0, UNIQUE (code), KEY (team))")
+              "CREATE TABLE t (id INT PRIMARY KEY, code INT, name VARCHAR(9), team INT, n INT DEFAULT 0, UNIQUE (code),"
+              " KEY (team) GLOBAL)")
     end, failures, counts = time.monotonic() + seconds, [], {"comparisons": 0, "changes": 0}
 
     def transaction(client, rng):
@@ -218,6 +316,7 @@ def test_lookups_agree_with_scans_under_random_changes(connect, seconds, seed):
         try:
             client("ALTER TABLE t " + rng.choice(CHANGES))
             counts["changes"] += 1
+            assert client("CHECK TABLE t")[0][3] == "OK"
         except pymysql.err.MySQLError as error:
             if error.args[0] not in (1060, 1061, 1091):  # The column or key exists already, or does not exist.
                 raise

@@ -40,7 +40,7 @@ Test(table, a_unique_index_has_its_own_index_table) {
     struct arena *arena = fixture_open(&fixture);
     struct table_definition *table = table_sample(arena);
     const uint16_t *base;
-    struct table_definition *hidden = table_of_unique_index(table, 2, arena, &base);
+    struct table_definition *hidden = table_of_index(table, 2, arena, &base);
     cr_assert_eq(table_check(hidden), STATUS_OK);
     cr_assert_eq(hidden->id, 77);
     cr_assert_eq(hidden->base_table_id, table->id);
@@ -48,6 +48,24 @@ Test(table, a_unique_index_has_its_own_index_table) {
     cr_assert_eq(base[0], 3);
     cr_assert_eq(base[1], 0);
     cr_assert_eq(hidden->partition_part_count, 1);
+    fixture_close(&fixture);
+}
+
+Test(table, the_table_of_a_global_index_is_sharded_without_the_primary_key) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct table_definition *table = table_sample(arena);
+    struct index_definition indexes[] = {table->indexes[0], table->indexes[1]};
+    indexes[1].is_global = 1;
+    table->indexes = indexes;
+    table->index_count = ARRAY_COUNT(indexes);
+    cr_assert_eq(table_stored_count(table), 2);
+    const uint16_t *base;
+    struct table_definition *hidden = table_of_index(table, 1, arena, &base);
+    cr_assert_eq(table_check(hidden), STATUS_OK);
+    cr_assert_eq(hidden->partition_part_count, 2);
+    cr_assert_eq(table_primary(hidden)->part_count, 3);
+    cr_assert_eq(base[table_primary(hidden)->parts[2].column], 0);
     fixture_close(&fixture);
 }
 
