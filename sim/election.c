@@ -22,9 +22,10 @@ enum { CONTROLLER_COUNT = 3, MOVE_CRASHES_MAX = 4 };
 void elections_draw(struct sim_cluster_options *options, enum scenario scenario) {
     struct random random;
     random_open(&random, options->seed ^ 0xe1ec7);
-    bool is_chosen = random_chance(&random, scenario == SCENARIO_MEMBERS ? 0.5 : 0.2) &&
-                     (scenario == SCENARIO_NARROW || scenario == SCENARIO_MIGRATIONS ||
-                      scenario == SCENARIO_MEMBERS);
+    bool is_chosen =
+        random_chance(&random, scenario == SCENARIO_MEMBERS || options->has_upgrades ? 0.5 : 0.2) &&
+        (options->has_upgrades || scenario == SCENARIO_NARROW || scenario == SCENARIO_MIGRATIONS ||
+         scenario == SCENARIO_MEMBERS);
     if (!is_chosen && scenario != SCENARIO_CONTROLLERS) return;
     options->standby_count = CONTROLLER_COUNT - 1;
     options->has_external_store = random_chance(&random, 0.25);

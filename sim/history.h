@@ -79,6 +79,7 @@ enum history_outcome {
     F(EPOCH, "epoch")             /* a deposed controller was obeyed */                            \
     F(ELECTION, "election")       /* a leader was replaced too late or without need */             \
     F(MOVE, "move")               /* both stores of the placement were in use */                   \
+    F(LEVEL, "format level")      /* a format level was used or raised too early */                \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */
 

@@ -101,6 +101,8 @@ static const struct {
     [FAULT_IGNORE_REMOVAL] = {"ignore-removal", FOUND_ADMISSION, SCENARIO_HOSTS},
     [FAULT_LOCK_OUT_EARLY] = {"lock-out-early", FOUND_MEMBERS, SCENARIO_HOSTS},
     [FAULT_IGNORE_QUORUM] = {"ignore-quorum", FOUND_QUORUM, SCENARIO_HOSTS},
+    [FAULT_RAISE_WHILE_DOWN] = {"raise-while-down", FOUND_LEVEL, SCENARIO_UPGRADES},
+    [FAULT_ADMIT_OLD_PROGRAM] = {"admit-old-program", FOUND_LEVEL, SCENARIO_UPGRADES},
     [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT, SCENARIO_RESTARTS},
     [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, SCENARIO_RESTARTS},
 };
@@ -173,6 +175,11 @@ struct totals {
     T(disasters.recovered, "placements rebuilt")                                                   \
     T(disasters.without, "of those without a replica")                                             \
     T(members.added, "members added")                                                              \
+    T(upgrades.forward, "restarts into new programs")                                              \
+    T(upgrades.back, "restarts into old programs")                                                 \
+    T(upgrades.early_finishes, "upgrades finished under faults")                                   \
+    T(upgrades.refusals, "old programs refused")                                                   \
+    T(upgrades.new_definitions, "definitions of the new level")                                    \
     T(members.released, "members released")                                                        \
     T(members.erased, "directories erased")                                                        \
     T(members.live_hosts_removed, "live hosts removed")                                            \
@@ -355,6 +362,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "controllers") == 0) return SCENARIO_CONTROLLERS;
     if (strcmp(name, "members") == 0) return SCENARIO_MEMBERS;
     if (strcmp(name, "hosts") == 0) return SCENARIO_HOSTS;
+    if (strcmp(name, "upgrades") == 0) return SCENARIO_UPGRADES;
     if (strcmp(name, "power") == 0) return SCENARIO_POWER;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
@@ -378,6 +386,7 @@ static const char usage[] =
     "                  routing: like lock-order, on a table with short runs of ids.\n"
     "                  power: all replicas lose power with `replicated` durability.\n"
     "                  lookups: keys move between shards while clients look them up.\n"
+    "                  upgrades: nodes change between two releases, and the format level rises.\n"
     "                  restarts: planned moves of primaries in every seed.\n"
     "                  disks: a full or stalled disk in every seed.\n"
     "                  controllers: three controllers in every seed.\n"

@@ -18,6 +18,7 @@ sim_sources = files(
     'hosts.c',
     'job_crash.c',
     'link_cut.c',
+    'level_checker.c',
     'lock_client.c',
     'lookup_client.c',
     'members.c',
@@ -41,6 +42,7 @@ sim_sources = files(
     'outage.c',
     'partition.c',
     'power.c',
+    'upgrade.c',
     'workload.c',
     'xa_client.c',
 )

@@ -60,6 +60,7 @@ struct run {
     struct elections elections;
     struct members members;
     struct hosts joins;
+    struct upgrades upgrades;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
     struct restart_counts restarts;
@@ -342,9 +343,11 @@ static void busy(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + (changes_members ? MEMBERS_BUSY_US : BUSY_US);
     if (sim_cluster_options(run->sim_cluster)->has_host_records)
         end_us = sim_now(run->sim) + HOSTS_BUSY_US;
+    if (sim_cluster_options(run->sim_cluster)->has_upgrades) end_us += BUSY_US;
     while (sim_now(run->sim) < end_us) {
         members_step(&run->members);
         hosts_step(&run->joins);
+        upgrades_step(&run->upgrades);
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
         link_cuts_step(&run->link_cuts);
         elections_step(&run->elections);
@@ -441,6 +444,7 @@ static void collect_faults(const struct run *run, struct seed_result *result_out
     result_out->restarts = run->restarts;
     result_out->members = run->members.counts;
     result_out->joins = run->joins.counts;
+    result_out->upgrades = run->upgrades.counts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
     result_out->job_crashes = run->job_crashes;
@@ -539,6 +543,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     struct sim_cluster_options cluster_options = seed_options_draw(&run.random, options->scenario);
     cluster_options.seed = options->seed;
     cluster_options.fault = options->fault;
+    cluster_options.has_upgrades = options->scenario == SCENARIO_UPGRADES;
     elections_draw(&cluster_options, options->scenario);
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
@@ -549,6 +554,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     elections_open(&run.elections, run.sim_cluster);
     members_open(&run.members, run.sim_cluster);
     hosts_open(&run.joins, run.sim_cluster);
+    upgrades_open(&run.upgrades, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     elections_begin(&run.elections);
@@ -558,6 +564,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
         busy(&run);
     sim_stop_faults(run.sim);
     all_up(&run);
+    upgrades_finish(&run.upgrades);
     struct outage_counts outages = {0};
     if (options->scenario == SCENARIO_MEMBERS)
         members_finish(&run.members);

@@ -11,6 +11,7 @@
 #include "sim/partition.h"
 #include "sim/restart.h"
 #include "sim/seed_options.h"
+#include "sim/upgrade.h"
 
 /* The number of stages of a full shard copy. The replica receives the rows, builds their indexes,
  * and then persists them. */
@@ -56,6 +57,7 @@ struct seed_result {
     struct election_counts elections;
     struct members_counts members;
     struct hosts_counts joins;
+    struct upgrade_counts upgrades;
     struct mix_up_counts mix_ups;
     struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */

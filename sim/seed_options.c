@@ -242,7 +242,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     bool has_restarts = scenario == SCENARIO_RESTARTS;
     if (has_restarts || scenario == SCENARIO_POWER) kind = MAX(kind, 2u);
     if (scenario == SCENARIO_DISKS || scenario == SCENARIO_RESTARTS ||
-        scenario == SCENARIO_CONTROLLERS)
+        scenario == SCENARIO_CONTROLLERS || scenario == SCENARIO_UPGRADES)
         scenario = SCENARIO_NARROW;
     sim_cluster.replica_count = kind < 2 ? 1 : kind < 8 ? 2 : 3;
     uint32_t groups = sim_cluster.replica_count == 3 ? 1 : (uint32_t)random_range(random, 1, 2);

@@ -23,6 +23,7 @@ enum scenario {
     SCENARIO_CONTROLLERS, /* Like SCENARIO_NARROW, but every seed has three controllers. */
     SCENARIO_DISKS,       /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */
     SCENARIO_RESTARTS,    /* Like SCENARIO_NARROW, but every seed runs sim/restart.c. */
+    SCENARIO_UPGRADES,    /* Like SCENARIO_NARROW, but every seed runs sim/upgrade.c. */
     SCENARIO_MEMBERS,     /* Hosts join and leave, and the number of replicas changes. */
     SCENARIO_HOSTS,       /* Hosts join with tokens, and voters are replaced (sim/hosts.h). */
     SCENARIO_POWER,       /* All replicas lose power with `replicated` durability (sim/power.h). */

@@ -79,6 +79,7 @@ static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *
         sim_cluster->deaths += live < sim_cluster->live_stores;
         sim_cluster->live_stores = live;
         sim_cluster->revision = configuration->revision;
+        level_checker_on_configuration(&sim_cluster->levels, configuration);
         lock_history_on_configuration(&sim_cluster->lock_history, configuration);
         members_checker_on_configuration(&sim_cluster->members_checker, &sim_cluster->history,
                                          configuration);
@@ -89,6 +90,7 @@ static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *
 static void sim_cluster_observe(void *context, uint16_t node, const struct message *message,
                                 const struct effects *effects) {
     struct sim_cluster *sim_cluster = context;
+    if (level_checker_observe(&sim_cluster->levels, node, message, effects)) return;
     checker_observe(&sim_cluster->checker, node, message, effects);
     members_checker_observe(&sim_cluster->members_checker, node, effects);
     election_checker_observe(&sim_cluster->election_checker, &sim_cluster->history, message,
@@ -167,6 +169,8 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
     sim_cluster->sim = sim_open(options->seed, &options->faults);
     sim_cluster->checker.history = &sim_cluster->history;
     sim_cluster->checker.size_max = CHECKER_BATCH_BYTES + options->log_segment_bytes / 2;
+    sim_cluster->levels.history = options->has_upgrades ? &sim_cluster->history : NULL;
+    sim_cluster->levels.source = sim_cluster_scratch();
     sim_observe(sim_cluster->sim, sim_cluster_observe, sim_cluster);
     for (uint32_t i = 0; i <= options->standby_count; i++) {
         struct sim_cluster_node *meta = &sim_cluster->metas[i];
@@ -235,6 +239,10 @@ const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster)
 
 const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->dictionary_checker;
+}
+
+struct level_checker *sim_cluster_levels(struct sim_cluster *sim_cluster) {
+    return &sim_cluster->levels;
 }
 
 const struct members_checker *sim_cluster_members(const struct sim_cluster *sim_cluster) {

@@ -18,6 +18,7 @@
 #include "sim/dictionary_checker.h"
 #include "sim/election_checker.h"
 #include "sim/history.h"
+#include "sim/level_checker.h"
 #include "sim/lock_client.h"
 #include "sim/members_checker.h"
 #include "sim/migration_client.h"
@@ -57,6 +58,7 @@ struct sim_cluster_options {
     bool has_xa_clients, has_lock_clients, has_order_clients, has_column_clients;
     uint32_t order_run_length; /* See struct order_client. */
     bool has_rebuild_clients, has_lookup_clients;
+    bool has_upgrades;          /* The nodes begin with old programs (sim/upgrade.h). */
     bool has_migration_clients; /* Also aims crashes at schema change jobs (sim/job_crash.h). */
     bool has_link_cuts;         /* Enables long cuts of single links (sim/link_cut.h). */
     enum durability durability;
@@ -103,6 +105,7 @@ sim_cluster_migration_history(const struct sim_cluster *sim_cluster);
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
 const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster);
 const struct members_checker *sim_cluster_members(const struct sim_cluster *sim_cluster);
+struct level_checker *sim_cluster_levels(struct sim_cluster *sim_cluster);
 /* Returns the stage of the shard copy that a storage node is receiving, or INSPECT_NONE if it
  * receives none or is down. */
 enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store);

@@ -37,6 +37,7 @@ struct sim_cluster {
     struct dictionary_checker dictionary_checker;
     struct members_checker members_checker;
     struct election_checker election_checker;
+    struct level_checker levels;
     struct sim_cluster_node metas[META_NODES_MAX], stores[SIM_CLUSTER_STORES_MAX],
         sql_nodes[SIM_CLUSTER_SQL_NODES_MAX];
     enum workload_phase phases[SIM_CLUSTER_SQL_NODES_MAX];

@@ -24,6 +24,8 @@ static enum controller_fault controller_fault_of(enum planted_fault fault) {
         [FAULT_IGNORE_REMOVAL] = CONTROLLER_IGNORES_REMOVAL,
         [FAULT_LOCK_OUT_EARLY] = CONTROLLER_LOCKS_OUT_EARLY,
         [FAULT_IGNORE_QUORUM] = CONTROLLER_IGNORES_QUORUM,
+        [FAULT_RAISE_WHILE_DOWN] = CONTROLLER_RAISES_WITHOUT_DOWN,
+        [FAULT_ADMIT_OLD_PROGRAM] = CONTROLLER_ADMITS_OLD_PROGRAM,
         [FAULT_RECOVER_FIRST] = CONTROLLER_RECOVERS_FIRST,
         [FAULT_REUSE_NUMBERS] = CONTROLLER_REUSES_NUMBERS};
     return faults[fault];
@@ -53,6 +55,7 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .balances_to_unreached = sim_cluster->fault == FAULT_BALANCE_UNREACHED,
         .is_recovering = node->sim_cluster->is_recovering,
         .recover_plan_id = node->sim_cluster->recover_plan_id,
+        .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node),
         .fault = controller_fault_of(sim_cluster->fault),
         .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};
     memcpy(options.host_key, node->host_key, sizeof options.host_key);
@@ -101,6 +104,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .step_work = sim_cluster->step_work,
         .step_rows = sim_cluster->step_rows,
         .seed = sim_cluster->seed + node->node,
+        .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node),
         .fault = sim_cluster->fault};
     return store_open(&options, now_us, out);
 }

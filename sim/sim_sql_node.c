@@ -10,6 +10,7 @@
 #include "sim/atomicity_client.h"
 #include "sim/lookup_client.h"
 #include "sim/sim_cluster_private.h"
+#include "sim/upgrade.h"
 
 /* The wall clock time that sessions see when a simulation begins. */
 #define WALL_US ((uint64_t)1700000000000000)
@@ -24,7 +25,7 @@ struct sql_node_machine {
     struct sql_client peer_server; /* Serves the peer queries of the other SQL daemons. */
     struct ddl_client ddl_clients[DDL_ROLE_COUNT];
     struct cycle_client cycle_clients[CYCLE_CLIENT_COUNT];
-    struct sql_client atomicity_client;
+    struct sql_client atomicity_client, upgrade_client;
     struct oltp_client oltp_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct bulk_client bulk_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct xa_client xa_clients[XA_ROLE_COUNT];
@@ -69,6 +70,11 @@ static void sql_node_open_ddl(struct sql_node_machine *sql_node,
         struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
         atomicity_client_open(&sql_node->atomicity_client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->atomicity_client;
+    }
+    if (options->has_upgrades) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
+        upgrade_client_open(&sql_node->upgrade_client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->upgrade_client;
     }
     for (uint32_t i = 0; options->has_cycle_clients && i < CYCLE_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
@@ -119,7 +125,8 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     bool has_others = options->has_ddl_clients || options->has_xa_clients ||
                       options->has_lock_clients || options->has_order_clients ||
                       options->has_column_clients || options->has_migration_clients ||
-                      options->has_rebuild_clients || options->has_lookup_clients;
+                      options->has_rebuild_clients || options->has_lookup_clients ||
+                      options->has_upgrades;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
@@ -197,6 +204,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
                                       .row_bytes_max = node->sim_cluster->options.row_bytes_max,
                                       .batch_rows = node->sim_cluster->options.step_rows,
                                       .part_bytes = node->sim_cluster->options.value_part_bytes};
+    options.format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node);
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
     options.skips_last_run = node->sim_cluster->options.fault == FAULT_SKIP_LAST_RUN;

@@ -104,6 +104,8 @@ enum planted_fault {
     FAULT_IGNORE_REMOVAL,     /* the controller of a removed host goes on (N4d) */
     FAULT_LOCK_OUT_EARLY,     /* a host is removed before its daemons have exited (E1) */
     FAULT_IGNORE_QUORUM,      /* a member of etcd exits while another is down (E1) */
+    FAULT_RAISE_WHILE_DOWN,   /* the format level rises although a node is down (E7) */
+    FAULT_ADMIT_OLD_PROGRAM,  /* a node that does not read the format level is admitted (E7) */
     FAULT_REFUSE_HELD,        /* an old primary refuses requests instead of returning them (E2) */
     FAULT_FORGET_CARRIED_LOCKS, /* a hand-over omits the locks of mere readers (E2) */
     FAULT_FORGET_CARRIED_ROWS,  /* a hand-over omits the pending row versions (E2) */

@@ -25,6 +25,7 @@ foreach seeds : [
     ['lookups', 1, 10, []],
     ['lookups', 11, 60, ['extended']],
     ['hosts', 1, 10, []],
+    ['upgrades', 1, 10, []],
     ['power', 1, 30, []],
     ['power', 31, 80, ['extended']],
     ['migrations', 1, 15, []],
@@ -135,6 +136,8 @@ foreach fault : [
     'remove-first',
     'skip-switch',
     'keep-old-group',
+    'raise-while-down',
+    'admit-old-program',
 ]
     test('fault/' + fault, sim_executable,
         args: ['--from', first_seeds.get(fault, 1).to_string(), '--seeds', '2000', '--fault', fault],

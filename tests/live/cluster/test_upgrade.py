@@ -7,6 +7,7 @@ from cluster.test_orderly_restart import create_tables, load
 from live import Cluster
 from releases import NEW, OLD, install, outdated_commands
 
+NEW_TABLE = "CREATE TABLE d.g (id INT PRIMARY KEY) SHARD_RUN_LENGTH = 16"
 
 
 def programs(cluster):
@@ -49,6 +50,7 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             assert "store1 already runs" in output and "(4 of 4)" in output
             assert levels(cluster) == (1, {2}) and not outdated_commands(programs(cluster))
             assert "tessera upgrade --finish" in cluster.tool("status")
+            assert "tessera upgrade --finish" in cluster.mysql(NEW_TABLE, check=False)
             cluster.mysql("CREATE TABLE d.serial (id INT AUTO_INCREMENT PRIMARY KEY); INSERT INTO d.serial VALUES (), ()")
 
             install(OLD, programs(cluster))
@@ -65,6 +67,7 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             assert "is now 2" in cluster.tool("upgrade", "--finish")
             assert "is already 2" in cluster.tool("upgrade", "--finish")
             assert report(cluster)["upgrade"] == ""
+            cluster.mysql(NEW_TABLE)
 
             install(OLD, programs(cluster))
             assert "nothing was restarted" in cluster.tool("upgrade", check=False)
