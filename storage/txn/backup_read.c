@@ -12,6 +12,8 @@
  *   (BACKUP-READ-3) A read of the newest versions needs consistent rows (T8). No record may be
  *       partly applied, and no PREPARE may be undecided unless the read has a single key. Otherwise
  *       the read is refused with TOO_LARGE, and the SQL daemon repeats it with a snapshot.
+ *   (BACKUP-READ-4) A batch does not wait for an XA branch, which may stay prepared for long, or
+ *       for a primary that has refused. Its reads are refused, and the SQL daemon asks the primary.
  */
 #include "storage/txn/backup_read.h"
 
@@ -36,6 +38,7 @@ struct backup_reads {
     struct list arrived, batch;
     struct machine machine; /* the state of the current batch */
     uint32_t term;          /* the term in which the read index was requested */
+    bool is_refused;        /* the primary has given no read index */
     uint64_t request_id, asked_us, snapshot, position;
     /* This backup has applied every commit up to this snapshot, so reads up to it need not ask the
      * primary (BACKUP-READ-2). */
@@ -158,6 +161,7 @@ static void batch_ask(struct shard *shard, struct effects *out) {
         reads->snapshot = MAX(reads->snapshot, request->message->read.snapshot);
     }
     reads->term = shard->term;
+    reads->is_refused = false;
     reads->asked_us = shard->store->now_us;
     struct message *cover =
         shard_message(shard, MESSAGE_READ_INDEX, shard->configured.primary, shard->id, out);
@@ -180,8 +184,11 @@ void backup_read_on_cover(struct shard *shard, const struct message *message, st
 void backup_read_on_covered(struct shard *shard, const struct message *message) {
     struct backup_reads *reads = shard->backup_reads;
     if (reads->machine.state != ASKED || message->header.request_id != reads->request_id) return;
-    if (message->read_index_reply.status != STATUS_OK || message->header.term != reads->term)
+    if (message->read_index_reply.status != STATUS_OK || message->header.term != reads->term) {
+        reads->is_refused = true;
+        store_want_turn_end(shard->store);
         return;
+    }
     reads->position = message->read_index_reply.position;
     machine_move(&reads->machine, APPLYING);
     store_want_turn_end(shard->store);
@@ -200,9 +207,18 @@ static bool batch_is_covered(const struct shard *shard) {
            undecided_up_to(shard, reads->position) == NULL;
 }
 
+/* BACKUP-READ-4 */
+static bool batch_is_hopeless(const struct shard *shard) {
+    const struct backup_reads *reads = shard->backup_reads;
+    if (reads->machine.state != APPLYING) return reads->is_refused;
+    const struct shard_txn *oldest = undecided_up_to(shard, reads->position);
+    return oldest != NULL && oldest->branch.size > 0;
+}
+
 static void batch_settle(struct shard *shard, struct effects *out) {
     struct backup_reads *reads = shard->backup_reads;
-    if (!backup_serves(shard, reads->term) || shard->store->now_us >= backup_read_deadline(shard)) {
+    if (!backup_serves(shard, reads->term) || batch_is_hopeless(shard) ||
+        shard->store->now_us >= backup_read_deadline(shard)) {
         machine_move(&reads->machine, NONE);
         reads_refuse(shard, &reads->batch, out);
         reads_refuse(shard, &reads->arrived, out);
