@@ -19,6 +19,8 @@
 #include "row/json/json_build.h"
 
 #define REGISTER_US 1000000
+/* A new daemon waits this long for its connections to the primaries. */
+#define CONNECT_US 1000000
 
 /* ---- open and close ---- */
 
@@ -199,14 +201,38 @@ bool cluster_is_ready(const struct cluster *cluster) {
     return schema_current(cluster) != NULL && route_is_complete(&cluster->route);
 }
 
+/* Returns whether a new daemon should still wait for its first connections. A transaction that
+ * writes to several shards would otherwise abort, because some of its requests are lost. */
+static bool cluster_is_connecting(struct cluster *cluster, uint64_t now_us) {
+    if (cluster->connect_until_us == 0) cluster->connect_until_us = now_us + CONNECT_US;
+    if (now_us >= cluster->connect_until_us) return false;
+    if (!route_reaches_all(&cluster->route)) return true;
+    cluster->connect_until_us = MAX(now_us, (uint64_t)1);
+    return false;
+}
+
 enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
                                uint64_t timeout_us) {
     uint64_t deadline_us = waiter->now_us + timeout_us;
-    while (!cluster_is_ready(cluster)) {
-        if (waiter->now_us >= deadline_us) return STATUS_UNAVAILABLE;
-        if (cluster_wait_change(cluster, waiter, deadline_us) != STATUS_OK) return STATUS_CANCELLED;
+    for (;;) {
+        bool is_ready = cluster_is_ready(cluster);
+        if (is_ready && !cluster_is_connecting(cluster, waiter->now_us)) return STATUS_OK;
+        if (waiter->now_us >= deadline_us) return is_ready ? STATUS_OK : STATUS_UNAVAILABLE;
+        uint64_t until_us = is_ready ? MIN(deadline_us, cluster->connect_until_us) : deadline_us;
+        if (cluster_wait_change(cluster, waiter, until_us) != STATUS_OK) return STATUS_CANCELLED;
     }
-    return STATUS_OK;
+}
+
+/* ---- an orderly exit ---- */
+
+bool cluster_is_settled(const struct cluster *cluster) {
+    return committers_are_idle(cluster) && list_is_empty(&cluster->name_requests.releasing);
+}
+
+void cluster_announce_exit(struct cluster *cluster) {
+    if (cluster->incarnation == 0) return;
+    cluster_message(cluster, MESSAGE_SUSPECT, cluster->leader.node)->suspect =
+        (struct suspect){cluster->options.node, cluster->incarnation, .proof = 1};
 }
 
 /* ---- events ---- */

@@ -96,6 +96,12 @@ void cluster_bind(struct cluster *cluster, struct effects *out, uint64_t now_us)
 /* Returns whether statements may run. That requires a registration with the controller, a primary
  * for every shard, and a current data dictionary. */
 bool cluster_is_ready(const struct cluster *cluster);
+/* Returns whether the shards know the outcome of every commit, rollback and release of a named lock
+ * that this daemon has begun. An exit before that leaves locks behind until a timeout ends them. */
+bool cluster_is_settled(const struct cluster *cluster);
+/* Tells the controller that this daemon exits, so that no schema change and no lock waits for the
+ * failure detector. The caller must send the message and then stop stepping the handle. */
+void cluster_announce_exit(struct cluster *cluster);
 /* Suspends the fiber until cluster_is_ready holds. Returns UNAVAILABLE after timeout_us. */
 MUST_USE enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
                                         uint64_t timeout_us);
@@ -323,6 +329,11 @@ bool txn_is_over(const struct txn *txn);
 bool txn_has_written(const struct txn *txn);
 /* Returns whether the transaction has sent a locking read or a write. XA START does not count. */
 bool txn_has_locks(const struct txn *txn);
+/* The numbers by which the shards know a transaction. Each is 0 while it has none. */
+struct txn_numbers {
+    uint64_t number, snapshot;
+};
+struct txn_numbers txn_numbers_of(const struct txn *txn);
 /* Returns whether an autocommit write, whose request included the commit, has or may have
  * committed. */
 bool txn_may_have_committed(const struct txn *txn);

@@ -34,6 +34,8 @@ struct cluster {
     uint32_t schema_version_min;
     uint64_t nonce; /* Identifies the registration request, so that a repeated one is recognized. */
     uint64_t register_at_us, retry_at_us;
+    /* Until when a new daemon waits for its first connections, or 0 before it is ready. */
+    uint64_t connect_until_us;
     /* The daemon needs the whole dictionary, but could not tell the controller yet. */
     bool needs_dictionary;
     /* The largest transaction timestamp in any reply so far. Every request carries it, so that the

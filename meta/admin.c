@@ -72,7 +72,8 @@ static void restart_decide(struct controller *controller, struct pending_request
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (slice_equal(node->name, request->name) && node->incarnation == request->number)
-            (void)controller_message(controller, MESSAGE_RESTART, node->node);
+            controller_message(controller, MESSAGE_RESTART, node->node)->restart.only_prepares =
+                request->command == ADMIN_PREPARE_RESTART;
     }
 }
 
@@ -86,6 +87,8 @@ void admin_decide(struct controller *controller, struct decision *decision,
         return;
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
+    case ADMIN_FORCE: moves_decide_force(controller, decision, pending_request); return;
+    case ADMIN_PREPARE_RESTART:
     case ADMIN_RESTART: restart_decide(controller, pending_request); return;
     case ADMIN_RAISE_LEVEL: upgrade_decide_raise(controller, decision, pending_request); return;
     case ADMIN_LEASE_RESTARTS: upgrade_decide_lease(controller, decision, pending_request); return;

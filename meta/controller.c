@@ -215,6 +215,7 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     if (controller->recover.is_active) return;
     controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
     members_on_load(controller);
+    abdication_on_placement(controller);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     controller_push_all(controller);
 }
@@ -302,6 +303,9 @@ static void proposal_answer(struct controller *controller,
     answer->decided =
         (struct decided){(uint8_t)pending_request->status, request->propose.proposal_kind,
                          request->propose.node, request->propose.node_incarnation};
+    if (request->propose.proposal_kind == PROPOSAL_CHECK_HAND_OVER &&
+        pending_request->status == STATUS_OK)
+        abdication_on_approved(controller);
 }
 
 static void inbox_answer(struct controller *controller) {
@@ -436,6 +440,7 @@ static void on_changed(struct controller *controller, const struct config_store_
     }
     machine_move(&controller->machine, LEADING);
     election_on_committed(controller);
+    abdication_on_placement(controller);
     controller->is_decision_wanted = true;
     if (decision->is_placement_changed) { /* It is not if only log floors were written. */
         controller->placement_changed_us = controller->now_us;
@@ -551,7 +556,7 @@ static void controller_set_deadline(struct controller *controller) {
     uint64_t at_us = MIN(controller->retry_at_us, members_deadline(controller));
     controller_take_decision_wish(controller);
     at_us = MIN(at_us, dictionary_store_deadline(controller));
-    at_us = MIN(at_us, election_deadline(controller));
+    at_us = MIN(at_us, MIN(election_deadline(controller), abdication_deadline(controller)));
     /* While the controller loads the configuration store or writes to it, it cannot decide the
      * placement, so these deadlines apply only in the state LEADING. */
     if (controller->machine.state == LEADING) {
@@ -587,6 +592,7 @@ void controller_step(struct controller *controller, const struct event *event,
         break;
     case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
+    abdication_work(controller);
     election_work(controller);
     if (!election_is_standby(controller)) {
         on_deadline(controller);

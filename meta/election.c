@@ -286,7 +286,7 @@ static void standby_on_message(struct controller *controller, const struct messa
     }
 }
 
-static void standby_poll(struct controller *controller) {
+static void standby_poll(struct controller *controller, uint16_t nominee) {
     struct election *election = &controller->election;
     uint64_t now_us = controller->now_us;
     bool hurries = now_us + LEADER_BEAT_US >= election->missed_since_us + HURRY_FROM_US + RANK_US &&
@@ -297,14 +297,17 @@ static void standby_poll(struct controller *controller) {
             controller_message(controller, MESSAGE_POLL, controller->members[i].node)->leader_poll =
                 (struct leader_poll){.epoch = election->epoch_seen,
                                      .misses_leader = leader_is_missed(&election->leader, now_us),
-                                     .knows_move = election->has_heard_of_move};
+                                     .knows_move = election->has_heard_of_move,
+                                     .successor = nominee};
 }
 
 static void standby_work(struct controller *controller) {
     struct election *election = &controller->election;
     uint64_t now_us = controller->now_us;
     if (election->register_at_us <= now_us) standby_register(controller);
-    if (election->tick_us <= now_us) standby_poll(controller);
+    if (election->tick_us <= now_us) standby_poll(controller, 0);
+    if (controller->operation_tag == 0 && election->nominated_epoch != 0)
+        placement_store_read(controller);
     bool wants_takeover = takeover_is_wanted(controller);
     if (controller->operation_tag != 0) return;
     if (!wants_takeover && now_us < election->missed_since_us + MISSED_US) return;
@@ -324,6 +327,7 @@ static bool standby_should_claim(struct controller *controller) {
     /* The nodes connect only to the controllers that the placement lists. */
     const struct meta_node *own = placement_node(placement, controller->options.node);
     if (own == NULL || own->departure == DEPARTURE_REMOVED) return false;
+    if (election->nominated_epoch == placement->epoch) return true; /* ABDICATION-3 */
     enum support support = support_of(controller);
     bool is_quiet = controller->now_us >= election->quiet_since_us + QUIET_US; /* ELECTION-2 */
     return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet) ||
@@ -336,10 +340,11 @@ static void standby_claim(struct controller *controller) {
     election->incarnation = 0;
     controller->placement_store.failing_since_us = NEVER_US;
     dictionary_store_on_claim(controller);
-    if (tally_of(controller).has_contact)
+    if (tally_of(controller).has_contact && election->nominated_epoch == 0)
         members_on_claim(controller); /* ELECTION-5 */
     else
         members_forget_failures(controller);
+    election->nominated_epoch = 0;
 }
 
 /* ---- the leader ---- */
@@ -423,6 +428,7 @@ static void recovery_on_announced(struct controller *controller) {
     if (!election_is_standby(controller))
         election_yield(controller, "`tessera recover` runs on another host");
     election->missed_since_us = controller->now_us + RECOVERY_US;
+    election->nominated_epoch = 0;
     election->quiet_since_us = NEVER_US;
     controller->operation_tag = 0;
 }
@@ -509,6 +515,8 @@ bool election_on_message(struct controller *controller, const struct message *me
         election->has_logged_no_store = false;
     }
     if (!election_is_standby(controller)) return true;
+    if (news == LEADER_RESIGNED && message->leader_poll.successor == controller->options.node)
+        election->nominated_epoch = message->leader_poll.epoch;
     if (header->kind != MESSAGE_PEER && header->kind != MESSAGE_ADMIN)
         members_on_message(controller, message);
     if (news == LEADER_CHANGED) standby_register(controller);
@@ -528,6 +536,7 @@ void election_on_read_failed(struct controller *controller) {
     struct election *election = &controller->election;
     election->last_read_us = controller->now_us;
     election->quiet_since_us = NEVER_US;
+    election->nominated_epoch = 0;
     if (!election_is_standby(controller) || election->has_logged_no_store ||
         controller->now_us < election->missed_since_us + YIELD_US)
         return;
@@ -573,9 +582,15 @@ bool election_on_loaded(struct controller *controller) {
         standby_claim(controller);
         return true;
     }
+    election->nominated_epoch = 0;
     state_clear_placement(&controller->state);
     log_floors_forget(controller);
     return false;
+}
+
+void election_nominate(struct controller *controller, uint16_t nominee) {
+    election_yield(controller, NULL);
+    standby_poll(controller, nominee);
 }
 
 void election_on_fenced(struct controller *controller) {

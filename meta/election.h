@@ -36,6 +36,7 @@
 #define META_ELECTION_H
 
 #include "base/machine.h"
+#include "meta/abdication.h"
 #include "meta/state.h"
 #include "meta/takeover.h"
 #include "wire/leader.h"
@@ -57,6 +58,9 @@ struct election {
     uint32_t epoch;      /* This controller's epoch while it leads, and otherwise 0. */
     uint32_t epoch_seen; /* The store has at least this epoch. */
     uint32_t read_epoch; /* The value of epoch_seen when the last read began. */
+    /* The epoch of a leader that has nominated this standby, until the next read has ended. */
+    uint32_t nominated_epoch;
+    struct abdication abdication;
     uint64_t missed_since_us;
     uint64_t tick_us;      /* When to send the next heartbeats or polls. */
     uint64_t last_read_us; /* When a standby's last read has ended, or 0. */
@@ -89,6 +93,8 @@ void election_on_read_failed(struct controller *controller);
 bool election_on_loaded(struct controller *controller);
 /* Called when a decision has been committed and applied, before any node hears of it. */
 void election_on_committed(struct controller *controller);
+/* Turns the leader into a standby, and asks `nominee` to take over (ABDICATION-3). */
+void election_nominate(struct controller *controller, uint16_t nominee);
 /* Called when the dictionary has a later epoch than this controller. */
 void election_on_fenced(struct controller *controller);
 /* Called when the controller goes on after it has stalled. */

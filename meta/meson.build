@@ -1,4 +1,5 @@
 meta_sources = files(
+    'abdication.c',
     'admin.c',
     'alter.c',
     'alter_step.c',

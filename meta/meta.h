@@ -39,6 +39,7 @@ enum controller_fault {
     CONTROLLER_IGNORES_MOVE,
     CONTROLLER_KEEPS_VACANCY,
     CONTROLLER_SKIPS_MARK,
+    CONTROLLER_SKIPS_NOMINATION,
     CONTROLLER_REMOVES_FIRST,
     CONTROLLER_SKIPS_SWITCH,
     CONTROLLER_KEEPS_OLD_GROUP,
@@ -109,6 +110,10 @@ void controller_close(struct controller *controller);
  * stepping the controller until controller_is_flushed returns true, but only for a bounded time. */
 void controller_flush(struct controller *controller, uint64_t now_us, struct effects *out);
 bool controller_is_flushed(const struct controller *controller);
+/* Lets a leader decide the hand-overs that it has approved, and pass the lead to a standby. Call it
+ * after the flush, and step the controller for a bounded time, until controller_is_drained. */
+void controller_drain(struct controller *controller, uint64_t now_us, struct effects *out);
+bool controller_is_drained(const struct controller *controller);
 /* Returns the controller's epoch if it believes that it leads, and otherwise 0 (N3). */
 uint32_t controller_epoch(const struct controller *controller);
 /* Adds the nodes, the shards and a summary of the dictionary to a JSON object, for status requests.

@@ -130,13 +130,23 @@ static void group_switch_to_sync(struct decision *decision, uint16_t group) {
     }
 }
 
+/* A new member lacks the row versions of older snapshots. If the planner's successor does not take
+ * over, the other staying replicas therefore get turns too. */
 static void group_hand_over(struct controller *controller, struct decision *decision,
                             const struct move *move) {
     struct configuration_shard *shard = proposed_shard(decision, move->shard);
     const struct configuration_replica *successor =
         configuration_replica_find(shard, move->successor);
-    bool is_due = controller->now_us >= controller->moves.tick_us;
-    if (successor != NULL && is_due) hand_over_request(controller, shard, successor);
+    if (successor == NULL || controller->now_us < controller->moves.tick_us) return;
+    struct move_request *request = &controller->moves.requests[shard->group - 1];
+    if (request->shard != shard->shard || request->term != shard->term)
+        *request = (struct move_request){.shard = shard->shard, .term = shard->term};
+    uint32_t place = (uint32_t)(successor - shard->replicas) + request->count++;
+    const struct configuration_replica *other = &shard->replicas[place % shard->replica_count];
+    const struct meta_node *node = proposed_node(decision, other->node);
+    if (other->node != shard->primary && node != NULL && node->departure == DEPARTURE_NONE)
+        successor = other;
+    hand_over_request(controller, shard, successor);
 }
 
 static void copy_note(struct controller *controller, uint16_t node) {
@@ -303,6 +313,13 @@ static void host_advance(struct controller *controller, struct decision *decisio
     if (next == DEPARTURE_REMOVED) hosts_mark_removed(controller, decision, host);
 }
 
+/* Lets an exiting SQL daemon wait for its open transactions a little longer (MOVE-5). */
+static void sql_node_grant_time(struct controller *controller, uint16_t node) {
+    const struct member *member = member_of(controller, node);
+    if (member != NULL && !member->move.is_forced)
+        controller_message(controller, MESSAGE_RESTART, node)->restart.only_prepares = 1;
+}
+
 /* Tells the nodes what the committed placement requires of them. The controller's own process exits
  * last, so that it can tell the others. */
 static void nodes_tell(struct controller *controller) {
@@ -315,13 +332,14 @@ static void nodes_tell(struct controller *controller) {
             must_exit = true;
         } else if (node->departure >= DEPARTURE_EXITING) {
             node_tell(controller, node, VERDICT_REMOVED);
+            if (node->role == ROLE_SQL) sql_node_grant_time(controller, node->node);
             are_others_told = false;
         } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
                    group_unserved_shard(placement, node->left_group) == 0) {
             node_tell(controller, node, VERDICT_ERASE);
         }
     }
-    if (must_exit && are_others_told)
+    if (must_exit && are_others_told && !abdication_is_ahead(controller))
         effects_stop_as(controller->out, STOP_REMOVED, REMOVED_REASON);
 }
 
@@ -336,19 +354,35 @@ static bool placement_may_change(const struct placement *placement) {
     return !move_groups_are_complete(placement);
 }
 
+/* Forgets ADMIN_FORCE once nothing is under way, so that it cannot affect a later change. */
+static void moves_review_force(struct controller *controller, const struct placement *placement) {
+    for (uint32_t i = 0; i < controller->moves.count; i++)
+        if (controller->moves.list[i].kind != MOVE_NONE) return;
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        struct member *member = &controller->members[i];
+        if (!member->move.is_forced) continue;
+        const struct meta_node *node = placement_node(placement, member->node);
+        member->move.is_forced = node != NULL && meta_node_is_departing(node);
+    }
+}
+
 void moves_decide(struct controller *controller, struct decision *decision) {
     struct moves *moves = &controller->moves;
     struct placement *proposed = &decision->proposed;
     uint32_t group_count = move_group_count(proposed);
     moves->count = 0;
     moves->is_busy = group_count > 0 && placement_may_change(proposed);
-    if (!moves->is_busy) return;
+    if (!moves->is_busy) {
+        moves_review_force(controller, proposed);
+        return;
+    }
     for (uint32_t i = 0; i < proposed->node_count; i++)
         if (meta_node_is_departing(&proposed->nodes[i]))
             host_advance(controller, decision, proposed->nodes[i].host);
     const struct move_facts facts = moves_gather(controller, decision);
     move_plan(&facts, decision->arena, moves->list);
     moves->count = group_count;
+    moves_review_force(controller, proposed);
     for (uint32_t i = 0; i < group_count; i++)
         group_step(controller, decision, (uint16_t)(i + 1), &moves->list[i]);
     if (controller->now_us < moves->tick_us) return;

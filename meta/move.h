@@ -14,6 +14,8 @@
  *       and its key refused, only after they have exited or fallen silent.
  *   (MOVE-4) A working member of the cluster's etcd exits with its host only while the other two
  *       work. A running controller does not prove that, because its member may be down.
+ *   (MOVE-5) A change waits for the transactions that it would abort, unless it is forced. That
+ *       includes the open transactions of a leaving SQL daemon.
  */
 #ifndef META_MOVE_H
 #define META_MOVE_H
@@ -23,10 +25,11 @@
 struct controller;
 struct pending_request;
 
-/* The part of struct member that move.c owns. It comes from a storage node's heartbeats. */
+/* The part of struct member that move.c owns. Most comes from a storage node's heartbeats. */
 struct member_move {
     uint32_t incarnation; /* The incarnation that has sent the sizes. */
     uint64_t memory_bytes, memory_used;
+    bool is_forced;  /* The operator accepts that this node's departure aborts transactions. */
     uint64_t led_us; /* When the node last reported that it is a primary. */
     struct led_shard {
         uint16_t shard;
@@ -41,6 +44,11 @@ struct member_move {
 struct moves {
     struct move list[NODE_GROUPS_MAX]; /* The last plan. */
     uint32_t count;
+    /* For each group, the last hand-over that was requested, and how often. */
+    struct move_request {
+        uint16_t shard;
+        uint32_t term, count;
+    } requests[NODE_GROUPS_MAX];
     bool is_busy;     /* Some change is under way, so the plan is made again at tick_us. */
     uint64_t tick_us; /* Until then, no message to a node is repeated. */
 };
@@ -70,12 +78,14 @@ enum node_verdict moves_verdict(struct controller *controller, const struct meta
 
 /* ---- move_command.c ---- */
 
-/* These decide ADMIN_REPLICAS, ADMIN_LEAVE and ADMIN_STAY. */
+/* These decide ADMIN_REPLICAS, ADMIN_LEAVE, ADMIN_STAY and ADMIN_FORCE. */
 void moves_decide_replicas(struct controller *controller, struct decision *decision,
                            struct pending_request *pending_request);
 void moves_decide_leave(struct controller *controller, struct decision *decision,
                         struct pending_request *pending_request);
 void moves_decide_stay(struct decision *decision, struct pending_request *pending_request);
+void moves_decide_force(struct controller *controller, const struct decision *decision,
+                        const struct pending_request *pending_request);
 
 /* ---- move_report.c ---- */
 

@@ -211,3 +211,18 @@ void moves_decide_stay(struct decision *decision, struct pending_request *pendin
                      "to add it.",
                      SLICE_ARGUMENTS(host));
 }
+
+void moves_decide_force(struct controller *controller, const struct decision *decision,
+                        const struct pending_request *pending_request) {
+    const struct placement *proposed = &decision->proposed;
+    struct slice given = pending_request->message->admin.name;
+    struct slice host = host_name_of(proposed, given);
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        const struct meta_node *node = &proposed->nodes[i];
+        bool is_meant = given.size == 0
+                            ? node->role == ROLE_STORAGE && node->departure == DEPARTURE_NONE
+                            : meta_node_is_departing(node) && slice_equal(node->host, host);
+        struct member *member = is_meant ? member_of(controller, node->node) : NULL;
+        if (member != NULL) member->move.is_forced = true;
+    }
+}

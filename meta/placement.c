@@ -286,8 +286,10 @@ static const struct configuration_replica *shard_better(const struct decision *d
 
 void hand_over_request(struct controller *controller, const struct configuration_shard *shard,
                        const struct configuration_replica *successor) {
+    const struct member *primary = member_of(controller, shard->primary);
     controller_message_to_shard(controller, MESSAGE_HAND_OVER, shard)->hand_over =
-        (struct hand_over){successor->node, successor->incarnation};
+        (struct hand_over){successor->node, successor->incarnation,
+                           primary != NULL && primary->move.is_forced};
 }
 
 /* The search begins after the shard that was asked last, because that one may have to wait. */
@@ -431,6 +433,8 @@ static enum status propose_hand_over(struct controller *controller, struct decis
     if (!replica_is_live(&decision->proposed, successor->node, successor->incarnation) ||
         !node_is_present(controller, successor->node))
         return STATUS_BUSY;
+    if (propose->proposal_kind == PROPOSAL_CHECK_HAND_OVER)
+        return abdication_decide_check(controller);
     shard_elect(decision, shard, successor->node, successor->incarnation);
     return STATUS_OK;
 }
@@ -451,6 +455,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
         if (shard_needs_backup(controller, &decision->proposed, shard, propose)) return STATUS_BUSY;
         return propose_remove_in_sync(decision, shard, propose);
     case PROPOSAL_TAKE_OVER: return propose_take_over(decision, shard, message);
+    case PROPOSAL_CHECK_HAND_OVER:
     case PROPOSAL_HAND_OVER: return propose_hand_over(controller, decision, shard, propose);
     case PROPOSAL_SYNC:
         if (shard->durability == DURABILITY_SYNC) return STATUS_OK;

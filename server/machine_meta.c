@@ -118,4 +118,11 @@ void machines_flush_meta(struct daemon *daemon, struct controller *controller,
     while (!controller_is_flushed(controller) && clock_monotonic_us() < until_us &&
            driver_stop_reason(daemon->driver) == NULL)
         driver_turn(daemon->driver, until_us);
+    now_us = clock_monotonic_us();
+    until_us = now_us + FLUSH_US;
+    controller_drain(controller, now_us, driven_effects(driven));
+    driven_carry_out(driven);
+    while (!controller_is_drained(controller) && clock_monotonic_us() < until_us &&
+           driver_stop_reason(daemon->driver) == NULL)
+        driver_turn(daemon->driver, until_us);
 }

@@ -26,7 +26,8 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
 struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_name, uint16_t node,
                                       struct driven **driven_out);
 
-/* Lets the controller store what it knows before the process exits. It waits only briefly. */
+/* Lets the controller store what it knows and pass the lead on, before the process exits. It waits
+ * only briefly. */
 void machines_flush_meta(struct daemon *daemon, struct controller *controller,
                          struct driven *driven);
 

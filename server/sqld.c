@@ -302,6 +302,7 @@ static int sqld_serve(struct sqld *sqld) {
     if (!sqld->is_embedded) sqld->daemon.drain = sqld_drain;
     int exit_status = daemon_run(&sqld->daemon, sqld_is_ready, sqld);
     front_stop(sqld->front);
+    if (!sqld->is_embedded && !loop_is_interrupted(sqld->daemon.loop)) front_retire(sqld->front);
     return exit_status;
 }
 

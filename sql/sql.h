@@ -337,6 +337,12 @@ MUST_USE enum status session_kill(struct session *killer, uint64_t connection_id
 bool session_must_close(const struct session *session);
 /* Returns whether the session has a transaction, table locks or named locks. */
 bool session_has_work_open(const struct session *session);
+/* Describes that work for an operator whose command has to wait for it. */
+struct session_work {
+    const char *kind; /* A phrase such as "a transaction". */
+    uint64_t txn_number, snapshot;
+};
+struct session_work session_work_of(const struct session *session);
 /* Returns whether the failed statement may have committed. The caller must then close the
  * connection without sending the error, because clients take an error to mean "not committed". */
 bool session_is_in_doubt(const struct session *session);

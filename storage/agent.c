@@ -317,6 +317,7 @@ void agent_on_message(struct store *store, const struct message *message, struct
     case MESSAGE_REGISTERED: agent_on_registered(store, &message->registered, out); return;
     case MESSAGE_CONFIGURATION: agent_on_configuration(store, message, out); return;
     case MESSAGE_PEER: agent_on_peer(store, message, out); return;
+    case MESSAGE_RESTART: drain_on_restart(store, message); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
     case MESSAGE_DISK_REPORT: disk_watch_on_report(store, message, out); return;
     case MESSAGE_STATUS_REQUEST: {

@@ -10,6 +10,8 @@
 #define LINGER_US 20000
 /* Urgent hand-overs begin this long before the deadline, or after half of a shorter time. */
 #define URGENT_US 2000000
+/* How long after the last message of a leader a new one is expected (DRAIN-1). */
+#define ELECTION_US 2000000
 
 /* Lists the backups to which a primary could hand over, and returns their number. */
 static uint32_t successors_of(const struct shard *shard,
@@ -41,19 +43,47 @@ static bool shard_is_drained(const struct shard *shard) {
     return !shard_can_resign(shard);
 }
 
-static void shard_drain(struct shard *shard, const struct drain *drain, struct effects *out) {
+static void shard_hand_over(struct shard *shard, enum hand_over_urgency urgency,
+                            struct effects *out) {
     struct configuration_replica successors[GROUP_NODES_MAX];
-    if (!hand_over_is_idle(shard)) return;
-    if (shard_can_resign(shard)) {
-        shard_message(shard, MESSAGE_RESIGN, shard->configured.primary, shard->id, out);
-        return;
-    }
     uint32_t count = shard_is_primary(shard) ? successors_of(shard, successors) : 0;
     if (count == 0) return;
     /* The shards prefer different successors, and each attempt tries the next one. */
-    hand_over_begin(shard, &successors[(shard->id + shard->hand_over->count) % count],
-                    shard->store->now_us >= drain->urgent_us ? HAND_OVER_URGENT : HAND_OVER_PATIENT,
+    hand_over_begin(shard, &successors[(shard->id + shard->hand_over->count) % count], urgency,
                     out);
+}
+
+static void shard_drain(struct shard *shard, const struct drain *drain, struct effects *out) {
+    if (!hand_over_is_idle(shard)) return;
+    if (!shard->store->is_draining)
+        shard_hand_over(shard, HAND_OVER_PATIENT, out);
+    else if (shard_can_resign(shard))
+        shard_message(shard, MESSAGE_RESIGN, shard->configured.primary, shard->id, out);
+    else
+        shard_hand_over(
+            shard, shard->store->now_us >= drain->urgent_us ? HAND_OVER_URGENT : HAND_OVER_PATIENT,
+            out);
+}
+
+static bool store_expects_controller(const struct store *store) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    uint32_t count = 0;
+    if (store->drain.has_controller) return true;
+    for (uint32_t i = 0; i < configuration->node_count; i++)
+        count += configuration->nodes[i].role == ROLE_META;
+    return count > 1 && store->common.now_us < store->common.leader.heard_us + ELECTION_US;
+}
+
+void drain_on_restart(struct store *store, const struct message *message) {
+    if (!message->restart.only_prepares || !node_is_controller(message->header.from_node)) return;
+    store->common.prepares_until_us = store->common.now_us + RESTART_PREPARE_US;
+    store->drain.next_us = store->common.now_us;
+}
+
+bool store_is_prepared(const struct store *store) {
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        if (shard_leads(store->shards[i]) || !hand_over_is_idle(store->shards[i])) return false;
+    return store_prepares_to_stop(&store->common);
 }
 
 void store_drain(struct store *store, uint64_t now_us, uint64_t until_us, struct effects *out) {
@@ -76,13 +106,14 @@ bool store_is_drained(const struct store *store) {
         if (shard->hand_over->machine.state >= HAND_OVER_PROPOSING) return false;
         uint64_t returned_us = shard->hand_over->returned_us;
         if (returned_us != 0 && store->common.now_us < returned_us + LINGER_US) return false;
-        if (store->drain.has_controller && !shard_is_drained(shard)) return false;
+        if (store_expects_controller(store) && !shard_is_drained(shard)) return false;
     }
     return true;
 }
 
 uint64_t drain_deadline(const struct store *store) {
-    return store->common.is_draining ? store->drain.next_us : UINT64_MAX;
+    bool is_active = store->common.is_draining || store_prepares_to_stop(&store->common);
+    return is_active ? store->drain.next_us : UINT64_MAX;
 }
 
 void drain_on_deadline(struct store *store, struct effects *out) {

@@ -7,7 +7,10 @@
 #include "storage/txn/carry.h"
 #include "storage/txn/run.h"
 
-#define CHECK_US 200000
+#define CHECK_US       200000
+#define CHECK_AGAIN_US 10000
+/* A blocker is reported for this long after the last attempt that it has stopped. */
+#define BLOCKER_US 1000000
 /* The pause up to the proposal. Giving up costs nothing until then. The limit doubles after each
  * failure, so that a hand-over also succeeds on slow disks. */
 #define PAUSE_US            60000u
@@ -23,7 +26,8 @@
 
 static const struct machine_state states[] = {
     [HAND_OVER_IDLE] = {"idle", TO(HAND_OVER_CHECKING)},
-    [HAND_OVER_CHECKING] = {"checking", TO(HAND_OVER_SETTLING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_CHECKING] = {"checking", TO(HAND_OVER_ASKING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_ASKING] = {"asking", TO(HAND_OVER_SETTLING) | TO(HAND_OVER_IDLE)},
     [HAND_OVER_SETTLING] = {"settling", TO(HAND_OVER_LOGGING) | TO(HAND_OVER_IDLE)},
     [HAND_OVER_LOGGING] = {"logging", TO(HAND_OVER_PROPOSING) | TO(HAND_OVER_IDLE)},
     [HAND_OVER_PROPOSING] = {"proposing", TO(HAND_OVER_FOLLOWING) | TO(HAND_OVER_IDLE)},
@@ -55,10 +59,11 @@ static void attempt_end(struct shard *shard, struct effects *out) {
 /* Ends an attempt before the new term, and goes on as the primary (HAND-OVER-3). */
 static void attempt_give_up(struct shard *shard, const char *obstacle, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
+    uint64_t now_us = shard->store->now_us;
     attempt->obstacle = obstacle;
+    attempt->not_before_us = now_us + CHECK_AGAIN_US;
     if (attempt->machine.state >= HAND_OVER_SETTLING) {
         attempt->failure_count++;
-        uint64_t now_us = shard->store->now_us;
         /* Serve for longer than the pause has lasted, however often the attempts fail. */
         attempt->not_before_us = now_us + MAX(now_us - attempt->paused_us, (uint64_t)RETRY_US);
         effects_log(out, LOG_LEVEL_WARNING,
@@ -93,6 +98,15 @@ bool hand_over_may_succeed(const struct shard *shard, const struct configuration
     return replica->node != shard->store->options.node;
 }
 
+/* Returns whether the hand-over would take too long now, and notes the cause. */
+static bool load_blocks(struct shard *shard, const struct carry_load *load) {
+    if (carry_is_prompt(load)) return false;
+    shard->hand_over->obstacle = "the open transactions are too large";
+    shard->hand_over->blocker =
+        (struct hand_over_blocker){.seen_us = shard->store->now_us, .largest = load->largest};
+    return true;
+}
+
 void hand_over_begin(struct shard *shard, const struct configuration_replica *successor,
                      enum hand_over_urgency urgency, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
@@ -105,11 +119,8 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
         attempt->obstacle = "a disk is full";
         return;
     }
-    const struct carry_size size = carry_measure(shard);
-    if (!carry_fits(size) && urgency == HAND_OVER_PATIENT) {
-        attempt->obstacle = "the open transactions are too large";
-        return;
-    }
+    const struct carry_load load = carry_measure(shard);
+    if (urgency == HAND_OVER_PATIENT && load_blocks(shard, &load)) return;
     machine_move(&attempt->machine, HAND_OVER_CHECKING);
     attempt->urgency = urgency;
     attempt->successor = *successor;
@@ -119,13 +130,13 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
         shard_message(shard, MESSAGE_CHECK_SUCCESSOR, successor->node, shard->id, out);
     check->header.to_incarnation = successor->incarnation;
     check->header.request_id = ++attempt->count;
-    check->check_successor = (struct check_successor){shard->times.history_start, size.bytes};
+    check->check_successor = (struct check_successor){shard->times.history_start, load.open.bytes};
 }
 
 /* Returns whether this replica has the row versions of every live snapshot from `from` on (V1). */
 static bool serves_snapshots_from(const struct shard *shard, uint64_t from) {
     uint64_t start = shard->times.history_start;
-    if (start <= from) return true;
+    if (start <= from || store_has_fault(shard->store, FAULT_IGNORE_SNAPSHOTS)) return true;
     if (shard->horizon.complete_below < start) return false;
     for (uint32_t i = 0; i < shard->horizon.snapshot_count; i++)
         if (shard->horizon.snapshots[i] >= from) return shard->horizon.snapshots[i] >= start;
@@ -135,6 +146,7 @@ static bool serves_snapshots_from(const struct shard *shard, uint64_t from) {
 static enum status successor_status(const struct shard *shard, const struct message *check) {
     const struct store_common *store = shard->store;
     if (store->is_draining) return STATUS_UNAVAILABLE;
+    if (store_prepares_to_stop(store)) return STATUS_BUSY;
     if (shard->role.state != SHARD_BACKUP || check->header.term != shard->term ||
         shard->log.applied < shard->log.confirmed || !participant_has_left(shard) ||
         store->disks.own.waited_beats > 1)
@@ -154,18 +166,43 @@ static const char *obstacle_of(enum status status) {
     return "the successor is busy";
 }
 
-static void on_successor_checked(struct shard *shard, const struct message *message,
-                                 struct effects *out) {
+static void on_check_successor(struct shard *shard, const struct message *message,
+                               struct effects *out) {
+    shard_answer(shard, message, MESSAGE_SUCCESSOR_CHECKED, out)->successor_checked =
+        (struct successor_checked){(uint8_t)successor_status(shard, message),
+                                   shard->times.history_start};
+}
+
+/* ---- asking the controller (HAND-OVER-5) ---- */
+
+static enum proposal_kind proposal_kind_of(const struct hand_over_attempt *attempt) {
+    return attempt->machine.state == HAND_OVER_ASKING ? PROPOSAL_CHECK_HAND_OVER
+                                                      : PROPOSAL_HAND_OVER;
+}
+
+static bool awaits_controller(const struct hand_over_attempt *attempt) {
+    return attempt->machine.state == HAND_OVER_ASKING ||
+           attempt->machine.state == HAND_OVER_PROPOSING;
+}
+
+/* The controller refuses a proposal of an older configuration version (R2), and a new leader knows
+ * no earlier one. So the proposal is repeated after either change. */
+static void attempt_propose(struct shard *shard, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
-    enum status status = (enum status)message->successor_checked.status;
-    if (attempt->machine.state != HAND_OVER_CHECKING) return;
-    if (message->header.request_id != attempt->count) return;
-    if (status == STATUS_UNAVAILABLE)
-        attempt->stopping[attempt->stopping_count++ % GROUP_NODES_MAX] = attempt->successor;
-    bool is_ready = status == STATUS_OK ||
-                    (attempt->urgency == HAND_OVER_URGENT && status != STATUS_UNAVAILABLE);
-    if (!is_ready) {
-        attempt_give_up(shard, obstacle_of(status), out);
+    struct message *message =
+        shard_message(shard, MESSAGE_PROPOSE, shard->store->leader.node, shard->id, out);
+    message->header.request_id = attempt->count;
+    message->propose = (struct propose){(uint8_t)proposal_kind_of(attempt), attempt->successor.node,
+                                        attempt->successor.incarnation};
+    attempt->proposed_version = shard->version;
+    attempt->proposed_epoch = shard->store->leader.epoch;
+}
+
+static void attempt_pause(struct shard *shard, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    const struct carry_load load = carry_measure(shard);
+    if (attempt->urgency == HAND_OVER_PATIENT && load_blocks(shard, &load)) {
+        attempt_give_up(shard, attempt->obstacle, out);
         return;
     }
     machine_move(&attempt->machine, HAND_OVER_SETTLING);
@@ -175,7 +212,49 @@ static void on_successor_checked(struct shard *shard, const struct message *mess
     store_want_turn_end(shard->store);
 }
 
-/* ---- logging and proposing ---- */
+static void on_successor_checked(struct shard *shard, const struct message *message,
+                                 struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    enum status status = (enum status)message->successor_checked.status;
+    if (attempt->machine.state != HAND_OVER_CHECKING) return;
+    if (message->header.request_id != attempt->count ||
+        message->header.from_node != attempt->successor.node)
+        return;
+    if (status == STATUS_UNAVAILABLE)
+        attempt->stopping[attempt->stopping_count++ % GROUP_NODES_MAX] = attempt->successor;
+    if (status == STATUS_SNAPSHOT_ENDED)
+        attempt->blocker =
+            (struct hand_over_blocker){.seen_us = shard->store->now_us,
+                                       .snapshot_below = message->successor_checked.history_start};
+    bool is_urgent = attempt->urgency == HAND_OVER_URGENT;
+    if (status != STATUS_OK && (!is_urgent || status == STATUS_UNAVAILABLE)) {
+        attempt_give_up(shard, obstacle_of(status), out);
+        return;
+    }
+    machine_move(&attempt->machine, HAND_OVER_ASKING);
+    attempt->deadline_us = shard->store->now_us + DECISION_US;
+    if (is_urgent || store_has_fault(shard->store, FAULT_SKIP_APPROVAL))
+        attempt_pause(shard, out);
+    else
+        attempt_propose(shard, out);
+}
+
+static void on_decided(struct shard *shard, const struct message *message, struct effects *out) {
+    const struct hand_over_attempt *attempt = shard->hand_over;
+    uint8_t status = message->decided.status;
+    if (!awaits_controller(attempt) || !node_is_controller(message->header.from_node) ||
+        message->decided.proposal_kind != proposal_kind_of(attempt) ||
+        message->header.request_id != attempt->count ||
+        message->header.config_version != attempt->proposed_version)
+        return;
+    /* Any other status comes with a new configuration, which decides the next step. */
+    if (status == STATUS_BUSY || status == STATUS_INVALID)
+        attempt_give_up(shard, "the controller is not ready, or cannot reach the successor", out);
+    else if (status == STATUS_OK && attempt->machine.state == HAND_OVER_ASKING)
+        attempt_pause(shard, out);
+}
+
+/* ---- logging ---- */
 
 static void attempt_log(struct shard *shard, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
@@ -190,30 +269,6 @@ static void attempt_log(struct shard *shard, struct effects *out) {
     attempt->omitted_count = encoded.omitted_count;
     attempt->position = carry_log(shard, &attempt->successor, encoded.bytes, out);
     store_want_turn_end(shard->store);
-}
-
-/* The controller refuses a proposal of an older configuration version (R2), so the proposal is
- * repeated for each new one. */
-static void attempt_propose(struct shard *shard, struct effects *out) {
-    struct hand_over_attempt *attempt = shard->hand_over;
-    struct message *message =
-        shard_message(shard, MESSAGE_PROPOSE, shard->store->leader.node, shard->id, out);
-    message->header.request_id = attempt->count;
-    message->propose = (struct propose){PROPOSAL_HAND_OVER, attempt->successor.node,
-                                        attempt->successor.incarnation};
-    attempt->proposed_version = shard->version;
-}
-
-static void on_decided(struct shard *shard, const struct message *message, struct effects *out) {
-    const struct hand_over_attempt *attempt = shard->hand_over;
-    uint8_t status = message->decided.status;
-    /* Any other status comes with a new configuration, which decides the next step. */
-    bool is_refused = status == STATUS_BUSY || status == STATUS_INVALID;
-    if (attempt->machine.state == HAND_OVER_PROPOSING && is_refused &&
-        message->decided.proposal_kind == PROPOSAL_HAND_OVER &&
-        message->header.request_id == attempt->count &&
-        message->header.config_version == attempt->proposed_version)
-        attempt_give_up(shard, "the controller cannot reach the successor", out);
 }
 
 /* ---- after the new term has begun ---- */
@@ -246,6 +301,7 @@ void hand_over_step_down(struct shard *shard, struct effects *out) {
     attempt->deadline_us = shard->store->now_us + HAND_OVER_HOLD_US;
     attempt->failure_count = 0;
     attempt->obstacle = "";
+    attempt->blocker = (struct hand_over_blocker){0};
     memset(attempt->recalled, 0, sizeof attempt->recalled);
     hand_over_take_waiting(shard, out);
 }
@@ -267,8 +323,8 @@ void hand_over_advance(struct shard *shard, struct effects *out) {
         attempt->deadline_us = shard->store->now_us + DECISION_US;
         attempt_propose(shard, out);
     }
-    if (attempt->machine.state == HAND_OVER_PROPOSING &&
-        attempt->proposed_version != shard->version)
+    if (awaits_controller(attempt) && (attempt->proposed_version != shard->version ||
+                                       attempt->proposed_epoch != shard->store->leader.epoch))
         attempt_propose(shard, out);
     /* A request that was returned earlier could reach the successor before its configuration. */
     if (attempt->machine.state == HAND_OVER_FOLLOWING && shard->following->term > attempt->term) {
@@ -282,17 +338,15 @@ void hand_over_advance(struct shard *shard, struct effects *out) {
 static void on_hand_over(struct shard *shard, const struct message *message, struct effects *out) {
     const struct configuration_replica successor = {message->hand_over.node,
                                                     message->hand_over.node_incarnation};
-    if (message->header.term == shard->term)
-        hand_over_begin(shard, &successor, HAND_OVER_PATIENT, out);
+    if (message->header.term == shard->term && node_is_controller(message->header.from_node))
+        hand_over_begin(shard, &successor,
+                        message->hand_over.is_forced ? HAND_OVER_URGENT : HAND_OVER_PATIENT, out);
 }
 
 void hand_over_on_message(struct shard *shard, const struct message *message, struct effects *out) {
     switch (message->header.kind) {
     case MESSAGE_HAND_OVER: on_hand_over(shard, message, out); return;
-    case MESSAGE_CHECK_SUCCESSOR:
-        shard_answer(shard, message, MESSAGE_SUCCESSOR_CHECKED, out)->successor_checked.status =
-            (uint8_t)successor_status(shard, message);
-        return;
+    case MESSAGE_CHECK_SUCCESSOR: on_check_successor(shard, message, out); return;
     case MESSAGE_SUCCESSOR_CHECKED: on_successor_checked(shard, message, out); return;
     case MESSAGE_DECIDED: on_decided(shard, message, out); return;
     case MESSAGE_RECALL:
@@ -325,6 +379,7 @@ void hand_over_on_deadline(struct shard *shard, struct effects *out) {
     case HAND_OVER_CHECKING: attempt_give_up(shard, "the successor does not answer", out); return;
     case HAND_OVER_SETTLING: attempt_give_up(shard, "a commit is slow", out); return;
     case HAND_OVER_LOGGING: attempt_give_up(shard, "a replica is slow", out); return;
+    case HAND_OVER_ASKING:
     case HAND_OVER_PROPOSING: attempt_give_up(shard, "the controller does not answer", out); return;
     case HAND_OVER_FOLLOWING:
     case HAND_OVER_RETURNING: attempt_end(shard, out); return;
@@ -334,4 +389,11 @@ void hand_over_on_deadline(struct shard *shard, struct effects *out) {
 void hand_over_describe(const struct shard *shard, struct json_builder *json) {
     json_add_text(json, "hand_over", machine_state_name(&shard->hand_over->machine));
     json_add_text(json, "hand_over_waits_because", shard->hand_over->obstacle);
+    const struct hand_over_blocker *blocker = &shard->hand_over->blocker;
+    if (blocker->seen_us == 0 || shard->store->now_us > blocker->seen_us + BLOCKER_US) return;
+    struct json_builder object = json_build_object(json->arena);
+    json_add_number(&object, "snapshot_below", blocker->snapshot_below);
+    json_add_number(&object, "incarnation", blocker->largest.incarnation);
+    json_add_number(&object, "transaction", blocker->largest.txn_number);
+    json_add(json, "hand_over_waits_for", &object.value);
 }

@@ -1,10 +1,11 @@
 /* storage/hand_over.h: the planned move of a shard's primary, which aborts no transaction (E2).
  *
- *     idle -> checking -> settling -> logging -> proposing -> following -> returning -> idle
- *                |           |           |           |
- *                '-----------'-----------'-----------'--> idle: the primary gives up and resumes
+ *     idle -> checking -> asking -> settling -> logging -> proposing -> following -> returning
+ *                |          |          |           |           |
+ *                '----------'----------'-----------'-----------'--> idle: the primary gives up
  *
  *     checking   The primary serves as usual, and asks the successor whether it is ready.
+ *     asking     It still serves, and asks the controller whether it could decide promptly.
  *     settling   New requests are held. Commits that are under way append their records.
  *     logging    No request runs. The open transactions are logged (txn/carry.h).
  *     proposing  That is confirmed, and the controller is asked for the new term.
@@ -23,6 +24,8 @@
  *       log lacks the record, each transaction that has moved on fails by its request number.
  *   (HAND-OVER-4) Every wait is bounded. When a bound expires after the new term has begun, the
  *       affected transactions abort as in a failover.
+ *   (HAND-OVER-5) A patient hand-over holds no request until the controller has shown that it can
+ *       write the placement. An election among controllers or in etcd thus delays only the move.
  */
 #ifndef STORAGE_HAND_OVER_H
 #define STORAGE_HAND_OVER_H
@@ -36,6 +39,7 @@ struct json_builder;
 enum hand_over_state {
     HAND_OVER_IDLE,
     HAND_OVER_CHECKING,
+    HAND_OVER_ASKING,
     HAND_OVER_SETTLING,
     HAND_OVER_LOGGING,
     HAND_OVER_PROPOSING,
@@ -45,13 +49,20 @@ enum hand_over_state {
 
 enum hand_over_urgency {
     HAND_OVER_PATIENT, /* It does not begin while it would harm a transaction. */
-    /* The node is about to exit, so it saves what it can. Transactions that are too large abort,
-     * and snapshots that the successor cannot serve end. */
+    /* The node is about to exit, or the operator has forced the move. Transactions that are too
+     * large abort, and snapshots that the successor cannot serve end. */
     HAND_OVER_URGENT,
 };
 
 /* How long a replica holds requests for a SQL daemon that does not go on (HAND-OVER-4). */
 #define HAND_OVER_HOLD_US 2000000
+
+/* The transactions for which a patient hand-over waits. The tool names their connections. */
+struct hand_over_blocker {
+    uint64_t seen_us;         /* when they last stopped an attempt, or 0 */
+    uint64_t snapshot_below;  /* The successor cannot serve older snapshots. It may be 0. */
+    struct writer_id largest; /* the largest transaction if the size is the obstacle, or zeros */
+};
 
 struct hand_over_attempt {
     struct machine machine; /* enum hand_over_state */
@@ -64,10 +75,12 @@ struct hand_over_attempt {
     uint64_t returned_us; /* when requests were last sent back to a SQL daemon, or 0 */
     uint64_t position;    /* the log position of the last HAND_OVER record */
     uint32_t proposed_version; /* the configuration version of the last proposal */
+    uint32_t proposed_epoch;   /* the epoch of the controller that it was sent to */
     uint32_t carried_count, omitted_count;
     uint32_t failure_count; /* consecutive attempts that have paused the shard in vain */
     uint64_t not_before_us; /* the earliest time for the next attempt */
     const char *obstacle;   /* why the last attempt did not succeed, for `tessera status` */
+    struct hand_over_blocker blocker;
     /* Backups that have answered that they are stopping. The oldest entry is replaced. */
     struct configuration_replica stopping[GROUP_NODES_MAX];
     uint32_t stopping_count;

@@ -115,6 +115,9 @@ enum planted_fault {
     FAULT_BLIND_TAKEOVER,       /* a standby takes over although it misses a live node (N3a) */
     FAULT_IGNORE_MOVE,          /* a controller uses an old copy of its own store unasked (N1) */
     FAULT_SKIP_MARK,            /* the placement moves without a mark in the old store (N1) */
+    FAULT_IGNORE_SNAPSHOTS,     /* a successor accepts although it lacks a snapshot's rows (E2) */
+    FAULT_SKIP_APPROVAL,        /* a primary pauses without asking the controller first (E2) */
+    FAULT_SKIP_NOMINATION,      /* a leader exits without naming its successor (E2) */
     FAULT_COUNT
 };
 
@@ -177,6 +180,8 @@ void store_step(struct store *store, const struct event *event, struct effects *
  * true, which it does in the first step from `until_us` on at the latest. */
 void store_drain(struct store *store, uint64_t now_us, uint64_t until_us, struct effects *out);
 bool store_is_drained(const struct store *store);
+/* Returns whether a RESTART message has asked the store to prepare, and it has no primary left. */
+bool store_is_prepared(const struct store *store);
 /* Frees the store without writing anything. The simulator uses this as a crash. */
 void store_close(struct store *store);
 /* Adds the node's state to a JSON object, for `tessera status --json`. */

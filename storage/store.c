@@ -629,6 +629,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_text(json, "state", machine_state_name(&store->agent.machine));
     json_add_text(json, "waits_because", store->agent.wait_reason);
     json_add_bool(json, "draining", store->common.is_draining);
+    json_add_bool(json, "may_stop", store_is_prepared(store));
     json_add_number(json, "revision", store->agent.revision);
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);

@@ -35,6 +35,11 @@ enum admin_command {
     ADMIN_LEASE_RESTARTS = 22,
     /* Ends that lease, if the command `number` holds it. */
     ADMIN_RELEASE_RESTARTS = 23,
+    /* Works like ADMIN_RESTART, but the node only prepares to stop (wire/hand_over.h). */
+    ADMIN_PREPARE_RESTART = 25,
+    /* Lets the changes of members that are under way go on although transactions abort. With a
+     * `name`, it applies only to that leaving host. A new leader does not remember it. */
+    ADMIN_FORCE = 26,
 };
 
 #endif

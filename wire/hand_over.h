@@ -12,8 +12,9 @@
 #include "wire/message_field.h"
 
 /* HAND_OVER: controller -> primary. It asks the primary to pass its role to this in-sync backup.
- * There is no reply. The controller repeats the message for as long as it wants the move. */
-#define HAND_OVER_FIELDS(F) F(u16, node) F(u32, node_incarnation)
+ * There is no reply. The controller repeats the message for as long as it wants the move. With
+ * is_forced, the primary does not wait for large transactions and old snapshots. */
+#define HAND_OVER_FIELDS(F) F(u16, node) F(u32, node_incarnation) F(u8, is_forced)
 
 /* CHECK_SUCCESSOR: primary -> in-sync backup. It asks whether the backup could serve all snapshots
  * from history_start on, and has memory for open transactions of carried_bytes. The status of the
@@ -21,11 +22,11 @@
  *   OK              It is ready.
  *   BUSY            It has not applied its log yet, or its disk is slow.
  *   FULL            It lacks the memory.
- *   SNAPSHOT_ENDED  It lacks row versions that a live snapshot needs.
+ *   SNAPSHOT_ENDED  It lacks row versions that a live snapshot below its history_start needs.
  *   UNAVAILABLE     It is stopping itself.
  */
 #define CHECK_SUCCESSOR_FIELDS(F)   F(u64, history_start) F(u64, carried_bytes)
-#define SUCCESSOR_CHECKED_FIELDS(F) F(u8, status)
+#define SUCCESSOR_CHECKED_FIELDS(F) F(u8, status) F(u64, history_start)
 
 /* RECALL: SQL daemon -> old primary, as the daemon's last message of the old term. The old primary
  * sends back each request of this daemon that it has not executed, in order, as the frame in a
@@ -49,8 +50,10 @@ enum request_order {
 #define RESIGN_FIELDS(F) F(u8, spare)
 
 /* RESTART: controller -> any node. The process stops as after SIGTERM, and its supervisor starts it
- * again. The driver handles the message, and there is no reply. */
-#define RESTART_FIELDS(F) F(u8, spare)
+ * again. There is no reply. With only_prepares, the node gives up its work without a time limit and
+ * without exiting. That wish lapses after RESTART_PREPARE_US unless the message is repeated. */
+#define RESTART_FIELDS(F)  F(u8, only_prepares)
+#define RESTART_PREPARE_US 3000000
 
 MESSAGE_STRUCT(hand_over, HAND_OVER_FIELDS)
 MESSAGE_STRUCT(check_successor, CHECK_SUCCESSOR_FIELDS)

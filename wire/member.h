@@ -69,8 +69,10 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(u32, recorded_incarnation)                                                                   \
     F(u64, recorded_nonce)                                                                         \
     F(u8, is_damaged)                                                                              \
-    F(bytes, configuration) F(u64, timestamp_max) F(u32, table_id_max) F(bytes, release)           \
-        F(u8, level_lowest) F(u8, level_highest) F(u16, weights_version)
+    F(bytes, configuration)                                                                        \
+    F(u64, timestamp_max)                                                                          \
+    F(u32, table_id_max)                                                                           \
+    F(bytes, release) F(u8, level_lowest) F(u8, level_highest) F(u16, weights_version)
 #define REGISTERED_FIELDS(F)                                                                       \
     F(u8, status)                                                                                  \
     F(u64, nonce)                                                                                  \
@@ -119,8 +121,9 @@ enum node_verdict {
 /* POLL: standby controller -> every node. It asks whether the node misses the leading controller,
  * and tells it that the sender does not lead. The reply is POLLED. Both have the highest epoch that
  * their sender knows, and its own answer to the question (N3). knows_move is 1 if the sender knows
- * that the placement has moved to the shared store (N1). */
-#define POLL_FIELDS(F)   F(u32, epoch) F(u8, misses_leader) F(u8, knows_move)
+ * that the placement has moved to the shared store (N1). A leader that is about to exit names in
+ * `successor` the standby that should claim the placement at once. It is 0 in other polls. */
+#define POLL_FIELDS(F)   F(u32, epoch) F(u8, misses_leader) F(u8, knows_move) F(u16, successor)
 #define POLLED_FIELDS(F) F(u32, epoch) F(u8, misses_leader)
 
 /* PROPOSE: a shard's primary -> controller. It asks to add a replica to the in-sync set, to remove
@@ -131,13 +134,15 @@ enum node_verdict {
  * whose disk has stalled (R10).
  *
  * PROPOSAL_HAND_OVER asks to make the in-sync backup `node` the primary, after the sender has
- * logged its open transactions for it (E2). */
+ * logged its open transactions for it (E2). PROPOSAL_CHECK_HAND_OVER comes before that, and changes
+ * nothing. Its status OK means that the controller could decide such a proposal promptly. */
 enum proposal_kind {
     PROPOSAL_ADD_IN_SYNC = 1,
     PROPOSAL_REMOVE_IN_SYNC = 2,
     PROPOSAL_SYNC = 3,
     PROPOSAL_TAKE_OVER = 4,
     PROPOSAL_HAND_OVER = 8,
+    PROPOSAL_CHECK_HAND_OVER = 9,
 };
 #define PROPOSE_FIELDS(F) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 #define DECIDED_FIELDS(F) F(u8, status) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)

@@ -120,6 +120,8 @@ void recall_on_returned(struct cluster *cluster, const struct message *message) 
         header->from_incarnation != cluster->incarnation || header->term != recall->term)
         return;
     struct rpc *rpc = rpc_find(&cluster->rpcs, header->request_id);
+    /* The frame must not redirect an RPC that was sent elsewhere, or has been returned already. */
+    if (rpc != NULL && (rpc->shard != recall->shard || !recalls_keep(cluster, rpc))) return;
     /* A read that was lost with its leader check has been repeated already. Any other request is
      * resent even if its RPC is forgotten, because the shard counts it (X2). */
     if (rpc == NULL && header->caller_checks_leader) return;

@@ -119,6 +119,12 @@ bool route_is_complete(const struct route *route) {
     return true;
 }
 
+bool route_reaches_all(const struct route *route) {
+    for (uint32_t i = 0; i < route->configuration->shard_count; i++)
+        if (!route->shards[i].is_reachable) return false;
+    return true;
+}
+
 const struct route_map *route_map_of(const struct route *route, const struct table *table) {
     CHECK(route->configuration != NULL && table->map_number < route->configuration->map_count);
     return &route->maps[table->map_number];

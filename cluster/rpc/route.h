@@ -68,6 +68,8 @@ static inline struct route_shard route_to_replica(const struct route_shard *shar
 }
 /* Returns whether every shard has a primary. */
 bool route_is_complete(const struct route *route);
+/* Returns whether the primary of every shard is reachable. There must be a configuration. */
+bool route_reaches_all(const struct route *route);
 const struct route_map *route_map_of(const struct route *route, const struct table *table);
 /* Returns the index in map->shards of the shard that stores the rows with this shard key. `layout`
  * is the table's partition_key. */

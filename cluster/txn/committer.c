@@ -570,3 +570,11 @@ void committer_await_abort(struct txn *txn, uint64_t extra_us) {
     }
     waiter->deadline_us = deadline_before;
 }
+
+bool committers_are_idle(const struct cluster *cluster) {
+    LIST_EACH(link, &cluster->committers) {
+        if (CONTAINER_OF(link, struct committer, link)->machine.state != COMMITTER_HELD)
+            return false;
+    }
+    return true;
+}

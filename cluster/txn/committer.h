@@ -109,6 +109,8 @@ void committers_leave(struct cluster *cluster, struct committer_result *result);
 /* Returns whether the fiber with this waiter has stopped waiting for a commit whose outcome is
  * still unknown. */
 bool committers_have_left_commit(const struct cluster *cluster, const struct waiter *waiter);
+/* Returns whether nothing is in progress, apart from XA branches that wait for their decision. */
+bool committers_are_idle(const struct cluster *cluster);
 /* Tells the committer of a prepared XA branch that a session of this daemon has decided the branch,
  * so that it fetches the outcome at once. */
 void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number);

@@ -373,6 +373,10 @@ bool txn_has_locks(const struct txn *txn) {
     return txn->shard_count > 0;
 }
 
+struct txn_numbers txn_numbers_of(const struct txn *txn) {
+    return (struct txn_numbers){txn->watermark_entry.number, txn->snapshot};
+}
+
 bool txn_may_have_committed(const struct txn *txn) {
     return txn->phase == TXN_PHASE_COMMITTED || txn->phase == TXN_PHASE_UNKNOWN;
 }

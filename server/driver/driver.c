@@ -81,6 +81,7 @@ struct driver {
     const char *stop_reason;
     enum stop_kind stop_kind;
     bool is_asked_to_restart, is_removed;
+    uint64_t prepares_until_us;
 };
 
 static struct driven *driver_find(struct driver *driver, uint16_t node) {
@@ -104,6 +105,12 @@ static bool driver_takes_restart(struct driver *driver, const struct message *me
                       message->header.to_node >= NODE_SQL_FIRST;
     if (message->header.kind != MESSAGE_RESTART && !is_removal) return false;
     if (message->header.from_node >= NODE_STORAGE_FIRST) return true;
+    if (!is_removal && message->restart.only_prepares) {
+        /* A storage node prepares by itself (DRAIN-4), and a controller has no need to. */
+        if (message->header.to_node < NODE_SQL_FIRST) return false;
+        driver->prepares_until_us = driver->now_us + RESTART_PREPARE_US;
+        return true;
+    }
     driver->is_asked_to_restart = true;
     driver->is_removed |= is_removal;
     return true;
@@ -470,6 +477,7 @@ void driver_turn(struct driver *driver, uint64_t until_us) {
 const char *driver_stop_reason(const struct driver *driver) { return driver->stop_reason; }
 enum stop_kind driver_stop_kind(const struct driver *driver) { return driver->stop_kind; }
 bool driver_is_asked_to_restart(const struct driver *driver) { return driver->is_asked_to_restart; }
+uint64_t driver_prepares_until_us(const struct driver *driver) { return driver->prepares_until_us; }
 bool driver_is_removed(const struct driver *driver) { return driver->is_removed; }
 
 const struct cluster_configuration *driver_configuration(const struct driver *driver) {

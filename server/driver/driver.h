@@ -92,6 +92,9 @@ enum stop_kind driver_stop_kind(const struct driver *driver);
 bool driver_is_asked_to_restart(const struct driver *driver);
 /* Returns whether that request is for good, because the SQL daemon's host has left (E1). */
 bool driver_is_removed(const struct driver *driver);
+/* Returns until when the controller lets a SQL daemon wait for its open transactions, or 0 if it
+ * has never asked the daemon to prepare for its exit (wire/hand_over.h). */
+uint64_t driver_prepares_until_us(const struct driver *driver);
 /* Returns the newest cluster configuration that the driver has seen, or NULL if there is none yet.
  * It is valid until the next driver_turn. */
 const struct cluster_configuration *driver_configuration(const struct driver *driver);

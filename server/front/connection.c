@@ -272,6 +272,8 @@ static void connection_proceed(struct connection *connection) {
         connection_mark_dirty(connection);
         return;
     }
+    if (connection->session == NULL || !session_has_work_open(connection->session))
+        connection->work_since_us = connection->front->now_us;
     machine_move(&connection->machine, WORKING);
     connection_start(connection);
 }
@@ -373,6 +375,11 @@ void connection_on_deadline(struct connection *connection, uint64_t now_us) {
 void connection_displace(struct connection *connection) {
     connection->front->counters->aborted_connects++;
     connection_leave(connection, CANCEL_CONNECTION);
+}
+
+bool connection_has_work(const struct connection *connection) {
+    if (connection->session == NULL || connection->machine.state == LEAVING) return false;
+    return connection->machine.state == WORKING || session_has_work_open(connection->session);
 }
 
 void connection_end_if_unused(struct connection *connection) {

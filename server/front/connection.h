@@ -24,6 +24,8 @@ struct connection {
     struct deadline deadline;
     /* When bytes last arrived or the last command ended. The idle timeout counts from here. */
     uint64_t active_us;
+    /* When the last command began that found no transaction or lock open in the session. */
+    uint64_t work_since_us;
     /* The last second in which this client was counted as active. SQL daemons that share a port
      * compare these counts to balance new clients. */
     uint64_t shared_listener_second;
@@ -50,6 +52,8 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
 void connection_close(struct connection *connection);
 /* Closes a connection that has not logged in, because a newer one needs the socket. */
 void connection_displace(struct connection *connection);
+/* Returns whether the session runs a command, or has a transaction or a lock open. */
+bool connection_has_work(const struct connection *connection);
 /* Closes the connection if it is between transactions, because the daemon drains (FRONT-5). */
 void connection_end_if_unused(struct connection *connection);
 /* Sends as many buffered bytes as the socket takes. Closes the connection if the client has gone.

@@ -20,8 +20,10 @@
 #include <unistd.h>
 
 #include "row/json/json_build.h"
+#include "server/driver/peers.h"
 #include "server/front/connection.h"
 #include "server/front/events.h"
+#include "server/front/open_work.h"
 #include "server/front/readiness.h"
 #include "server/front/shared_listener.h"
 #include "server/front/side.h"
@@ -29,8 +31,9 @@
 #include "server/front/zone.h"
 #include "server/process/secret.h"
 
-#define READY_TIMEOUT_US 1000000
-#define STOP_TIMEOUT_US  3000000
+#define READY_TIMEOUT_US  1000000
+#define STOP_TIMEOUT_US   3000000
+#define SETTLE_TIMEOUT_US 500000
 /* While no descriptor is free, these are the intervals between accepts and between log lines. */
 #define ACCEPT_RETRY_US 100000
 #define ACCEPT_LOG_US   60000000
@@ -299,6 +302,7 @@ static void front_describe(void *context, struct json_builder *json) {
     const struct front *front = context;
     json_add_bool(json, "root_is_open", front->is_ready && front_root_is_open(front));
     json_add_number(json, "clients", front->connection_count);
+    open_work_describe(front, json);
     json_add_text(json, "state",
                   front->is_draining ? "stopping"
                   : front->is_ready  ? "serving"
@@ -408,6 +412,19 @@ bool front_drain(struct front *front) {
         connection_end_if_unused(CONTAINER_OF(link, struct connection, link));
     }
     return front->connection_count == 0;
+}
+
+void front_retire(struct front *front) {
+    const struct front_options *options = &front->options;
+    uint64_t until_us = clock_monotonic_us() + SETTLE_TIMEOUT_US;
+    while (!cluster_is_settled(options->cluster) && clock_monotonic_us() < until_us &&
+           driver_stop_reason(options->driver) == NULL)
+        driver_turn(options->driver, until_us);
+    if (driver_stop_reason(options->driver) != NULL) return;
+    cluster_bind(options->cluster, driven_effects(options->driven), clock_monotonic_us());
+    cluster_announce_exit(options->cluster);
+    driven_carry_out(options->driven);
+    peers_flush(driver_peers(options->driver));
 }
 
 void front_stop(struct front *front) {

@@ -45,6 +45,9 @@ bool front_drain(struct front *front);
 /* Kills the running scheduled events, and runs the driver until they have ended or a few seconds
  * have passed. Call it before the process exits. */
 void front_stop(struct front *front);
+/* Finishes the commits that go on in the background, and tells the controller of the exit. It waits
+ * only briefly. The process must exit afterwards. */
+void front_retire(struct front *front);
 void front_close(struct front *front);
 /* Takes ownership of a listening socket, and accepts clients on it once the daemon is ready. */
 void front_listen(struct front *front, int listening_fd);

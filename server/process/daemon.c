@@ -13,6 +13,9 @@
  *       touches much memory. Only a pinned loop may spin, because it has a core to itself.
  *   (DAEMON-4) After SIGTERM or a RESTART message, a daemon first drains, which means that it lets
  *       others take over its work. SIGINT makes it exit at once, even while it drains.
+ *   (DAEMON-5) A SQL daemon that is told to prepare drains without a time limit. It then waits for
+ *       the command that restarts it, or restarts by itself if that command was interrupted. One
+ *       whose host leaves drains for as long as the controller grants it more time.
  */
 #include "server/process/daemon.h"
 
@@ -258,6 +261,7 @@ static void daemon_describe(void *process, struct json_builder *json) {
     json_add_bool(json, "program_is_replaced", program_is_replaced());
     json_add_number(json, "pid", (uint64_t)getpid());
     json_add_bool(json, "ready", daemon->is_ready);
+    if (daemon->may_stop) json_add_bool(json, "may_stop", true);
     json_add_number(json, "uptime_seconds", (clock_monotonic_us() - daemon->started_us) / 1000000);
     json_add_number(json, "resident_bytes", memory_resident_bytes());
     if (fstatvfs(daemon->lock_fd, &disk) == 0)
@@ -362,6 +366,8 @@ static void daemon_drain(struct daemon *daemon, void *context) {
     if (daemon->drain == NULL) return;
     while (!loop_is_interrupted(daemon->loop) && driver_stop_reason(daemon->driver) == NULL &&
            !daemon->drain(context, until_us)) {
+        if (driver_is_removed(daemon->driver) && !loop_is_asked_to_stop(daemon->loop))
+            until_us = MAX(until_us, driver_prepares_until_us(daemon->driver)); /* DAEMON-5 */
         if (clock_monotonic_us() >= until_us) {
             log_warning("the orderly stop has taken too long, so open transactions may abort");
             return;
@@ -370,9 +376,18 @@ static void daemon_drain(struct daemon *daemon, void *context) {
     }
 }
 
+/* Drains if the daemon is told to prepare. Returns whether it must restart by itself (DAEMON-5). */
+static bool daemon_prepare(struct daemon *daemon, void *context) {
+    uint64_t until_us = driver_prepares_until_us(daemon->driver);
+    if (until_us == 0 || daemon->drain == NULL) return false;
+    daemon->may_stop = daemon->drain(context, UINT64_MAX);
+    return daemon->may_stop && clock_monotonic_us() >= until_us;
+}
+
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
     daemon_bind(daemon);
-    while (!loop_is_asked_to_stop(daemon->loop) && !driver_is_asked_to_restart(daemon->driver)) {
+    while (!loop_is_asked_to_stop(daemon->loop) && !driver_is_asked_to_restart(daemon->driver) &&
+           !daemon_prepare(daemon, context)) {
         driver_turn(daemon->driver, UINT64_MAX);
         daemon_note_controllers(daemon);
         daemon_note_level(daemon);

@@ -73,6 +73,7 @@ struct daemon {
     uint64_t level_revision;
     int lock_fd;
     bool is_ready;
+    bool may_stop; /* The daemon was told to prepare for a restart, and has drained (DAEMON-5). */
 };
 
 #define DAEMON_SETTING_COUNT 12

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "row/json/json_build.h"
 #include "server/tool/admin_request.h"
+#include "server/tool/stop_wait.h"
 #include "server/tool/tool.h"
 
 #define LOOK_US   200000
@@ -18,7 +19,8 @@
 
 struct watch {
     struct node_call call;
-    bool is_detached, is_cancelled;
+    bool is_detached, is_cancelled, is_forced;
+    struct stop_wait stop_wait;
     uint64_t timeout_s;
     struct heap heap;
     struct arena arena;
@@ -73,6 +75,23 @@ static void watch_mark_removed(const struct watch *watch, const struct json *mov
                 deployment_node_mark_removed(&watch->call.deployment, &nodes[i]);
 }
 
+/* Returns whether a SQL daemon of the leaving host still serves its last transactions here. */
+static bool watch_has_sql_daemon(const struct watch *watch) {
+    const struct deployment *deployment = &watch->call.deployment;
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    if (watch->host[0] == '\0' || strcmp(watch->host, deployment->host.name) != 0) return false;
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        if (nodes[i].role == ROLE_SQL && deployment_node_pid(deployment, &nodes[i]) != 0)
+            return true;
+    return false;
+}
+
+/* A new leader does not know of --force, so the request is repeated. */
+static void watch_force(struct watch *watch) {
+    const struct admin request = {.command = ADMIN_FORCE, .name = slice_of_text(watch->host)};
+    if (watch->is_forced) (void)admin_request(&watch->call.deployment, &request, &watch->arena);
+}
+
 enum watch_outcome { WATCH_GOES_ON, WATCH_DONE, WATCH_FAILED };
 
 static enum watch_outcome watch_judge(const struct watch *watch, const struct json *status) {
@@ -86,6 +105,8 @@ static enum watch_outcome watch_judge(const struct watch *watch, const struct js
         return WATCH_FAILED;
     }
     if (texts_have(json_get(moves, "leaving"), watch->host)) return WATCH_GOES_ON;
+    if (texts_have(json_get(moves, "exiting"), watch->host) && watch_has_sql_daemon(watch))
+        return WATCH_GOES_ON;
     /* The controller is about to refuse the key of a host whose daemons exit. */
     if (texts_have(json_get(moves, "exiting"), watch->host))
         return strcmp(watch->host, watch->call.deployment.host.name) == 0 ? WATCH_DONE
@@ -109,8 +130,11 @@ static bool watch_run(struct watch *watch) {
             if (outcome == WATCH_DONE) watch_mark_removed(watch, json_get(status, "moves"));
             if (outcome != WATCH_GOES_ON) return outcome == WATCH_DONE;
             watch_print(watch, json_get(status, "moves"));
+            watch_force(watch);
+            if (!watch->is_forced) stop_wait_report(&watch->stop_wait, &watch->call.deployment);
         }
-        if (deployment_is_removed(&watch->call.deployment)) return watch->host[0] != '\0';
+        if (deployment_is_removed(&watch->call.deployment) && !watch_has_sql_daemon(watch))
+            return watch->host[0] != '\0';
         if (clock_monotonic_us() < watch->advanced_us + watch->timeout_s * 1000000) continue;
         log_error("nothing has advanced for %lu s. The cluster goes on trying. `tessera status` "
                   "shows what it waits for, and this command can be run again.",
@@ -127,6 +151,7 @@ static bool watch_read(struct watch *watch, int argument_count, char **arguments
     call->own[0] = tool_timeout_setting(&watch->timeout_s);
     call->own[1] = tool_flag_setting("background", &watch->is_detached,
                                      "Return as soon as the cluster has accepted the change.");
+    call->own[2] = stop_wait_force_setting(&watch->is_forced);
     if (!tool_read_options(call, argument_count, arguments)) return false;
     const char *word = call->node_name;
     call->node_name = NULL;
@@ -141,6 +166,7 @@ static bool watch_ask(struct watch *watch, const struct admin *request) {
     if (result.status != STATUS_OK) log_error("%s", result.reason);
     if (request->command == ADMIN_LEAVE)
         snprintf(watch->host, sizeof watch->host, "%s", arena_text(&watch->arena, result.payload));
+    if (result.status == STATUS_OK && !watch->is_cancelled) watch_force(watch);
     return result.status == STATUS_OK;
 }
 
@@ -210,7 +236,8 @@ static bool leave_run(struct watch *watch) {
     }
     const struct admin request = {.command = watch->is_cancelled ? ADMIN_STAY : ADMIN_LEAVE,
                                   .name = slice_of_text(host)};
-    if (deployment_is_removed(&watch->call.deployment)) {
+    snprintf(watch->host, sizeof watch->host, "%s", watch->call.deployment.host.name);
+    if (deployment_is_removed(&watch->call.deployment) && !watch_has_sql_daemon(watch)) {
         log_error("this host has already left its cluster");
         return false;
     }
@@ -240,7 +267,7 @@ int tool_leave(int argument_count, char **arguments) {
                           "Spare\nstorage daemons first get a copy of its rows. Its own daemons "
                           "then delete their\nrows and exit. HOST is a name that `tessera status` "
                           "shows, or an address."}};
-    watch.call.own[2] = tool_flag_setting("cancel", &watch.is_cancelled,
+    watch.call.own[3] = tool_flag_setting("cancel", &watch.is_cancelled,
                                           "Keep a host that has not finished leaving.");
     return watch_command(&watch, argument_count, arguments, leave_run);
 }

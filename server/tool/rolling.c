@@ -8,6 +8,7 @@
  *       sync. If that state does not return, the command fails and stops nothing more.
  *   (ROLLING-2) The command keeps no state in the cluster but a lease, which excludes a second
  *       command and expires by itself. So it may be interrupted at any time.
+ *   (ROLLING-3) Unless the command is forced, a daemon is stopped only when that aborts nothing.
  */
 #include "server/tool/rolling.h"
 
@@ -19,6 +20,7 @@
 #include "server/tool/admin_request.h"
 #include "server/tool/restart_lease.h"
 #include "server/tool/start.h"
+#include "server/tool/stop_wait.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
@@ -34,6 +36,7 @@ enum { WAIT_S_DEFAULT = 600 };
 
 struct rolling {
     const struct deployment *deployment;
+    enum rolling_patience patience;
     struct arena arena, look_arena;
     const struct json *nodes;  /* The cluster's nodes at the start of the command. */
     const struct json *leader; /* The leading controller's last status, in look_arena. */
@@ -139,6 +142,20 @@ static bool rolling_restart_remote(struct rolling *rolling, const char *name,
     return result.status == STATUS_OK;
 }
 
+/* ROLLING-3. The wait can be long, so the other daemons are checked again after it. */
+static bool rolling_prepare(struct rolling *rolling, const struct json *node, const char *name,
+                            uint64_t incarnation) {
+    uint64_t wait_s = rolling->deployment->start_timeout_s;
+    if (rolling->patience == ROLLING_FORCES || number_of(node, "role") == ROLE_META) return true;
+    if (!stop_wait_prepare(rolling->deployment, name, incarnation,
+                           wait_s != 0 ? wait_s : WAIT_S_DEFAULT))
+        return false;
+    const char *obstacle = number_of(node, "role") == ROLE_SQL ? NULL : rolling_obstacle(rolling);
+    if (obstacle != NULL)
+        log_error("the rolling restart ends early, because %s. See `tessera status`.", obstacle);
+    return obstacle == NULL;
+}
+
 static bool rolling_restart_node(struct rolling *rolling, const struct json *node) {
     const char *name = text_of(&rolling->arena, node, "name");
     const char *host = text_of(&rolling->arena, node, "host");
@@ -147,6 +164,7 @@ static bool rolling_restart_node(struct rolling *rolling, const struct json *nod
     printf("  restarting %s%s%s (%u of %u)\n", name, host[0] == '\0' ? "" : " on ", host,
            ++rolling->begun_count, rolling->chosen_count);
     fflush(stdout);
+    if (!rolling_prepare(rolling, node, name, incarnation)) return false;
     if (!restart_lease_confirm(&rolling->lease)) return false;
     bool is_local = deployment_find(rolling->deployment, name, &local);
     bool has_begun = is_local ? rolling_restart_local(rolling, &local)
@@ -235,10 +253,10 @@ static bool rolling_run(struct rolling *rolling) {
     return is_done;
 }
 
-int rolling_upgrade(const struct deployment *deployment,
+int rolling_upgrade(const struct deployment *deployment, enum rolling_patience patience,
                     bool (*choose)(const struct deployment *, struct rolling_choice *)) {
     struct heap heap;
-    struct rolling rolling = {.deployment = deployment, .choose = choose};
+    struct rolling rolling = {.deployment = deployment, .patience = patience, .choose = choose};
     heap_open(&heap);
     arena_open(&rolling.arena, &heap.source, 0);
     arena_open(&rolling.look_arena, &heap.source, 0);
@@ -249,6 +267,6 @@ int rolling_upgrade(const struct deployment *deployment,
     return is_done ? 0 : 1;
 }
 
-int rolling_restart(const struct deployment *deployment) {
-    return rolling_upgrade(deployment, NULL);
+int rolling_restart(const struct deployment *deployment, enum rolling_patience patience) {
+    return rolling_upgrade(deployment, patience, NULL);
 }

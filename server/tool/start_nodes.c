@@ -12,6 +12,7 @@
 #include "server/tool/rolling.h"
 #include "server/tool/root_password.h"
 #include "server/tool/start.h"
+#include "server/tool/stop_wait.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
@@ -122,7 +123,7 @@ int tool_start(int argument_count, char **arguments) {
 
 int tool_restart(int argument_count, char **arguments) {
     char secret_path[DEPLOYMENT_PATH_BYTES_MAX];
-    bool is_rolling = false;
+    bool is_rolling = false, is_forced = false;
     struct node_call call = {
         .name = "tessera restart",
         .own[2] = {.name = "rolling",
@@ -130,8 +131,9 @@ int tool_restart(int argument_count, char **arguments) {
                    .value = &is_rolling,
                    .help = "Restart the daemons of all hosts one at a time, while the cluster "
                            "serves. --timeout is then the wait for each daemon. Default: 600."},
+        .own[3] = stop_wait_force_setting(&is_forced),
         .usage =
-            "tessera restart [NODE | --rolling] [--data DIR]\n\n"
+            "tessera restart [NODE | --rolling [--force]] [--data DIR]\n\n"
             "Stops one daemon, or all of them, starts them again, and waits until they serve.\n"
             "Without NODE or --rolling, the cluster is down until the rows are recovered."};
     if (!start_read_call(&call, argument_count, arguments)) return call.exit_status;
@@ -146,7 +148,12 @@ int tool_restart(int argument_count, char **arguments) {
         log_error("--rolling takes neither a node nor --safe-mode. See `tessera restart --help`.");
         return 1;
     }
-    if (is_rolling) return rolling_restart(&call.deployment);
+    if (is_rolling)
+        return rolling_restart(&call.deployment, is_forced ? ROLLING_FORCES : ROLLING_WAITS);
+    if (is_forced) {
+        log_error("--force needs --rolling. See `tessera restart --help`.");
+        return 1;
+    }
     if (call.has_node) printf("  stopping %s\n", call.node.name);
     if (call.has_node ? !supervisor_end(&call.deployment, &call.node, SUPERVISOR_DRAIN_NODE)
                       : !tool_end_all(&call.deployment)) {

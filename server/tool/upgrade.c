@@ -10,6 +10,7 @@
 #include "server/tool/admin_request.h"
 #include "server/tool/rolling.h"
 #include "server/tool/status_report.h"
+#include "server/tool/stop_wait.h"
 #include "server/tool/tool.h"
 
 static const char usage[] =
@@ -114,7 +115,7 @@ static bool upgrade_is_needless(const struct deployment *deployment) {
 }
 
 int tool_upgrade(int argument_count, char **arguments) {
-    bool finishes = false;
+    bool finishes = false, is_forced = false;
     uint64_t timeout_s = 0;
     struct node_call call = {
         .name = "tessera upgrade",
@@ -125,14 +126,21 @@ int tool_upgrade(int argument_count, char **arguments) {
                  .value = &finishes,
                  .help = "Restart nothing, and raise the format level. All daemons must be up and "
                          "run the new programs. The old programs are refused afterwards."},
-                tool_timeout_setting(&timeout_s)}};
+                tool_timeout_setting(&timeout_s),
+                stop_wait_force_setting(&is_forced)}};
     call.own[1].help = "Stop waiting for a daemon after this long. Default: 600.";
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (finishes && is_forced) {
+        log_error(
+            "--finish restarts nothing, so it takes no --force. See `tessera upgrade --help`.");
+        return 1;
+    }
     if (finishes) return upgrade_finish(&call.deployment);
     if (!deployment_check_for_start(&call.deployment)) return 1;
     call.deployment.start_timeout_s = timeout_s;
     if (!upgrade_is_needless(&call.deployment) &&
-        rolling_upgrade(&call.deployment, upgrade_choose) != 0)
+        rolling_upgrade(&call.deployment, is_forced ? ROLLING_FORCES : ROLLING_WAITS,
+                        upgrade_choose) != 0)
         return 1;
     return upgrade_conclude(&call.deployment);
 }

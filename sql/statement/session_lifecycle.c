@@ -312,6 +312,16 @@ bool session_has_work_open(const struct session *session) {
            table_lock_is_held(session) || !list_is_empty(&session->lock_owner.requests);
 }
 
+struct session_work session_work_of(const struct session *session) {
+    const struct txn *txn = session->transaction->txn;
+    const struct txn_numbers numbers = txn == NULL ? (struct txn_numbers){0} : txn_numbers_of(txn);
+    const char *kind = (transaction_flags(session) & RESULT_IN_TRANSACTION) != 0 ? "a transaction"
+                       : table_lock_is_held(session)                             ? "a table lock"
+                       : !list_is_empty(&session->lock_owner.requests)           ? "a named lock"
+                                                                                 : "a statement";
+    return (struct session_work){kind, numbers.number, numbers.snapshot};
+}
+
 bool session_is_in_doubt(const struct session *session) { return session->is_in_doubt != 0; }
 
 void session_set_multi_statements(struct session *session, uint32_t is_on) {

@@ -376,12 +376,19 @@ static bool write_key_is_right(const struct fragment *fragment,
     return slice_equal(buffer_slice(key), write->key.bytes);
 }
 
+static bool write_is_of_part(const struct fragment *fragment, const struct fragment_write *write,
+                             uint32_t row) {
+    if (write->kind != WRITE_DELETE && !row_is_part(write->row)) return false;
+    return row == MEMORY_NONE || anchor_is_part(row_at(fragment_memory(fragment), row));
+}
+
 static enum status write_check(const struct fragment *fragment, const struct fragment_write *write,
                                struct write_parts *parts) {
     const struct memory *memory = fragment_memory(fragment);
     if (!write_key_is_right(fragment, write)) return STATUS_INVALID;
     parts->row = fragment_row_find(fragment, write->key.bytes, write->key.hash);
     parts->is_new_row = parts->row == MEMORY_NONE;
+    if (write->lacks_lock && !write_is_of_part(fragment, write, parts->row)) return STATUS_INVALID;
     parts->need = write->need;
     if (write->kind == WRITE_DELETE) parts->need = MAX(write->need, MEMORY_SHRINK);
     bool exists = false;

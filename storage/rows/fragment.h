@@ -184,6 +184,8 @@ struct fragment_write {
     /* If this is not NULL and a row existed, it receives that row. A large row's bytes stay valid
      * until the end of the step. */
     struct slice *replaced_out;
+    /* The writer has no lock on this key. That is INVALID unless it is a part of a long row. */
+    bool lacks_lock;
 };
 /* Adds a pending version to a row. Returns DUPLICATE for an INSERT of an existing row, and
  * NOT_FOUND for an UPDATE or DELETE of a missing one, judged by the newest version including the

@@ -34,6 +34,7 @@ struct store_common {
     uint64_t client_request_us;
     bool is_recovered;
     bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */
+    uint64_t prepares_until_us; /* when the wish to prepare for a restart lapses (DRAIN-4) */
     /* Requests a call of shard_turn_end once all messages of this iteration of the event loop are
      * delivered. */
     bool is_turn_end_wanted;
@@ -42,6 +43,10 @@ struct store_common {
     enum stop_kind stop_kind;
     uint64_t timestamp_floor; /* the snapshot counter must exceed this value (R9) */
 };
+
+static inline bool store_prepares_to_stop(const struct store_common *store) {
+    return store->now_us < store->prepares_until_us;
+}
 
 /* Requests that shard_turn_end runs for all shards once this turn's messages are delivered. */
 static inline void store_want_turn_end(struct store_common *store) {

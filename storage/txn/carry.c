@@ -19,6 +19,8 @@
 #include "storage/txn/carry.h"
 
 #include "base/grow.h"
+#include "row/format/stub.h"
+#include "row/table/dictionary_table.h"
 #include "storage/rows/lock_copy.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/run.h"
@@ -36,6 +38,8 @@ enum entry_kind {
 };
 
 enum { ITEM_BYTES = 24, OUTCOMES_PER_ITEM = 16 };
+/* A transaction is large if it takes this fraction of a limit for prompt hand-overs. */
+enum { LARGE_SHARE = 8 };
 /* A successor ignores a longer string. The margin is for the ENDED entries. */
 #define COLLECTED_BYTES_MAX (4 * CARRY_BYTES_MAX)
 
@@ -48,16 +52,27 @@ static struct carry_size txn_size(const struct shard *shard, const struct shard_
     return (struct carry_size){writer->bytes + ITEM_BYTES * items, items};
 }
 
-struct carry_size carry_measure(const struct shard *shard) {
-    struct carry_size size = {.items = outcome_count(&shard->outcomes) / OUTCOMES_PER_ITEM};
+static void size_add(struct carry_size *sum, struct carry_size size) {
+    sum->bytes += size.bytes;
+    sum->items += size.items;
+}
+
+struct carry_load carry_measure(const struct shard *shard) {
+    struct carry_load load = {.open.items = outcome_count(&shard->outcomes) / OUTCOMES_PER_ITEM};
+    uint64_t largest_weight = 0;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (txn->machine.state != TXN_ACTIVE && !txn_awaits_append(txn)) continue;
-        struct carry_size own = txn_size(shard, txn);
-        size.bytes += own.bytes;
-        size.items += own.items;
+        if (txn->slot == WRITER_NONE) continue;
+        const struct carry_size own = txn_size(shard, txn);
+        if (txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn)) size_add(&load.open, own);
+        uint64_t weight =
+            MAX(own.bytes, own.items * (CARRY_PROMPT_BYTES_MAX / CARRY_PROMPT_ITEMS_MAX));
+        if (weight < CARRY_PROMPT_BYTES_MAX / LARGE_SHARE) continue;
+        size_add(&load.large, own);
+        if (weight > largest_weight) load.largest = txn->id;
+        largest_weight = MAX(largest_weight, weight);
     }
-    return size;
+    return load;
 }
 
 bool carry_is_settled(const struct shard *shard) {
@@ -219,6 +234,7 @@ struct carried {
     size_t restored_bytes;
     /* The transaction that is being restored. It is looked up in each step, because it may end. */
     struct writer_id current;
+    uint32_t current_request; /* The request that has written its last restored version, or 0. */
     uint32_t restored_term;
     uint64_t restored_us;
 };
@@ -294,6 +310,10 @@ static struct shard_txn *restore_transaction(struct shard *shard, struct reader 
     uint16_t daemon_node = reader_u16(in);
     uint32_t request_count = reader_u32(in);
     uint64_t lookup_lock_count = reader_u64(in);
+    if (daemon_node < NODE_SQL_FIRST || daemon_node >= NODE_SQL_FIRST + SQL_NODES_MAX ||
+        request_count == UINT32_MAX)
+        reader_fail(in);
+    shard->carried->current_request = 0;
     if (in->failed || !id_is_unknown(shard, id)) return NULL;
     struct shard_txn *txn = txn_new(shard, id);
     if (txn == NULL || txn_give_slot(shard, txn) != STATUS_OK) {
@@ -309,12 +329,19 @@ static struct shard_txn *restore_transaction(struct shard *shard, struct reader 
 
 /* The following functions read the rest of an entry, and apply it unless `txn` is NULL. */
 
-static void restore_statement(struct shard_txn *txn, uint32_t number, struct reader *in) {
+static enum status restore_statement(struct shard_txn *txn, uint32_t number, struct reader *in) {
     const struct txn_statement statement = {number, reader_u32(in)};
-    if (txn == NULL) return;
+    if (txn == NULL || in->failed) return STATUS_OK;
+    const struct txn_statement *last =
+        txn->statement_count == 0 ? NULL : &txn->statements[txn->statement_count - 1];
+    if (statement.first_request == 0 ||
+        (last != NULL &&
+         (number <= last->statement_number || statement.first_request < last->first_request)))
+        return STATUS_CORRUPT;
     txn->statements = array_grow(&txn->transaction_arena, txn->statements, txn->statement_count,
                                  &txn->statement_capacity, sizeof *txn->statements);
     txn->statements[txn->statement_count++] = statement;
+    return STATUS_OK;
 }
 
 static struct range_end take_range_end(struct reader *in) {
@@ -347,20 +374,34 @@ static enum status restore_lock(struct shard *shard, const struct shard_txn *txn
     return lock_copy_restore(shard->locks, txn->slot, &copy);
 }
 
-static enum status restore_version(struct shard *shard, const struct shard_txn *txn,
+static bool version_is_valid(const struct shard_table *table, const struct fragment_write *write) {
+    if (write->key.bytes.size == 0 || write->key.bytes.size > KEY_ENCODED_BYTES_MAX) return false;
+    if (write->kind == WRITE_DELETE) return true;
+    return row_is_part(write->row) || stub_verify(table->layout->row, write->row) == STATUS_OK;
+}
+
+static enum status restore_version(struct shard *shard, struct shard_txn *txn,
                                    uint32_t request_number, struct reader *in) {
     uint32_t table_id = reader_u32(in);
     enum write_kind kind = reader_u8(in) != 0 ? WRITE_DELETE : WRITE_PUT;
     const struct slice key = take_bytes(in), row = take_bytes(in);
     if (txn == NULL || in->failed) return STATUS_OK;
+    if (request_number < MAX(shard->carried->current_request, 1u) ||
+        request_number > txn->request_count || table_id_is_dictionary(table_id))
+        return STATUS_CORRUPT;
+    shard->carried->current_request = request_number;
     struct shard_table *table = schema_find(&shard->schema, table_id);
     if (table == NULL) return STATUS_OK; /* The table has been dropped. */
-    const struct fragment_write write = {.key = fragment_key_of(key),
-                                         .kind = kind,
-                                         .row = row,
-                                         .writer = txn->slot,
-                                         .statement = request_number,
-                                         .need = MEMORY_APPLY};
+    struct fragment_write write = {.key = fragment_key_of(key),
+                                   .kind = kind,
+                                   .row = row,
+                                   .writer = txn->slot,
+                                   .statement = request_number,
+                                   .need = MEMORY_APPLY};
+    if (!version_is_valid(table, &write)) return STATUS_CORRUPT;
+    write.lacks_lock = lock_held(shard->locks, (struct lock_name){table_id, write.key.hash},
+                                 txn->slot) != LOCK_EXCLUSIVE;
+    txn_note_table(txn, table);
     enum status status = fragment_write(table->fragment, &write);
     /* A request that has inserted a row and deleted it again needs no version. */
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
@@ -370,7 +411,7 @@ static enum status restore_detail(struct shard *shard, struct shard_txn *txn, ui
                                   struct reader *in) {
     uint32_t number = reader_u32(in);
     switch (kind) {
-    case ENTRY_STATEMENT: restore_statement(txn, number, in); return STATUS_OK;
+    case ENTRY_STATEMENT: return restore_statement(txn, number, in);
     case ENTRY_TABLE: {
         struct shard_table *table = schema_find(&shard->schema, number);
         if (txn != NULL && table != NULL) txn_note_table(txn, table);

@@ -9,6 +9,7 @@
  *   (CARRY-3) Only the incarnation that the records name keeps them, and only until the next TERM
  *       record or a voiding record. It restores the transactions if that TERM record is its own.
  *   (CARRY-4) A transaction that cannot be restored, for lack of memory or of slots, aborts alone.
+ *       So does one whose entries contradict each other. All abort if the string is malformed.
  */
 #ifndef STORAGE_TXN_CARRY_H
 #define STORAGE_TXN_CARRY_H
@@ -29,10 +30,25 @@ static inline bool carry_fits(struct carry_size size) {
     return size.bytes <= CARRY_BYTES_MAX && size.items <= CARRY_ITEMS_MAX;
 }
 
+/* A hand-over that can wait keeps the large transactions below these lower limits, so that its
+ * pause stays well below 100 ms. Small transactions do not count, because a busy shard always has
+ * many, and waiting would not help. */
+#define CARRY_PROMPT_BYTES_MAX MIB
+#define CARRY_PROMPT_ITEMS_MAX 8192
+
 /* ---- on the primary ---- */
 
-/* Estimates the size of the transactions that have not logged their COMMIT or PREPARE yet. */
-struct carry_size carry_measure(const struct shard *shard);
+struct carry_load {
+    struct carry_size open;   /* The transactions that have not logged their COMMIT or PREPARE. */
+    struct carry_size large;  /* The large ones in any state, which the successor must apply too. */
+    struct writer_id largest; /* The largest of those, or zeros. */
+};
+/* Estimates the work that a successor would have before it serves. */
+struct carry_load carry_measure(const struct shard *shard);
+static inline bool carry_is_prompt(const struct carry_load *load) {
+    return carry_fits(load->open) && load->large.bytes <= CARRY_PROMPT_BYTES_MAX &&
+           load->large.items <= CARRY_PROMPT_ITEMS_MAX;
+}
 /* Returns whether every transaction is in a state that carry_encode can describe. If no new request
  * is admitted, the shard reaches such a state by its own work. */
 bool carry_is_settled(const struct shard *shard);

@@ -424,6 +424,17 @@ static void world_on_register(struct shard_world *world, const struct message *m
     if (world->is_formed) world_tell_all(world);
 }
 
+static void world_approve(struct shard_world *world, const struct message *proposal) {
+    struct message decided = {.header = proposal->header,
+                              .decided = {STATUS_OK, proposal->propose.proposal_kind}};
+    decided.header.kind = MESSAGE_DECIDED;
+    decided.header.from_node = WORLD_META;
+    decided.header.from_incarnation = 0;
+    decided.header.to_node = proposal->header.from_node;
+    decided.header.to_incarnation = proposal->header.from_incarnation;
+    world_post(world, &decided);
+}
+
 static void world_on_propose(struct shard_world *world, const struct message *message) {
     struct configuration_shard *shard = &world->shards[message->header.shard - 1];
     const struct propose *propose = &message->propose;
@@ -431,6 +442,7 @@ static void world_on_propose(struct shard_world *world, const struct message *me
         return;
     uint32_t kept = 0;
     switch ((enum proposal_kind)propose->proposal_kind) {
+    case PROPOSAL_CHECK_HAND_OVER: world_approve(world, message); return;
     case PROPOSAL_ADD_IN_SYNC:
         for (; kept < shard->replica_count && shard->replicas[kept].node < propose->node;) kept++;
         if (kept < shard->replica_count && shard->replicas[kept].node == propose->node) {

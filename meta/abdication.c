@@ -1,0 +1,100 @@
+/* abdication.c: approves hand-overs, and passes the lead on before the controller exits. The
+ * invariants are in abdication.h. */
+#include "meta/controller_private.h"
+
+/* A primary proposes within 60 ms of the approval, or gives up. */
+#define PROMISE_US 150000
+/* A member of etcd notices new voters within 200 ms. Once it is down, the check itself waits. */
+#define VOTERS_US 1000000
+/* A standby polls every LEADER_BEAT_US. */
+#define NOMINEE_SILENT_US (3 * LEADER_BEAT_US)
+
+static bool controller_is_going(const struct controller *controller) {
+    const struct meta_node *own =
+        placement_node(&controller->state.placement, controller->options.node);
+    return controller->election.abdication.is_stopping ||
+           (own != NULL && own->departure >= DEPARTURE_EXITING);
+}
+
+/* ---- checks of hand-overs ---- */
+
+enum status abdication_decide_check(struct controller *controller) {
+    const struct abdication *abdication = &controller->election.abdication;
+    if (abdication->is_stopping || abdication_is_ahead(controller) ||
+        controller->now_us < abdication->voters_settled_us)
+        return STATUS_BUSY;
+    controller->placement_store.is_write_due = true;
+    return STATUS_OK;
+}
+
+void abdication_on_approved(struct controller *controller) {
+    controller->election.abdication.promised_until_us = controller->now_us + PROMISE_US;
+}
+
+void abdication_on_placement(struct controller *controller) {
+    struct abdication *abdication = &controller->election.abdication;
+    const struct placement *placement = &controller->state.placement;
+    uint64_t voters = 0;
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        if (placement->hosts[i].nodes.controller != 0 && !placement->hosts[i].is_removed)
+            voters = voters << 16 | placement->hosts[i].number;
+    if (abdication->voters != 0 && voters != abdication->voters && placement->is_shared)
+        abdication->voters_settled_us = controller->now_us + VOTERS_US;
+    abdication->voters = voters;
+}
+
+/* ---- the nomination ---- */
+
+/* Returns a standby that follows this leader and will stay, or 0. */
+static uint16_t nominee_of(const struct controller *controller) {
+    if (!placement_store_is_shared(controller) || controller->election.abdication.has_nominated ||
+        controller->options.fault == CONTROLLER_SKIPS_NOMINATION)
+        return 0;
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        const struct member *member = &controller->members[i];
+        if (!node_is_controller(member->node) || !member->is_connected || !member->is_registered)
+            continue;
+        const struct meta_node *node = placement_node(&controller->state.placement, member->node);
+        bool follows = member->vote.at_us != 0 && !member->vote.misses_leader &&
+                       controller->now_us < member->vote.at_us + NOMINEE_SILENT_US;
+        if (follows && node != NULL && node->is_live && node->departure == DEPARTURE_NONE)
+            return member->node;
+    }
+    return 0;
+}
+
+bool abdication_is_ahead(const struct controller *controller) {
+    return controller_epoch(controller) != 0 && controller_is_going(controller) &&
+           nominee_of(controller) != 0;
+}
+
+static bool controller_owes_decision(const struct controller *controller) {
+    return controller->now_us < controller->election.abdication.promised_until_us ||
+           controller->operation_tag != 0;
+}
+
+void abdication_work(struct controller *controller) {
+    if (!abdication_is_ahead(controller) || controller_owes_decision(controller)) return;
+    uint16_t nominee = nominee_of(controller);
+    controller->election.abdication.has_nominated = true;
+    effects_log(
+        controller->out, LOG_LEVEL_INFO,
+        slice_of_text(arena_printf(controller->out->arena,
+                                   "this controller passes the lead to controller %u", nominee)));
+    election_nominate(controller, nominee);
+}
+
+uint64_t abdication_deadline(const struct controller *controller) {
+    uint64_t at_us = controller->election.abdication.promised_until_us;
+    return at_us > controller->now_us ? at_us : UINT64_MAX;
+}
+
+void controller_drain(struct controller *controller, uint64_t now_us, struct effects *out) {
+    controller->election.abdication.is_stopping = true;
+    effects_deadline(out, now_us);
+}
+
+bool controller_is_drained(const struct controller *controller) {
+    return controller_epoch(controller) == 0 ||
+           (!abdication_is_ahead(controller) && !controller_owes_decision(controller));
+}

@@ -1,0 +1,47 @@
+/* open_work.c: describes the oldest open transactions, locks and statements of a SQL daemon. */
+#include "server/front/open_work.h"
+
+#include "row/json/json_build.h"
+#include "server/front/connection.h"
+
+enum { LISTED_MAX = 64 };
+
+struct oldest {
+    const struct connection *connections[LISTED_MAX];
+    uint32_t count;
+};
+
+static void oldest_offer(struct oldest *oldest, const struct connection *connection) {
+    uint32_t place = oldest->count;
+    for (; place > 0 && oldest->connections[place - 1]->work_since_us > connection->work_since_us;
+         place--)
+        if (place < LISTED_MAX) oldest->connections[place] = oldest->connections[place - 1];
+    if (place < LISTED_MAX) oldest->connections[place] = connection;
+    oldest->count = MIN(oldest->count + 1, (uint32_t)LISTED_MAX);
+}
+
+static void work_describe(const struct connection *connection, uint64_t now_us,
+                          struct json_builder *list) {
+    const struct session_work work = session_work_of(connection->session);
+    struct json_builder json = json_build_object(list->arena);
+    json_add_number(&json, "connection", connection->id);
+    json_add_slice(&json, "user", connection->account.user);
+    json_add_slice(&json, "client", connection_host(connection));
+    json_add_text(&json, "kind", work.kind);
+    json_add_number(&json, "age_ms", (now_us - MIN(connection->work_since_us, now_us)) / 1000);
+    json_add_number(&json, "transaction", work.txn_number);
+    json_add_number(&json, "snapshot", work.snapshot);
+    json_add(list, NULL, &json.value);
+}
+
+void open_work_describe(const struct front *front, struct json_builder *json) {
+    struct oldest oldest = {0};
+    LIST_EACH(link, &front->connections) {
+        const struct connection *connection = CONTAINER_OF(link, struct connection, link);
+        if (connection_has_work(connection)) oldest_offer(&oldest, connection);
+    }
+    struct json_builder list = json_build_array(json->arena);
+    uint64_t now_us = clock_monotonic_us();
+    for (uint32_t i = 0; i < oldest.count; i++) work_describe(oldest.connections[i], now_us, &list);
+    json_add(json, "open_work", &list.value);
+}

@@ -1,0 +1,25 @@
+/* server/tool/stop_wait.h: names the transactions for which a planned change waits (E2). */
+#ifndef SERVER_TOOL_STOP_WAIT_H
+#define SERVER_TOOL_STOP_WAIT_H
+
+#include "server/process/deployment.h"
+#include "server/process/setting.h"
+
+/* What a waiting command has printed so far. It begins as zeros. */
+struct stop_wait {
+    uint64_t looked_us, printed_us;
+    uint64_t printed_hash; /* Identifies the connections that were named last. */
+};
+
+/* Defines the option --force. */
+struct setting stop_wait_force_setting(bool *value);
+/* Prints the connections that keep a primary from moving or a SQL daemon from exiting. It may be
+ * called often, because it asks the daemons only now and then, and prints only news. */
+void stop_wait_report(struct stop_wait *wait, const struct deployment *deployment);
+/* Waits until this incarnation of a storage or SQL daemon can be stopped without aborting anything.
+ * The caller must then stop it within RESTART_PREPARE_US. Returns false after a message if that has
+ * not been reached after `timeout_s`. */
+bool stop_wait_prepare(const struct deployment *deployment, const char *name, uint64_t incarnation,
+                       uint64_t timeout_s);
+
+#endif
