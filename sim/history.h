@@ -76,6 +76,7 @@ enum history_outcome {
     F(ADMISSION, "admission")     /* a host was wrongly admitted or refused */                     \
     F(QUORUM, "quorum")           /* a planned change took a member that etcd needed */            \
     F(HAND_OVER, "hand-over")     /* a client noticed a planned move of a primary */               \
+    F(DELAY, "delay")             /* a planned change has delayed a request */                     \
     F(EPOCH, "epoch")             /* a deposed controller was obeyed */                            \
     F(ELECTION, "election")       /* a leader was replaced too late or without need */             \
     F(MOVE, "move")               /* both stores of the placement were in use */                   \
@@ -93,6 +94,17 @@ struct history_counter {
     uint64_t attempted, acked, unknown;
 };
 
+/* The measurements that the key-value clients make during planned changes (sim/planned.h). */
+struct history_probes {
+    bool is_on;
+    /* The slowest action that needs no other client's lock, how long it took, and when it ended. */
+    const char *longest;
+    uint64_t longest_us, longest_end_us;
+    uint64_t hold_until_us; /* One client keeps a transaction open until then. */
+    bool is_held;
+    uint64_t held_count;
+};
+
 struct history {
     /* The outcome (enum history_outcome) of the INSERT of each row of the table `ledger`, by id. */
     uint8_t ledger[HISTORY_LEDGER_MAX];
@@ -108,6 +120,7 @@ struct history {
     /* The errors that only a failure should cause, and a description of the last one. */
     uint64_t interruptions;
     char interruption[160];
+    struct history_probes probes;
     bool expects_power_failures;
     uint64_t power_failures; /* The failures that may have lost acknowledged commits (D5). */
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */

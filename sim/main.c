@@ -90,6 +90,9 @@ static const struct {
     [FAULT_RESTART_FIRST] = {"restart-first", FOUND_LOST, SCENARIO_POWER},
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
     [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
+    [FAULT_IGNORE_SNAPSHOTS] = {"ignore-snapshots", FOUND_HAND_OVER, SCENARIO_PLANNED},
+    [FAULT_SKIP_APPROVAL] = {"skip-approval", FOUND_DELAY, SCENARIO_PLANNED},
+    [FAULT_SKIP_NOMINATION] = {"skip-nomination", FOUND_DELAY, SCENARIO_PLANNED},
     [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_MEMBERS},
     [FAULT_SKIP_SWITCH] = {"skip-switch", FOUND_COPIES, SCENARIO_MEMBERS},
     [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_MEMBERS},
@@ -197,6 +200,8 @@ struct totals {
     T(lost_tails, "replicas rebuilt after such a loss")                                            \
     T(restarts.orderly, "orderly restarts")                                                        \
     T(restarts.disturbed, "faults during a hand-over")                                             \
+    T(planned.changes, "planned changes")                                                          \
+    T(planned.long_transactions, "transactions held across them")                                  \
     T(partitions.partial, "hosts isolated")                                                        \
     T(partitions.silent_hosts, "silent power failures")                                            \
     T(elections.changes, "changes of the leading controller")                                      \
@@ -363,6 +368,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "members") == 0) return SCENARIO_MEMBERS;
     if (strcmp(name, "hosts") == 0) return SCENARIO_HOSTS;
     if (strcmp(name, "upgrades") == 0) return SCENARIO_UPGRADES;
+    if (strcmp(name, "planned") == 0) return SCENARIO_PLANNED;
     if (strcmp(name, "power") == 0) return SCENARIO_POWER;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
@@ -388,6 +394,7 @@ static const char usage[] =
     "                  lookups: keys move between shards while clients look them up.\n"
     "                  upgrades: nodes change between two releases, and the format level rises.\n"
     "                  restarts: planned moves of primaries in every seed.\n"
+    "                  planned: no faults, but restarts and changes that no client may notice.\n"
     "                  disks: a full or stalled disk in every seed.\n"
     "                  controllers: three controllers in every seed.\n"
     "                  members: hosts join and leave, and the number of replicas changes.\n"

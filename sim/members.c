@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "sim/outage.h"
-#include "wire/admin_command.h"
 
 #define POLL_US     50000
 #define FAILOVER_US 1500000
@@ -71,6 +70,11 @@ static void host_start(struct members *members, uint32_t host) {
     }
 }
 
+void members_start_all(struct members *members) {
+    for (uint32_t host = 0; host < options_of(members)->host_count; host++)
+        host_start(members, host);
+}
+
 /* Returns whether the cluster has declared the host's storage nodes dead, and serves without them.
  */
 static bool host_is_needless(const struct members *members, uint32_t host) {
@@ -121,8 +125,7 @@ void members_step(struct members *members) {
 
 /* ---- the end ---- */
 
-/* Repeats a command until it is answered, and returns whether it was accepted. */
-static bool command_run(struct members *members, enum admin_command command, uint32_t number) {
+bool members_command(struct members *members, enum admin_command command, uint32_t number) {
     uint64_t end_us = sim_now(members->sim) + ANSWER_US, first_nonce = members->nonce + 1;
     while (seen_by(members)->reply_nonce < first_nonce && sim_now(members->sim) < end_us) {
         (void)command_send(members, command, number);
@@ -188,6 +191,12 @@ static const char *store_flaw(const struct members *members, uint16_t store) {
     return member_is_crowded(members, store) ? "shares its host without need" : NULL;
 }
 
+bool members_are_settled(const struct members *members) {
+    for (uint16_t store = 0; store < options_of(members)->store_count; store++)
+        if (store_flaw(members, store) != NULL) return false;
+    return true;
+}
+
 static void members_settle(struct members *members) {
     uint64_t began_us = sim_now(members->sim);
     for (uint16_t store = 0; store < options_of(members)->store_count;) {
@@ -217,11 +226,12 @@ void members_finish(struct members *members) {
     uint32_t host_count = options_of(members)->host_count;
     outage_wait(members->sim_cluster, REGISTER_US);
     for (uint32_t host = 1; host < host_count; host++)
-        if ((members->asked & BIT(host)) != 0 && !command_run(members, ADMIN_LEAVE, host))
+        if ((members->asked & BIT(host)) != 0 && !members_command(members, ADMIN_LEAVE, host))
             members->asked &= ~BIT(host);
     for (uint32_t host = 1; host < host_count; host++)
         if ((members->asked & BIT(host)) == 0) host_start(members, host);
-    bool is_set = members->replicas != 0 && command_run(members, ADMIN_REPLICAS, members->replicas);
+    bool is_set =
+        members->replicas != 0 && members_command(members, ADMIN_REPLICAS, members->replicas);
     members_settle(members);
     if (is_set && seen->replicas_wanted != members->replicas)
         history_violation(sim_cluster_history(members->sim_cluster), FOUND_MEMBERS,

@@ -11,6 +11,7 @@
 #define SIM_MEMBERS_H
 
 #include "sim/sim_cluster.h"
+#include "wire/admin_command.h"
 
 struct members_counts {
     uint64_t added, released, erased, live_hosts_removed, dead_hosts_removed, refusals;
@@ -35,5 +36,14 @@ void members_step(struct members *members);
 /* Repeats the commands until they are answered, and checks the result. Call it after the faults
  * have stopped. */
 void members_finish(struct members *members);
+
+/* ---- Steps for sim/planned.h ---- */
+
+void members_start_all(struct members *members);
+/* Repeats a command for the host or with the `number` until it is answered. Returns whether it was
+ * accepted. */
+bool members_command(struct members *members, enum admin_command command, uint32_t number);
+/* Returns whether the cluster is in the wanted state (MEMBERS-1 to MEMBERS-3). */
+bool members_are_settled(const struct members *members);
 
 #endif

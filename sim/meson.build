@@ -41,6 +41,7 @@ sim_sources = files(
     'sim_sql_node.c',
     'outage.c',
     'partition.c',
+    'planned.c',
     'power.c',
     'upgrade.c',
     'workload.c',

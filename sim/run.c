@@ -64,6 +64,7 @@ struct run {
     struct job_crashes job_crashes;
     struct partition_counts partitions;
     struct restart_counts restarts;
+    struct planned_counts planned;
     struct mix_up_counts mix_ups;
     struct disaster_counts disasters;
 };
@@ -442,6 +443,7 @@ static void collect_faults(const struct run *run, struct seed_result *result_out
     result_out->lost_tails = sim_cluster_checker(run->sim_cluster)->lost_tails;
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
+    result_out->planned = run->planned;
     result_out->members = run->members.counts;
     result_out->joins = run->joins.counts;
     result_out->upgrades = run->upgrades.counts;
@@ -545,6 +547,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     cluster_options.fault = options->fault;
     cluster_options.has_upgrades = options->scenario == SCENARIO_UPGRADES;
     elections_draw(&cluster_options, options->scenario);
+    if (options->scenario == SCENARIO_PLANNED) planned_draw(&cluster_options);
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;
@@ -557,8 +560,10 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     upgrades_open(&run.upgrades, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
-    elections_begin(&run.elections);
-    if (options->scenario == SCENARIO_POWER)
+    if (options->scenario != SCENARIO_PLANNED) elections_begin(&run.elections);
+    if (options->scenario == SCENARIO_PLANNED)
+        planned_run(&run.members, &run.planned);
+    else if (options->scenario == SCENARIO_POWER)
         busy_with_power_failures(&run);
     else
         busy(&run);
@@ -570,7 +575,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
         members_finish(&run.members);
     else if (options->scenario == SCENARIO_HOSTS)
         hosts_finish(&run.joins);
-    else if (options->scenario != SCENARIO_POWER)
+    else if (options->scenario != SCENARIO_POWER && options->scenario != SCENARIO_PLANNED)
         run_scripted_faults(&run, options, &outages);
     wait_for_audit(&run);
     if (cluster_options.founder_count == 0) outage_check_resync(run.sim_cluster);

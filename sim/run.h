@@ -9,6 +9,7 @@
 #include "sim/members.h"
 #include "sim/mix_up.h"
 #include "sim/partition.h"
+#include "sim/planned.h"
 #include "sim/restart.h"
 #include "sim/seed_options.h"
 #include "sim/upgrade.h"
@@ -58,6 +59,7 @@ struct seed_result {
     struct members_counts members;
     struct hosts_counts joins;
     struct upgrade_counts upgrades;
+    struct planned_counts planned;
     struct mix_up_counts mix_ups;
     struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */

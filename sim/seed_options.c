@@ -234,9 +234,17 @@ static void add_contention(struct sim_cluster_options *sim_cluster) {
     sim_cluster->part_bytes *= 4; /* The further rows must not make checkpoints too slow. */
 }
 
+/* Chooses among the workloads whose schema changes do not delay other ones on purpose. */
+static enum scenario planned_workload(struct random *random) {
+    static const enum scenario workloads[] = {SCENARIO_PLANNED, SCENARIO_PLANNED, SCENARIO_XA,
+                                              SCENARIO_NAMED_LOCKS};
+    return workloads[random_below(random, ARRAY_COUNT(workloads))];
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
+    if (scenario == SCENARIO_PLANNED) scenario = planned_workload(random);
     bool has_one_shard = scenario == SCENARIO_DISKS && random_chance(random, 0.5);
     uint32_t kind = (uint32_t)random_below(random, 10);
     bool has_restarts = scenario == SCENARIO_RESTARTS;

@@ -26,6 +26,7 @@ enum scenario {
     SCENARIO_UPGRADES,    /* Like SCENARIO_NARROW, but every seed runs sim/upgrade.c. */
     SCENARIO_MEMBERS,     /* Hosts join and leave, and the number of replicas changes. */
     SCENARIO_HOSTS,       /* Hosts join with tokens, and voters are replaced (sim/hosts.h). */
+    SCENARIO_PLANNED,     /* There are no faults, but planned changes (sim/planned.h). */
     SCENARIO_POWER,       /* All replicas lose power with `replicated` durability (sim/power.h). */
 };
 

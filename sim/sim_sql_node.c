@@ -286,16 +286,34 @@ const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster,
     return machine == NULL ? NULL : machine->cluster;
 }
 
+static bool sql_node_is_idle(const struct sql_node_machine *sql_node) {
+    for (uint32_t k = 0; k < sql_node->client_count; k++)
+        if (sql_node->clients[k].is_busy) return false;
+    for (uint32_t k = 0; k < sql_node->sql_client_count; k++)
+        if (sql_node->sql_clients[k]->is_busy) return false;
+    return true;
+}
+
 bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster) {
     for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++) {
         const struct sql_node_machine *sql_node =
             sim_machine_of(sim_cluster->sim, sim_cluster->sql_nodes[i].node);
-        for (uint32_t k = 0; sql_node != NULL && k < sql_node->client_count; k++) {
-            if (sql_node->clients[k].is_busy) return false;
-        }
-        for (uint32_t k = 0; sql_node != NULL && k < sql_node->sql_client_count; k++) {
-            if (sql_node->sql_clients[k]->is_busy) return false;
-        }
+        if (sql_node != NULL && !sql_node_is_idle(sql_node)) return false;
     }
+    return true;
+}
+
+static void sql_node_act_exit(void *machine, uint64_t now_us, struct effects *out) {
+    struct sql_node_machine *sql_node = machine;
+    cluster_bind(sql_node->cluster, out, now_us);
+    cluster_announce_exit(sql_node->cluster);
+}
+
+bool sim_cluster_drain_sql_node(struct sim_cluster *sim_cluster, uint32_t sql_node) {
+    uint16_t node = sim_cluster->sql_nodes[sql_node].node;
+    const struct sql_node_machine *machine = sim_machine_of(sim_cluster->sim, node);
+    sim_cluster->phases[sql_node] = WORKLOAD_QUIET;
+    if (!sql_node_is_idle(machine) || !cluster_is_settled(machine->cluster)) return false;
+    sim_act(sim_cluster->sim, node, sql_node_act_exit);
     return true;
 }

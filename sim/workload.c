@@ -565,6 +565,67 @@ static void audit(struct workload_client *client) {
     *client->options.is_audited = is_done;
 }
 
+/* ---- Probes of planned changes (sim/planned.h) ---- */
+
+/* Keeps a snapshot and a new ledger row across a change, and then reads again and commits. */
+static void hold_transaction(struct workload_client *client) {
+    struct history *history = client->options.history;
+    struct history_probes *probes = &history->probes;
+    struct kv_txn kv;
+    if (history->ledger_count + 1 >= HISTORY_LEDGER_MAX || !kv_open(&kv, client, &repeatable))
+        return;
+    probes->is_held = true;
+    uint32_t id = history->ledger_count++;
+    history->ledger[id] = HISTORY_PENDING;
+    struct total first = kv_scan(&kv, COUNTER, NULL);
+    const struct row_write write = {.kind = ROW_INSERT,
+                                    .row = row_of(&kv, LEDGER, id, ledger_value(id))};
+    kv_write(&kv, LEDGER, &write, 1, WRITE_PART);
+    rest(client, probes->hold_until_us - MIN(probes->hold_until_us, client->waiter.now_us));
+    if (kv.status == STATUS_OK) txn_begin_statement(kv.txn);
+    struct total second = kv_scan(&kv, COUNTER, NULL);
+    if (kv.status == STATUS_OK && second.sum != first.sum)
+        history_violation(history, FOUND_SNAPSHOT, "a long snapshot changed: %ld, then %ld",
+                          (long)first.sum, (long)second.sum);
+    history->ledger[id] = (uint8_t)kv_close(&kv);
+    probes->is_held = false;
+    probes->held_count++;
+}
+
+/* Creates or drops a database, which needs the controller and every SQL daemon. */
+static void change_schema(struct workload_client *client) {
+    const struct slice name = SLICE_LITERAL("probe");
+    struct ddl_change change = {.kind = DDL_DROP_DATABASE, .database = name};
+    if (random_chance(&client->random, 0.5))
+        change = (struct ddl_change){.kind = DDL_CREATE_DATABASE, .database = name, .object = name};
+    client->is_busy = true;
+    enum status status = cluster_ddl(client->options.cluster, &client->waiter, &change);
+    if (status == STATUS_UNKNOWN_OUTCOME || status == STATUS_UNAVAILABLE)
+        history_interruption(client->options.history, "DDL ended with %s", status_name(status));
+    client->is_busy = false;
+}
+
+static void run_probe(struct workload_client *client) {
+    static const struct {
+        const char *name;
+        void (*run)(struct workload_client *client);
+    } actions[] = {{"an insert", insert_ledger}, {"an insert", insert_ledger},
+                   {"a read", read_counter},     {"a read", read_ledger},
+                   {"a scan", sum_accounts},     {"a schema change", change_schema}};
+    struct history_probes *probes = &client->options.history->probes;
+    uint64_t began_us = client->waiter.now_us;
+    if (!probes->is_held && began_us < probes->hold_until_us) {
+        hold_transaction(client);
+        return;
+    }
+    uint64_t index = random_below(&client->random, ARRAY_COUNT(actions));
+    actions[index].run(client);
+    if (client->waiter.now_us - began_us <= probes->longest_us) return;
+    probes->longest = actions[index].name;
+    probes->longest_us = client->waiter.now_us - began_us;
+    probes->longest_end_us = client->waiter.now_us;
+}
+
 /* ---- The client ---- */
 
 static void run_random_action(struct workload_client *client) {
@@ -594,6 +655,8 @@ static void client_turn(struct workload_client *client) {
         if (options->makes_tables) make_tables(client);
     } else if (!client->has_rows && options->makes_tables) {
         make_rows(client);
+    } else if (options->history->probes.is_on && random_chance(&client->random, 0.7)) {
+        run_probe(client);
     } else {
         run_random_action(client);
     }

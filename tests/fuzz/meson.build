@@ -2,6 +2,8 @@
 # one decoder of untrusted input. Its seed inputs, if it has any, are the files in <name>/.
 fuzzers = {
     'geometry': sql_dep,
+    'hand_over': declare_dependency(dependencies: storage_dep,
+        sources: files('../storage/fake_disk.c', '../storage/shard_world.c')),
     'json': row_dep,
     'match': sql_dep,
     'message': wire_dep,

@@ -28,6 +28,7 @@ import ledger  # noqa: E402
 import releases  # noqa: E402
 from hosts import DISK, SQL_PORT, Hosts, has_namespaces  # noqa: E402
 from live import TOOL, Cases, Stopwatch, expect, output_of, wait_until  # noqa: E402
+from open_work import OpenWork  # noqa: E402
 from small_disk import SmallDisk  # noqa: E402
 
 DISK_MIB = 900
@@ -163,7 +164,8 @@ class Day:
 
     @contextlib.contextmanager
     def open_transaction(self, host):
-        """Keeps a transaction open that has written to all shards, and commits it at the end."""
+        """Keeps all kinds of OpenWork open, and a transaction that has written to all shards. It commits at the end."""
+        work = OpenWork(host.connect)
         first = (1000 + len(self.clients)) * 10**9 + time.monotonic_ns() // 10**6 % 10**7 * 100
         with self.no_aborts(), host.connect(database="ledger") as connection, connection.cursor() as cursor:
             cursor.execute("BEGIN")
@@ -171,6 +173,20 @@ class Day:
             yield
             cursor.execute("COMMIT")
         self.clients[0].acknowledged.update(range(first, first + 20, 2))
+        work.finish()
+
+    def run_past_open_work(self, host, holder, *arguments):
+        """Runs a command on `host` that stops the SQL daemon of `holder`. It must wait for the work that is open there, and
+        name it. Returns that work, of which the prepared XA branch is left."""
+        work, lines = OpenWork(holder.connect), []
+        work.connect = host.connect  # The holder's SQL daemon may stop accepting clients.
+        with self.no_aborts(), self.spawn(host, *arguments) as command:
+            for line in command.stdout:
+                lines.append(line)
+                work.finish_named(line)
+        expect(command.returncode == 0, "".join(lines))
+        expect(not work.reader.open and not work.writer.open, "the command has not waited:\n" + "".join(lines))
+        return work
 
     # ---- the cluster ----
 
@@ -870,8 +886,7 @@ def down_and_up_of_each_host(day):
 @situation(0.1)
 def rolling_restart(day):
     day.tolerate(SHUTDOWN)
-    with day.no_aborts():
-        day.members[1].tool("restart", "--rolling")
+    day.run_past_open_work(day.members[1], day.members[2], "restart", "--rolling").finish()
 
 
 @situation(0.1)
@@ -917,7 +932,8 @@ def leave_of_the_leader(day):
     host = day.leader()
     with day.open_transaction(day.others(host)[0]):
         day.tolerate(SHUTDOWN, host)
-        day.others(host)[1].tool("leave", host.address)
+        work = day.run_past_open_work(day.others(host)[1], host, "leave", host.address)
+    work.finish()
     day.stop_clients(host)
     host.tool("down")
     day.put(host, ".")

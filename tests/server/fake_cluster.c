@@ -25,6 +25,13 @@ enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
     return waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
 
+bool cluster_is_settled(const struct cluster *cluster) {
+    (void)cluster;
+    return true;
+}
+
+void cluster_announce_exit(struct cluster *cluster) { (void)cluster; }
+
 bool cluster_reaches_all_data(const struct cluster *cluster, struct cluster_reason *reason_out) {
     (void)cluster;
     (void)reason_out;

@@ -269,6 +269,11 @@ bool session_has_work_open(const struct session *session) {
     return false;
 }
 
+struct session_work session_work_of(const struct session *session) {
+    (void)session;
+    return (struct session_work){.kind = "a statement"};
+}
+
 bool session_is_in_doubt(const struct session *session) {
     (void)session;
     return false;

@@ -1,10 +1,12 @@
 """Tests that SIGTERM and `tessera restart --rolling` abort no transaction (E2)."""
 import concurrent.futures
 import contextlib
+import glob
 import json
 import os
 import random
 import signal
+import subprocess
 import threading
 import time
 import urllib.error
@@ -15,7 +17,7 @@ import pytest
 
 from cluster.test_join import Machine
 from etcd import needs_etcd
-from live import Cluster, free_port, wait_until
+from live import TOOL, Cluster, free_port, wait_until
 from queries import error_of, run
 
 ROWS = 64
@@ -182,6 +184,97 @@ def test_a_snapshot_survives_the_restart_of_one_replica(cluster):
     run(writer, "UPDATE account SET n = 1")
     terminate_and_await(cluster, "store1")
     assert run(reader, "SELECT SUM(n) FROM account") == ((0,),)
+
+
+@contextlib.contextmanager
+def command(cluster, *arguments):
+    """Runs a command of the tool in the background, and expects it to succeed."""
+    with subprocess.Popen([TOOL, *arguments, "--timeout", "90", "--data", cluster.data], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True) as process:
+        try:
+            yield process
+            output = process.communicate(timeout=300)[0]
+            assert process.returncode == 0, output
+        finally:
+            process.kill()
+
+
+def await_naming(process, connection, reason):
+    """Reads the command's output until it names the connection with that reason."""
+    lines = []
+    for line in process.stdout:
+        lines.append(line)
+        if f"waiting for connection {connection.thread_id()} (root@" in line and reason in line:
+            return
+    pytest.fail("".join(lines))
+
+
+def test_rolling_restart_waits_for_a_snapshot(cluster):
+    reader = connect(cluster.sql_ports()[1])
+    run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    run(connect(cluster.port), "UPDATE account SET n = 1")
+    # A daemon that starts from a checkpoint has only the newest row versions.
+    cluster.mysql("CREATE TABLE d.wide (id INT PRIMARY KEY, b LONGTEXT); INSERT INTO d.wide VALUES (1, '')")
+    for _ in range(7):
+        cluster.mysql("UPDATE d.wide SET b = REPEAT(UUID(), 280000); UPDATE d.wide SET b = ''")
+    assert wait_until(lambda: glob.glob(f"{cluster.data}/store1/checkpoint-0-*[0-9a-f]") or
+                      not cluster.mysql("UPDATE d.wide SET b = REPEAT(UUID(), 30000); SELECT 1"), 120)
+    with command(cluster, "restart", "--rolling") as rolling:
+        await_naming(rolling, reader, "has its snapshot")
+        time.sleep(9)  # SIGTERM would have ended the wait by now.
+        assert run(reader, "SELECT SUM(n) FROM account") == ((0,),)
+        assert are_in_sync(cluster)
+        run(reader, "COMMIT")
+
+
+def test_rolling_restart_waits_for_a_large_transaction_and_for_a_named_lock(cluster):
+    writer, holder = connect(cluster.sql_ports()[1]), connect(cluster.sql_ports()[0])
+    run(writer, "CREATE TABLE wide (id INT PRIMARY KEY AUTO_INCREMENT, filler TEXT)")
+    run(writer, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+    run(writer, "BEGIN")
+    run(writer, "INSERT INTO wide (filler) SELECT REPEAT('x', 10000) FROM account a, account b")
+    run(holder, "DO GET_LOCK('name', 0)")
+    with command(cluster, "restart", "--rolling") as rolling:
+        await_naming(rolling, writer, "too large")
+        run(writer, "COMMIT")
+        await_naming(rolling, holder, "its SQL daemon has to stop")
+        assert run(connect(cluster.sql_ports()[0]), "SELECT COUNT(*) FROM wide") == ((ROWS * ROWS,),)
+        assert run(holder, "SELECT RELEASE_LOCK('name')") == ((1,),)
+
+
+def test_rolling_restart_gives_up_without_harm_and_can_be_forced(cluster):
+    busy = connect(cluster.sql_ports()[0])
+    run(busy, "BEGIN")
+    run(busy, "UPDATE t SET n = 7 WHERE id = 1")
+    with command(cluster, "restart", "--rolling") as rolling:
+        await_naming(rolling, busy, "its SQL daemon has to stop")
+        rolling.terminate()
+        rolling.wait()
+        rolling.returncode = 0
+    run(busy, "UPDATE t SET n = 8 WHERE id = 1")
+    cluster.tool("restart", "--rolling", "--force", timeout=300)
+    assert error_of(busy, "COMMIT") in CLOSED
+    assert run(connect(cluster.port), "SELECT n FROM t WHERE id = 1") == ((1,),)
+
+
+@pytest.mark.parametrize("is_forced", [False, True])
+def test_leave_waits_for_a_transaction_of_its_sql_daemon(is_forced):
+    with Cluster("--hosts", "3", "--storage", "3", "--replicas", "3", "--sql", "3") as running:
+        create_tables(running)
+        running.tool("replicas", "2")
+        host = next(node["host"] for node in running.status() if node["name"] == "sql2")
+        busy = connect(running.sql_ports()[1])
+        run(busy, "BEGIN")
+        run(busy, "UPDATE t SET n = 7 WHERE id = 1")
+        with command(running, "leave", host) as leave:
+            await_naming(leave, busy, "its SQL daemon has to stop")
+            if is_forced:
+                running.tool("leave", host, "--force")
+                assert error_of(busy, "COMMIT") in CLOSED
+            else:
+                time.sleep(9)  # SIGTERM would have ended the wait by now.
+                run(busy, "COMMIT")
+        assert run(connect(running.sql_ports()[0]), "SELECT n FROM t WHERE id = 1") == ((1 if is_forced else 7,),)
 
 
 def ready_code(port):
