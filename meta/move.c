@@ -229,7 +229,11 @@ enum node_verdict moves_verdict(struct controller *controller, const struct meta
 bool moves_admit(struct decision *decision, struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
     const struct meta_node *node = proposed_node(decision, request->node);
-    if (node != NULL && node->departure >= DEPARTURE_EXITING) {
+    /* A SQL daemon that still drains must be known to a new leader. Its table locks could not be
+     * released otherwise, and all DDL would wait for it (MOVE-5). */
+    bool is_draining = node != NULL && node->departure == DEPARTURE_EXITING &&
+                       node->role == ROLE_SQL && node->is_live && node->nonce == request->nonce;
+    if (node != NULL && node->departure >= DEPARTURE_EXITING && !is_draining) {
         pending_request->verdict = VERDICT_REMOVED;
         pending_request->reason = REMOVED_REASON;
         return false;
