@@ -318,6 +318,8 @@ def main(home):
         cases.end()
     make_system(root, package)
     shutil.copy(package, f"{root}/root/first.deb")
+    with open(f"{root}/etc/hosts", "w", encoding="utf8") as names:  # Debian's etcd.service listens on this name.
+        names.write("127.0.0.1 localhost\n")
     roots = [root, f"{root}2", f"{root}3"]
     for copy in roots[1:]:
         output_of(["cp", "--archive", root, copy])
