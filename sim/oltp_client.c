@@ -238,7 +238,9 @@ static void compare_indexes(struct oltp_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     struct sums all, some;
     bool is_read = sql_run(&answer, "BEGIN") && sum_goods(&answer, "", &all);
-    for (uint32_t i = 0; is_read && i < ARRAY_COUNT(ways); i++) {
+    /* ER_LOCK_DEADLOCK ends the transaction, and a later statement would get a new snapshot. */
+    for (uint32_t i = 0; is_read && answer.error != ER_LOCK_DEADLOCK && i < ARRAY_COUNT(ways);
+         i++) {
         if (!sum_goods(&answer, ways[i], &some)) continue;
         history->comparisons++;
         if (some.count == all.count && some.ids == all.ids && some.amounts == all.amounts) continue;
@@ -247,7 +249,7 @@ static void compare_indexes(struct oltp_client *client) {
                           ways[i], (long)some.count, (long)some.ids, (long)some.amounts,
                           (long)all.count, (long)all.ids, (long)all.amounts);
     }
-    for (int i = 0; is_read && i < ADDED_COLUMNS; i++) {
+    for (int i = 0; is_read && answer.error != ER_LOCK_DEADLOCK && i < ADDED_COLUMNS; i++) {
         if (!sum_goods(&answer, i == 0 ? "WHERE added0 = 5" : "WHERE added1 = 5", &some)) continue;
         if (some.count == all.count) continue;
         history_violation(history, FOUND_INDEX,
