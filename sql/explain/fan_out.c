@@ -195,8 +195,9 @@ static void note_all_shards(struct execution *execution, const struct plan_scan 
 }
 
 const char *explain_fan_out(struct execution *execution, const struct plan_scan *scan) {
+    if (!execution->context->explains_shards) return NULL;
     const uint32_t total = cluster_shard_count(execution->context->cluster, scan->path->table);
-    if (total <= 1 || !execution->context->explains_shards) return NULL;
+    if (total <= 1) return NULL;
     const struct fan_out fan_out = fan_out_of(execution, scan, total);
     if (fan_out.count == total && total >= MANY_SHARDS) note_all_shards(execution, scan, total);
     return arena_printf(execution->arena, "%u of %u%s", (unsigned)fan_out.count, (unsigned)total,
