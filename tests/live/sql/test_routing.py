@@ -168,6 +168,19 @@ def test_the_run_length_changes_only_with_a_rebuild(cursor):
     assert error_of(cursor, "ALTER TABLE alike MODIFY id CHAR(5)") == ER_ILLEGAL_HA_CREATE_OPTION
 
 
+def test_changes_of_partitions_and_of_the_option_keep_the_rows_reachable(cursor):
+    run(cursor, "SET tessera_shard_run_length = 1")
+    run(cursor, "CREATE TABLE parted (id INT AUTO_INCREMENT PRIMARY KEY) PARTITION BY RANGE (id) "
+                "(PARTITION a VALUES LESS THAN (30), PARTITION b VALUES LESS THAN (60)) SELECT i + 1 AS id FROM n")
+    run(cursor, "SET tessera_shard_run_length = DEFAULT")
+    for change, is_shown in (("ADD PARTITION (PARTITION c VALUES LESS THAN (90))", False), ("TRUNCATE PARTITION c", False),
+                             ("REORGANIZE PARTITION b, c INTO (PARTITION d VALUES LESS THAN (90))", False),
+                             ("SHARD_RUN_LENGTH = 256, ALGORITHM = INSTANT", True), ("SHARD_RUN_LENGTH = DEFAULT", False)):
+        run(cursor, f"ALTER TABLE parted {change}")
+        assert run(cursor, f"SELECT COUNT(*) FROM parted WHERE id IN {tuple(range(1, 51))}") == ((50,),), change
+        assert ("SHARD_RUN_LENGTH" in run(cursor, "SHOW CREATE TABLE parted")[0][1]) == is_shown, change
+
+
 # ---- Random searches ----
 
 INTEGERS = [*range(-20, 21), *range(250, 262), *range(-260, -250)]
