@@ -187,6 +187,10 @@ static enum status row_replace(struct upsert_row *row, const struct conflict *co
                                 execution->context->plan->bound->has_delete_triggers;
     enum later_keys later_keys =
         is_delete_observable ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
+    /* A key that one request inserts and removes leaves no index entry. A locking scan would pass
+     * it, where InnoDB's scan waits, and could then deadlock with this transaction. */
+    bool removes_key = conflict->index != 0 || later_keys == LATER_KEYS_OTHER;
+    if (conflict->is_written && removes_key) return STATUS_BUSY;
     if (later_keys != LATER_KEYS_OTHER) return replace_in_place(row, conflict->row, later_keys);
     const struct row_write gone = {.kind = ROW_DELETE, .old_row = conflict->row};
     enum status status = dml_fire_write(execution, insertion->plan->table, AST_BEFORE, &gone);
