@@ -312,6 +312,11 @@ Test(hosts, hundreds_of_replacements_use_up_no_numbers) {
         *host = host_add(key, (uint16_t)(1 + key % 29), (uint16_t)(1 + key % 47));
         /* The other hosts leave before they have started, which takes far fewer decisions. */
         if (key % 25 == 0) host_start(*host);
+        /* A running host that has succeeded the removed voter has taken a serial too (HOSTS-8). */
+        const struct cluster_configuration *now = world.configuration;
+        for (uint32_t i = 0; i < now->host_count; i++)
+            if (now->hosts[i].number != host->number && now->hosts[i].nodes.controller != 0)
+                serial = MAX(serial, now->hosts[i].serial);
         cr_assert_eq(host->serial, ++serial);
         cr_assert_leq(world.configuration->host_count, 37);
         if (key % 100 != 10) continue;
