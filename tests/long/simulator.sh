@@ -5,5 +5,6 @@ while [ $SECONDS -lt "$1" ]; do
     "${BUILD:-build}/sim/tessera-sim" --seeds 1000 --from "$from" || exit 1
     "${BUILD:-build}/sim/tessera-sim" --seeds 50 --from "$from" --world members || exit 1
     "${BUILD:-build}/sim/tessera-sim" --seeds 50 --from "$from" --world power || exit 1
+    "${BUILD:-build}/sim/tessera-sim" --seeds 50 --from "$from" --world planned || exit 1
     from=$((from + 1000))
 done

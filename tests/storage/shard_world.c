@@ -426,7 +426,7 @@ static void world_on_register(struct shard_world *world, const struct message *m
 
 static void world_approve(struct shard_world *world, const struct message *proposal) {
     struct message decided = {.header = proposal->header,
-                              .decided = {STATUS_OK, proposal->propose.proposal_kind}};
+                              .decided = {.proposal_kind = proposal->propose.proposal_kind}};
     decided.header.kind = MESSAGE_DECIDED;
     decided.header.from_node = WORLD_META;
     decided.header.from_incarnation = 0;
