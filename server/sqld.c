@@ -32,6 +32,8 @@ struct sqld {
     struct front *front;
     char tls_path[4096], socket_path[4096], socket_address[SOCKET_ADDRESS_BYTES_MAX];
     char tcp_address[SOCKET_ADDRESS_BYTES_MAX], host_name[256];
+    /* The addresses that this daemon shares with no other. The second one may be empty. */
+    char own_addresses[2][SOCKET_ADDRESS_BYTES_MAX];
     char port_text[24], connections_text[24], timeout_text[24];
 };
 
@@ -152,6 +154,18 @@ static bool sqld_drain(void *context, uint64_t until_us) {
     return front_drain(((struct sqld *)context)->front);
 }
 
+static void sqld_resume(void *context) {
+    struct sqld *sqld = context;
+    if (!front_resume(sqld->front)) return;
+    log_info("accepting clients again, because the rolling restart has not gone on");
+    for (uint32_t i = 0; i < ARRAY_COUNT(sqld->own_addresses); i++)
+        if (sqld->own_addresses[i][0] != '\0')
+            front_listen(sqld->front, socket_must_listen(sqld->own_addresses[i], SOCKET_EVERYBODY));
+    if (sqld->shared_listener == NULL) return;
+    shared_listener_return(sqld->shared_listener);
+    front_share(sqld->front, sqld->shared_listener);
+}
+
 /* Opens the Unix and TCP sockets for clients. This happens early in the start, so that clients wait
  * in the listen queue instead of being refused. */
 static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
@@ -164,6 +178,7 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
         die("the path %s is too long for a Unix socket. Choose a shorter --socket.", path);
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", path);
     fds_out[0] = socket_must_listen(sqld->socket_address, SOCKET_EVERYBODY);
+    memcpy(sqld->own_addresses[0], sqld->socket_address, sizeof sqld->socket_address);
     fds_out[1] = -1;
     if (sqld->skip_networking) return;
     snprintf(sqld->tcp_address, sizeof sqld->tcp_address, "%.60s:%lu", sqld->bind_address,
@@ -171,6 +186,7 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
     fds_out[1] = sqld->port_fd != 0 ? (int)sqld->port_fd
                                     : socket_must_listen(sqld->tcp_address, SOCKET_EVERYBODY);
     socket_bound_address(fds_out[1], sqld->tcp_address);
+    memcpy(sqld->own_addresses[1], sqld->tcp_address, sizeof sqld->tcp_address);
     const char *colon = strrchr(sqld->tcp_address, ':');
     snprintf(sqld->port_text, sizeof sqld->port_text, "%s", colon + 1);
     log_info("listening for clients on %s", sqld->tcp_address);
@@ -300,6 +316,7 @@ static int sqld_serve(struct sqld *sqld) {
     sqld_open_http(sqld);
     /* The clients of an embedded server have no other daemon to go to. */
     if (!sqld->is_embedded) sqld->daemon.drain = sqld_drain;
+    sqld->daemon.resume = sqld_resume;
     int exit_status = daemon_run(&sqld->daemon, sqld_is_ready, sqld);
     front_stop(sqld->front);
     if (!sqld->is_embedded && !loop_is_interrupted(sqld->daemon.loop)) front_retire(sqld->front);

@@ -406,12 +406,19 @@ static void front_close_listeners(struct front *front) {
 bool front_drain(struct front *front) {
     if (!front->is_draining) {
         front->is_draining = true;
+        log_info("accepting no more clients, because this daemon is going to stop");
         if (front->shared_listener != NULL) shared_listener_leave(front->shared_listener);
         front_close_listeners(front);
         LIST_EACH(link, &front->connections)
         connection_end_if_unused(CONTAINER_OF(link, struct connection, link));
     }
     return front->connection_count == 0;
+}
+
+bool front_resume(struct front *front) {
+    bool was_draining = front->is_draining;
+    front->is_draining = false;
+    return was_draining;
 }
 
 void front_retire(struct front *front) {

@@ -42,6 +42,9 @@ struct front *front_open(const struct front_options *options);
 /* Stops accepting clients, and closes each connection when it is between transactions (FRONT-5).
  * Returns true once none is left, so call it after each event loop iteration until then. */
 bool front_drain(struct front *front);
+/* Ends the drain. Returns false if there was none. Otherwise the caller must pass new sockets to
+ * front_listen and front_share. */
+bool front_resume(struct front *front);
 /* Kills the running scheduled events, and runs the driver until they have ended or a few seconds
  * have passed. Call it before the process exits. */
 void front_stop(struct front *front);

@@ -265,28 +265,41 @@ static void shared_listener_open_handover(struct shared_listener *shared_listene
 
 /* ---- opening ---- */
 
-struct shared_listener *shared_listener_open(const struct shared_listener_options *options) {
+static void shared_listener_enter(struct shared_listener *shared_listener) {
     char path[PATH_MAX];
     int lock;
-    struct shared_listener *shared_listener = calloc(1, sizeof *shared_listener);
-    if (shared_listener == NULL) die_no_memory("the shared listener");
-    CHECK(options->place < SQL_NODES_MAX);
-    shared_listener->options = *options;
     shared_listener_path(shared_listener, "lock", path);
     enum status status = file_lock_wait(path, LOCK_TIMEOUT_MS, &lock);
     if (status != STATUS_OK) die("cannot lock %s: %s", path, file_status_text(status));
-    shared_listener_map(shared_listener);
-    shared_listener_set_logged_in_count(shared_listener, 0);
+    if (shared_listener->page == NULL) {
+        shared_listener_map(shared_listener);
+        shared_listener_set_logged_in_count(shared_listener, 0);
+    }
     if (!shared_listener_take(shared_listener, TAKE_TIMEOUT_MS) &&
         !shared_listener_take(shared_listener, LATE_TIMEOUT_MS))
         shared_listener_make(shared_listener);
-    if (options->port_fd >= 0) close(options->port_fd);
+    if (shared_listener->options.port_fd >= 0) close(shared_listener->options.port_fd);
+    shared_listener->options.port_fd = -1;
     shared_listener_open_handover(shared_listener);
     shared_listener->start_stamp = (clock_wall_us() / SECOND_US & 0xffffff) | 1 << 23;
     shared_listener_keep_time(shared_listener, clock_monotonic_us());
     shared_listener_publish_load(shared_listener);
     file_unlock(lock);
+}
+
+struct shared_listener *shared_listener_open(const struct shared_listener_options *options) {
+    struct shared_listener *shared_listener = calloc(1, sizeof *shared_listener);
+    if (shared_listener == NULL) die_no_memory("the shared listener");
+    CHECK(options->place < SQL_NODES_MAX);
+    shared_listener->options = *options;
+    shared_listener_enter(shared_listener);
     return shared_listener;
+}
+
+void shared_listener_return(struct shared_listener *shared_listener) {
+    CHECK(shared_listener->has_left);
+    shared_listener->has_left = false;
+    shared_listener_enter(shared_listener);
 }
 
 void shared_listener_leave(struct shared_listener *shared_listener) {

@@ -31,6 +31,8 @@ int shared_listener_socket(const struct shared_listener *shared_listener,
 /* Tells the other daemons that this one accepts no more clients. The caller then closes both
  * sockets. */
 void shared_listener_leave(struct shared_listener *shared_listener);
+/* Fetches or creates both sockets again after shared_listener_leave. */
+void shared_listener_return(struct shared_listener *shared_listener);
 
 /* These update the daemon's published load when a client connects, disconnects or sends data. The
  * caller keeps the variable `second` for each client, starting at 0. It records when the client was

@@ -14,8 +14,9 @@
  *   (DAEMON-4) After SIGTERM or a RESTART message, a daemon first drains, which means that it lets
  *       others take over its work. SIGINT makes it exit at once, even while it drains.
  *   (DAEMON-5) A SQL daemon that is told to prepare drains without a time limit. It then waits for
- *       the command that restarts it, or restarts by itself if that command was interrupted. One
- *       whose host leaves drains for as long as the controller grants it more time.
+ *       the command that restarts it. If that command has ended, the daemon restarts by itself if
+ *       it has drained, and otherwise accepts clients again. One whose host leaves drains for as
+ *       long as the controller grants it more time.
  */
 #include "server/process/daemon.h"
 
@@ -380,8 +381,12 @@ static void daemon_drain(struct daemon *daemon, void *context) {
 static bool daemon_prepare(struct daemon *daemon, void *context) {
     uint64_t until_us = driver_prepares_until_us(daemon->driver);
     if (until_us == 0 || daemon->drain == NULL) return false;
-    daemon->may_stop = daemon->drain(context, UINT64_MAX);
-    return daemon->may_stop && clock_monotonic_us() >= until_us;
+    if (clock_monotonic_us() < until_us) {
+        daemon->may_stop = daemon->drain(context, UINT64_MAX);
+        return false;
+    }
+    if (!daemon->may_stop && daemon->resume != NULL) daemon->resume(context);
+    return daemon->may_stop;
 }
 
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {

@@ -58,6 +58,9 @@ struct daemon {
     /* If this is not NULL, an orderly stop calls it after each iteration of the event loop, until
      * it returns true or the time `until_us` has come (DAEMON-4). */
     bool (*drain)(void *context, uint64_t until_us);
+    /* If this is not NULL, it undoes a drain for a restart that was given up (DAEMON-5). It is also
+     * called when there is nothing to undo. */
+    void (*resume)(void *context);
     struct loop *loop;
     struct heap heap;
     struct driver *driver;

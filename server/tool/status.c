@@ -49,6 +49,7 @@ static const char *state_of(const struct status_report *report, const struct nod
     if (node->node.role == ROLE_STORAGE)
         return node->serves && shards_in_sync(report, node->node.node) > 0 ? "serving" : "joining";
     if (node->node.role == ROLE_META || node->is_out_of_reach) return "serving";
+    if (json_is_text(json_get(node->reply, "state"), "stopping")) return "stopping";
     return json_is_text(json_get(node->reply, "state"), "serving") ? "serving" : "starting";
 }
 

@@ -24,6 +24,7 @@ enum problem {
     PROBLEM_PAUSED,
     PROBLEM_SILENT,
     PROBLEM_CUT_OFF,
+    PROBLEM_STOPPING,
     PROBLEM_NOT_READY,
     PROBLEM_MEMORY_FULL,
     PROBLEM_UNSUPERVISED,
@@ -50,6 +51,7 @@ static const struct {
     [PROBLEM_SILENT] = {"does not answer", "do not answer", "logs", "check the network path to"},
     [PROBLEM_CUT_OFF] = {"is cut off", "are cut off", "logs",
                          "check the network path between the controller and"},
+    [PROBLEM_STOPPING] = {"is stopping", "are stopping", NULL, "end the open transactions of"},
     [PROBLEM_NOT_READY] = {"is not ready yet", "are not ready yet", "logs", "follow the log of"},
     [PROBLEM_MEMORY_FULL] = {"has no memory left for new rows", "have no memory left for new rows",
                              NULL, "delete rows, or raise --memory and restart"},
@@ -88,6 +90,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (node->is_paused) return PROBLEM_PAUSED;
     if (node->reply == NULL && node->serves && !node->is_out_of_reach) return PROBLEM_SILENT;
     if (strcmp(node->state, "cut-off") == 0) return PROBLEM_CUT_OFF;
+    if (strcmp(node->state, "stopping") == 0) return PROBLEM_STOPPING;
     if (!node_is_serving(node) && strcmp(node->state, "spare") != 0) return PROBLEM_NOT_READY;
     /* Writes fail at 90%, so the memory in use stays just below that. */
     if (node_store_number(node, "memory_used") >

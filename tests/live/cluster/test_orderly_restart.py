@@ -257,6 +257,35 @@ def test_rolling_restart_gives_up_without_harm_and_can_be_forced(cluster):
     assert run(connect(cluster.port), "SELECT n FROM t WHERE id = 1") == ((1,),)
 
 
+@pytest.mark.parametrize("sql_count", ["1", "2"])
+def test_a_sql_daemon_accepts_clients_again_after_an_interrupted_rolling_restart(sql_count):
+    def states():
+        return [node["state"] for node in running.status() if node["name"] == "sql1"]
+
+    with Cluster("--sql", sql_count, "--memory", "512M") as running:
+        create_tables(running)
+        port = running.sql_ports()[0]
+        early, late = connect(port), connect(port)
+        run(early, "BEGIN")
+        with command(running, "restart", "--rolling") as rolling:
+            await_naming(rolling, early, "its SQL daemon has to stop")
+            run(late, "BEGIN")
+            run(late, "UPDATE t SET n = 7 WHERE id = 1")
+            run(early, "COMMIT")
+            assert wait_until(lambda: states() == ["stopping"], 60)
+            assert "sql1 is stopping" in running.tool("status")
+            rolling.terminate()
+            rolling.wait()
+            rolling.returncode = 0
+        assert wait_until(lambda: states() == ["serving"], 60)
+        if sql_count == "2":
+            running.tool("stop", "sql2")
+        run(late, "COMMIT")
+        for connection in (late, connect(port), connect(running.port)):
+            assert run(connection, "SELECT n FROM t WHERE id = 1") == ((7,),)
+        assert "7" in running.tool("sql", "-e", "SELECT n FROM d.t WHERE id = 1")
+
+
 @pytest.mark.parametrize("is_forced", [False, True])
 def test_leave_waits_for_a_transaction_of_its_sql_daemon(is_forced):
     with Cluster("--hosts", "3", "--storage", "3", "--replicas", "3", "--sql", "3") as running:
