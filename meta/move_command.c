@@ -81,6 +81,20 @@ static struct slice host_name_of(const struct placement *placement, struct slice
     return record != NULL ? record->name : given;
 }
 
+/* Refuses an address that several hosts share, unless it is also the name of one. */
+static bool host_is_unambiguous(const struct placement *placement,
+                                struct pending_request *pending_request) {
+    struct slice given = pending_request->message->admin.name;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        count += !placement->hosts[i].is_removed && slice_equal(placement->hosts[i].address, given);
+    if (count <= 1 || slice_equal(host_name_of(placement, given), given)) return true;
+    admin_refuse(pending_request, STATUS_INVALID,
+                 "%u hosts have the address %.*s. Give the name that `tessera status` shows.",
+                 count, SLICE_ARGUMENTS(given));
+    return false;
+}
+
 static bool host_has_node(const struct placement *placement, struct slice host) {
     for (uint32_t i = 0; i < placement->node_count && host.size > 0; i++)
         if (slice_equal(placement->nodes[i].host, host)) return true;
@@ -162,6 +176,7 @@ void moves_decide_leave(struct controller *controller, struct decision *decision
                         struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     struct slice host = host_name_of(proposed, pending_request->message->admin.name);
+    if (!host_is_unambiguous(proposed, pending_request)) return;
     bool has_record = host_named(proposed->hosts, proposed->host_count, host) != NULL;
     if (!has_record && !host_has_node(proposed, host)) {
         admin_refuse(pending_request, STATUS_NOT_FOUND,
@@ -196,6 +211,7 @@ void moves_decide_leave(struct controller *controller, struct decision *decision
 void moves_decide_stay(struct decision *decision, struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     struct slice host = host_name_of(proposed, pending_request->message->admin.name);
+    if (!host_is_unambiguous(proposed, pending_request)) return;
     bool stays = false;
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];

@@ -43,6 +43,7 @@ def test_the_first_host_leaves_and_a_dead_one_is_replaced(check):
         second.join(invitation, "--sql", "1")
         assert wait_until(lambda: hosts_with_rows(second) == ["first", "second"], 60), second.tool("status")
         assert "only copy of the placement" in second.tool("leave", "first", check=False)
+        assert "2 hosts have the address" in second.tool("leave", "127.0.0.1", check=False)
         third.join(invitation, "--sql", "1")
         assert wait_until(lambda: is_calm(third), 120), third.tool("status")
         clients = [ledger.Client(third.port, number, pause=0.01) for number in (1, 2)]
