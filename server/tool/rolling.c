@@ -31,6 +31,9 @@
 
 /* An upgrade waits this long for a healthy cluster, because it may repeat an interrupted one. */
 #define RESUME_US 20000000
+/* A wait for the cluster is explained after the first time, and then at the second interval. */
+#define EXPLAIN_US 5000000
+#define REMIND_US  30000000
 
 enum { WAIT_S_DEFAULT = 600 };
 
@@ -93,15 +96,23 @@ static const char *rolling_obstacle(struct rolling *rolling) {
     return NULL;
 }
 
+static void obstacle_explain(const char *obstacle, uint64_t *due_us) {
+    if (clock_monotonic_us() < *due_us) return;
+    *due_us = clock_monotonic_us() + REMIND_US;
+    printf("  waiting, because %s\n", obstacle);
+    fflush(stdout);
+}
+
 /* Waits until `node` has an incarnation above `incarnation`, and nothing else is amiss. */
 static bool rolling_await(struct rolling *rolling, const struct json *node, uint64_t incarnation) {
     uint64_t wait_s = rolling->deployment->start_timeout_s;
     uint64_t until_us = clock_monotonic_us() + (wait_s != 0 ? wait_s : WAIT_S_DEFAULT) * 1000000;
-    for (;; usleep(LOOK_US)) {
+    for (uint64_t explain_us = clock_monotonic_us() + EXPLAIN_US;; usleep(LOOK_US)) {
         const char *obstacle = rolling_obstacle(rolling);
         if (obstacle == NULL && number_of(node_now(rolling, node), "incarnation") <= incarnation)
             obstacle = "the daemon has not restarted";
         if (obstacle == NULL) return true;
+        obstacle_explain(obstacle, &explain_us);
         if (clock_monotonic_us() < until_us) continue;
         log_error("the rolling restart ends early, because %s. See `tessera status`.", obstacle);
         return false;
@@ -202,9 +213,12 @@ static bool rolling_restart_host(struct rolling *rolling, uint32_t first) {
 /* Restarts the chosen daemons, while the command holds the lease. */
 static bool rolling_restart_all(struct rolling *rolling) {
     uint64_t until_us = clock_monotonic_us() + (rolling->choose != NULL ? RESUME_US : 0);
+    uint64_t explain_us = clock_monotonic_us() + EXPLAIN_US;
     const char *obstacle;
-    while ((obstacle = rolling_obstacle(rolling)) != NULL && clock_monotonic_us() < until_us)
+    while ((obstacle = rolling_obstacle(rolling)) != NULL && clock_monotonic_us() < until_us) {
+        obstacle_explain(obstacle, &explain_us);
         usleep(LOOK_US);
+    }
     const struct json *leader =
         obstacle == NULL ? admin_describe(rolling->deployment, &rolling->arena) : NULL;
     if (leader == NULL) {

@@ -132,7 +132,8 @@ static void wait_print(struct stop_wait *wait, struct status_report *report,
     if (naming.text.size == 0 || is_known) return;
     printf("%s", arena_text(&report->arena, buffer_slice(&naming.text)));
     if (wait->printed_us == 0)
-        printf("  To go on sooner, use KILL, or run this command again with --force.\n");
+        printf("  To go on sooner, %s, or run this command again with --force.\n",
+               naming.count > 0 ? "use KILL" : "end the branches that XA RECOVER lists");
     fflush(stdout);
     wait->printed_hash = naming.hash;
     wait->printed_us = now_us;
