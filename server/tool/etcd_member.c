@@ -16,6 +16,7 @@
  *       its start, so it is killed when those hosts change, and its supervisor starts it again.
  *       That also closes the connections of a removed host. The members need not take turns,
  *       because only two of them run at such a time, and either restart interrupts the quorum.
+ *       The file RESTART_FILE tells the supervisor that this is no crash and needs no backoff.
  */
 #include "server/tool/etcd_member.h"
 
@@ -37,6 +38,8 @@
 #include "server/tool/start.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
+
+#define RESTART_FILE "restart"
 
 #define WAITS_IDLE  "is waiting until the cluster has three voting hosts"
 #define WAITS_ADMIT "is waiting for the other members of etcd to admit it"
@@ -227,11 +230,17 @@ static const char **arguments_of_urls(struct member *member, const char **next) 
 static void *member_watch(void *argument) {
     const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
     const struct member *member = argument;
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct etcd_members now;
     while (members_read(member->deployment, &now) != STATUS_OK || !etcd_members_are_needed(&now) ||
            memcmp(now.members, member->members.members, sizeof now.members) == 0)
         nanosleep(&pause, NULL);
     log_info("the voting hosts have changed, so etcd is restarted to trust only their keys");
+    if (getppid() != member->pid) return NULL;
+    deployment_path(member->deployment, &member->node, RESTART_FILE, path);
+    /* The file is not synced, so that a stalled disk cannot delay the lock-out. */
+    int fd = ownership_open(path, O_WRONLY | O_CREAT);
+    if (fd >= 0) close(fd);
     if (getppid() == member->pid) kill(member->pid, SIGKILL);
     return NULL;
 }
@@ -367,6 +376,13 @@ bool etcd_member_has_placement(const struct deployment *deployment) {
     struct etcd_members members;
     return deployment_etcd_node(deployment, &node) &&
            members_read(deployment, &members) == STATUS_OK && members.is_in_use;
+}
+
+bool etcd_member_take_restart(const struct deployment *deployment,
+                              const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, RESTART_FILE, path);
+    return unlink(path) == 0;
 }
 
 bool etcd_member_end(const struct deployment *deployment) {

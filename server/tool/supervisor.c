@@ -121,7 +121,9 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
                                               uint64_t began_us) {
     char how[HOW_BYTES_MAX], count[40] = "", text[FILE_STATUS_BYTES_MAX];
     int exit_status = supervisor_learn_end(pid, how);
-    if (exit_status == EXIT_RESTART) return SUPERVISOR_GOES_ON;
+    if (exit_status == EXIT_RESTART ||
+        etcd_member_take_restart(&supervisor->deployment, &supervisor->node))
+        return SUPERVISOR_GOES_ON;
     if (exit_status == EXIT_REFUSED) {
         supervisor_tell(supervisor, LOG_LEVEL_FATAL,
                         "cannot run with its directory and is not restarted. Its log says why, and "

@@ -141,6 +141,9 @@ def test_a_running_host_succeeds_a_voter_that_leaves(machines):
     assert wait_until(lambda: "etcd: 3 of 3" in fourth.tool("status") and "meta2" in fourth.tool("status"), 90)
     has_whole_etcd(first)
     assert etcd_runs(fourth, "etcd2")
+    # The supervisor would delay each further restart for longer if it took this one for a crash.
+    log = first.tool("logs", "etcd1", "--lines", "1000").split("the voting hosts have changed")
+    assert len(log) > 1 and "killed by signal" not in log[-1]
     fourth.tool("down")
     assert not etcd_processes(fourth)
     fourth.up()
