@@ -62,6 +62,23 @@ static const struct key_layout *key_of_all_columns(const struct row_layout *layo
     return key_layout_of_parts(layout, parts, layout->column_count, arena);
 }
 
+/* Lists every shard of every partition. scan_split would not do, because it leaves out the shards
+ * that cannot have rows, and those may still have entries. */
+static struct scan_targets targets_everywhere(const struct index_check *check) {
+    const struct table *table = check->all.table;
+    const struct route_map *map = route_map_of(&check->txn->cluster->route, table);
+    const struct partitioning *partitioning = table->definition->partitioning;
+    const uint32_t count = map->shard_count * (partitioning == NULL ? 1u : partitioning->count);
+    struct scan_split *splits = arena_array(check->arena, struct scan_split, count);
+    for (uint32_t i = 0; i < count; i++)
+        splits[i] = (struct scan_split){
+            .shard = map->shards[i % map->shard_count],
+            .partition = (uint16_t)(partitioning == NULL ? 0 : i / map->shard_count + 1),
+            .positions = check->all.positions,
+            .position_count = 1};
+    return (struct scan_targets){.splits = splits, .count = count};
+}
+
 enum status txn_check_index_table(struct txn *txn, const struct table *table, uint32_t index,
                                   struct arena *arena, bool *is_damaged_out) {
     const struct index_definition *definition = &table->definition->indexes[index];
@@ -80,9 +97,7 @@ enum status txn_check_index_table(struct txn *txn, const struct table *table, ui
         .all = {table, index, POSITION_RANGES, buffer_slice(&range), 1, NULL},
         .index_table = &schema_table_of(table)->index_tables[index]};
     check.whole = key_of_all_columns(check.index_table->layout, arena);
-    struct scan_split one;
-    struct scan_targets targets = {0};
-    targets.splits = scan_split(txn->cluster, &check.all, arena, &one, &targets.count);
+    struct scan_targets targets = targets_everywhere(&check);
     struct entry_sums rows = {0}, entries = {0};
     status = sums_read(&check, table, &targets, &rows);
     if (status != STATUS_OK) return status;

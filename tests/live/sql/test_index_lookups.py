@@ -270,6 +270,16 @@ def test_every_kind_of_write_maintains_a_global_index(connect, tmp_path):
     client("DROP TABLE t, u, parents")
 
 
+@pytest.mark.parametrize("partitions", ["", "PARTITION BY KEY (id) PARTITIONS 2"])
+def test_check_table_finds_entries_in_shards_without_rows(connect, partitions):
+    """All values of a TINYINT form one run, so the rows are in one shard. Their entries are in all."""
+    client = connect()
+    client("DROP TABLE IF EXISTS t",
+           f"CREATE TABLE t (id TINYINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, code INT, UNIQUE (id, code)) {partitions}",
+           "INSERT INTO t (code) VALUES " + ",".join(f"({i})" for i in range(50)))
+    assert client("CHECK TABLE t")[0][3] == "OK"
+
+
 # ---- Random statements ----
 
 # These errors are a duplicate key, a lock wait timeout, a deadlock, and a snapshot from before a rebuild.
