@@ -73,6 +73,14 @@ struct key_layout *key_layout_of_index(const struct table_definition *table, uin
         if (has_whole_column(parts, count, part->column)) continue;
         parts[count++] = (struct key_part){part->column, 0, part->prefix_chars};
     }
+    /* Equal strings can have unequal prefixes if the collation expands or ignores characters, so a
+     * whole column cannot replace its prefix. The prefix comes last, because the planner relies on
+     * the order of the other parts. */
+    for (uint32_t i = 0; i < primary->part_count && extent == KEY_WITH_PRIMARY; i++) {
+        const struct index_part *part = &primary->parts[i];
+        if (part->prefix_chars > 0 && has_whole_column(parts, definition->part_count, part->column))
+            parts[count++] = (struct key_part){part->column, 0, part->prefix_chars};
+    }
     return layout_new(row, parts, count, arena);
 }
 

@@ -226,10 +226,11 @@ uint32_t table_global_key_rest(const struct table_definition *table,
     const struct index_definition *primary = table_primary(table);
     uint32_t count = 0;
     for (uint32_t i = 0; i < primary->part_count; i++) {
+        /* A whole column cannot replace its prefix, because equal strings may differ in that. */
         bool is_there = false;
         for (uint32_t j = 0; j < index->part_count; j++)
             is_there |= index->parts[j].column == primary->parts[i].column &&
-                        index->parts[j].prefix_chars == 0;
+                        index->parts[j].prefix_chars == primary->parts[i].prefix_chars;
         if (!is_there) parts_out[count++] = primary->parts[i];
     }
     return count;

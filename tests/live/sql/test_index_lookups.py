@@ -280,6 +280,19 @@ def test_check_table_finds_entries_in_shards_without_rows(connect, partitions):
     assert client("CHECK TABLE t")[0][3] == "OK"
 
 
+@pytest.mark.parametrize("table, option", [("TABLE", ""), ("TABLE", "GLOBAL"), ("TEMPORARY TABLE", "")])
+def test_equal_strings_with_unequal_primary_key_prefixes(connect, table, option):
+    """The collation ignores NUL and takes 'ß' for 'ss'. These nine values are equal, but their first five characters are not."""
+    client = connect()
+    values = [(i, "\0" * (5 - i) + "s" * 10) for i in range(6)] + [(5 + i, "ß" * i + "s" * (10 - 2 * i)) for i in range(1, 4)]
+    client("DROP TABLE IF EXISTS t", f"CREATE {table} t (id INT, name VARCHAR(20), PRIMARY KEY (name(5)), KEY k (name) {option})",
+           "INSERT INTO t VALUES " + ",".join(f"({i}, {client.connection.escape(name)})" for i, name in values))
+    for left in (9, 8):
+        assert len(client("SELECT id FROM t FORCE INDEX (k) WHERE name = 'ssssssssss'")) == left
+        assert client("CHECK TABLE t")[0][3] == "OK"
+        client("DELETE FROM t WHERE id = 3")
+
+
 # ---- Random statements ----
 
 # These errors are a duplicate key, a lock wait timeout, a deadlock, and a snapshot from before a rebuild.
