@@ -216,6 +216,7 @@ enum node_verdict moves_verdict(struct controller *controller, const struct meta
     /* The next registration of an empty node clears its left_group. */
     if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return VERDICT_WAIT;
     uint16_t shard = group_unserved_shard(&controller->state.placement, node->left_group);
+    if (controller->options.fault == CONTROLLER_ERASES_UNSERVED) shard = 0;
     *reason_out = shard == 0 ? ERASE_REASON
                              : arena_printf(controller->out->arena,
                                             "this daemon has left its node group. It keeps its old "
@@ -326,7 +327,7 @@ static void sql_node_grant_time(struct controller *controller, uint16_t node) {
 
 /* Tells the nodes what the committed placement requires of them. The controller's own process exits
  * last, so that it can tell the others. */
-static void nodes_tell(struct controller *controller) {
+static void nodes_tell(struct controller *controller, struct decision *decision) {
     const struct placement *placement = &controller->state.placement;
     bool must_exit = false, are_others_told = true;
     for (uint32_t i = 0; i < placement->node_count; i++) {
@@ -341,6 +342,10 @@ static void nodes_tell(struct controller *controller) {
         } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
                    group_unserved_shard(placement, node->left_group) == 0) {
             node_tell(controller, node, VERDICT_ERASE);
+            if (controller->options.fault != CONTROLLER_TRUSTS_ERASE) continue; /* MOVE-2 */
+            struct meta_node *trusted = proposed_node(decision, node->node);
+            trusted->left_group = 0;
+            decision_put_node(decision, trusted);
         }
     }
     if (must_exit && are_others_told && !abdication_is_ahead(controller))
@@ -391,7 +396,7 @@ void moves_decide(struct controller *controller, struct decision *decision) {
         group_step(controller, decision, (uint16_t)(i + 1), &moves->list[i]);
     if (controller->now_us < moves->tick_us) return;
     moves->tick_us = controller->now_us + TICK_US;
-    nodes_tell(controller);
+    nodes_tell(controller, decision);
 }
 
 uint64_t moves_deadline(const struct controller *controller) {

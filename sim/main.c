@@ -108,6 +108,8 @@ static const struct {
     [FAULT_ADMIT_OLD_PROGRAM] = {"admit-old-program", FOUND_LEVEL, SCENARIO_UPGRADES},
     [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT, SCENARIO_RESTARTS},
     [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, SCENARIO_RESTARTS},
+    [FAULT_ERASE_UNSERVED] = {"erase-unserved", FOUND_COPIES, SCENARIO_MEMBERS},
+    [FAULT_TRUST_ERASE] = {"trust-erase", FOUND_COPIES, SCENARIO_MEMBERS},
 };
 
 struct totals {

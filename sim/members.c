@@ -10,6 +10,8 @@
 #define REGISTER_US 1500000
 #define ANSWER_US   10000000
 #define LOAD_US     1000000 /* The clients then rest, which saves time. */
+#define RELEASE_US  5000000
+#define DELAY_US    250000 /* The controller tells a node to erase within this time. */
 #define SETTLE_US   60000000
 
 static const struct sim_cluster_options *options_of(const struct members *members) {
@@ -221,6 +223,97 @@ static void host_return(struct members *members, uint32_t host) {
             sim_kill(members->sim, process_of(members, i));
 }
 
+/* ---- erasing ---- */
+
+/* Returns a random storage node that is in a group. */
+static uint32_t some_member(struct members *members) {
+    uint32_t count = options_of(members)->store_count;
+    uint32_t store = (uint32_t)random_below(&members->random, count);
+    for (uint32_t i = 0; i < count && seen_by(members)->stores[store].group == 0; i++)
+        store = (store + 1) % count;
+    return store;
+}
+
+static uint64_t member_set(const struct members *members) {
+    uint64_t set = 0;
+    for (uint32_t i = 0; i < options_of(members)->store_count; i++)
+        if (seen_by(members)->stores[i].group != 0) set |= BIT(i);
+    return set;
+}
+
+/* Asks for one replica fewer, and runs until one of `stores` is released. Returns those that are. */
+static uint64_t release_await(struct members *members, uint64_t stores) {
+    uint64_t end_us = sim_now(members->sim) + RELEASE_US;
+    (void)command_send(members, ADMIN_REPLICAS, seen_by(members)->replicas_wanted - 1);
+    while ((stores & ~member_set(members)) == 0 && sim_step(members->sim, end_us)) {}
+    return stores & ~member_set(members);
+}
+
+/* Lets the order to erase reach a released node only after its place is free again (MEMBERS-4). */
+static void erase_late(struct members *members) {
+    uint32_t replicas = seen_by(members)->replicas_wanted;
+    uint64_t released = release_await(members, member_set(members));
+    if (released == 0) return;
+    uint32_t process = process_of(members, (uint32_t)__builtin_ctzll(released));
+    if (sim_state(members->sim, process) != SIM_UP) return;
+    sim_pause(members->sim, process);
+    (void)members_command(members, ADMIN_REPLICAS, replicas);
+    outage_wait(members->sim_cluster, DELAY_US);
+    sim_resume(members->sim, process);
+}
+
+/* Ends the storage nodes in the set. Returns whether the controller then declares them dead. */
+static bool stores_kill(struct members *members, uint64_t stores) {
+    uint64_t end_us = sim_now(members->sim) + RELEASE_US;
+    uint32_t count = options_of(members)->store_count;
+    for (uint32_t i = 0; i < count; i++)
+        if ((stores & BIT(i)) != 0 && sim_state(members->sim, process_of(members, i)) == SIM_UP)
+            sim_kill(members->sim, process_of(members, i));
+    for (uint32_t i = 0; i < count; i++)
+        while ((stores & BIT(i)) != 0 && seen_by(members)->stores[i].is_live)
+            if (!sim_step(members->sim, end_us)) return false;
+    return true;
+}
+
+/* Releases a node while it is down, and starts it while its old group is down (MEMBERS-5). */
+static void erase_unserved(struct members *members) {
+    const struct members_checker *seen = seen_by(members);
+    uint32_t store = some_member(members), process = process_of(members, store);
+    uint64_t others = 0, before = member_set(members);
+    uint16_t group = seen->stores[store].group;
+    bool is_released = stores_kill(members, BIT(store)) && release_await(members, BIT(store)) != 0;
+    for (uint32_t i = 0; i < options_of(members)->store_count; i++)
+        if (seen->stores[i].group == group) others |= BIT(i);
+    if (is_released && stores_kill(members, others)) {
+        sim_start(members->sim, process);
+        outage_wait(members->sim_cluster, DELAY_US);
+        if ((seen->erased & BIT(store)) != 0)
+            history_violation(sim_cluster_history(members->sim_cluster), FOUND_COPIES,
+                              "node %u has erased its rows while no replica serves group %u",
+                              NODE_STORAGE_FIRST + store, group);
+    }
+    for (uint32_t i = 0; i < options_of(members)->store_count; i++)
+        if (((before | others) & BIT(i)) != 0 &&
+            sim_state(members->sim, process_of(members, i)) == SIM_DOWN)
+            sim_start(members->sim, process_of(members, i));
+}
+
+/* Runs the scripted checks of erasing, each of which needs a replica that can go. */
+static void erasures_check(struct members *members) {
+    sim_cluster_quiet(members->sim_cluster);
+    if (seen_by(members)->replicas_wanted == 1) {
+        if (!members_command(members, ADMIN_REPLICAS, 2)) return;
+        outage_wait(members->sim_cluster, POLL_US);
+        members_settle(members);
+    }
+    if (seen_by(members)->replicas_wanted == 1 || !members_are_settled(members)) return;
+    if (random_chance(&members->random, 0.5))
+        erase_late(members);
+    else
+        erase_unserved(members);
+    members_settle(members);
+}
+
 void members_finish(struct members *members) {
     const struct members_checker *seen = seen_by(members);
     uint32_t host_count = options_of(members)->host_count;
@@ -242,6 +335,7 @@ void members_finish(struct members *members) {
         (uint64_t)__builtin_popcountll(members->asked & ~members->dead);
     for (uint32_t host = 1; host < host_count; host++) host_return(members, host); /* MEMBERS-3 */
     members_settle(members);
+    erasures_check(members);
     members->counts.added = seen->added_count;
     members->counts.released = seen->released_count;
     members->counts.erased = seen->erased_count;

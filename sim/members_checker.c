@@ -36,6 +36,7 @@ void members_checker_on_configuration(struct members_checker *checker, struct hi
         if (now.group != 0 && (checker->ended_early & BIT(i)) != 0)
             history_violation(history, FOUND_COPIES, "node %u has given up its rows of group %u",
                               NODE_STORAGE_FIRST + i, now.group);
+        if (now.group != 0) checker->erased &= ~BIT(i);
         checker->released_count += is_released;
         checker->added_count += is_formed && before->group == 0 && now.group != 0;
         *before = now;
@@ -62,6 +63,7 @@ void members_checker_observe(struct members_checker *checker, uint16_t node,
         if (effect->kind != EFFECT_STOP || store >= MEMBERS_STORES_MAX) continue;
         if (effect->stop_kind != STOP_ERASE && effect->stop_kind != STOP_REMOVED) continue;
         checker->erased_count += effect->stop_kind == STOP_ERASE;
+        if (effect->stop_kind == STOP_ERASE) checker->erased |= BIT(store);
         if (checker->stores[store].group != 0) checker->ended_early |= BIT(store);
     }
 }

@@ -27,6 +27,8 @@ struct members_checker {
     /* The storage nodes that have ended although that configuration has them in a group. The next
      * one must not, because a controller may have died before it could send the release. */
     uint64_t ended_early;
+    uint64_t
+        erased; /* The storage nodes that have erased their files since they were in a group. */
     struct configuration_shard shards[MEMBERS_SHARDS_MAX];
     /* The last final answer to a command of the operator. */
     uint64_t reply_nonce;

@@ -140,6 +140,8 @@ foreach fault : [
     'remove-first',
     'skip-switch',
     'keep-old-group',
+    'erase-unserved',
+    'trust-erase',
     'raise-while-down',
     'admit-old-program',
 ]
