@@ -359,7 +359,9 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
         request.host.nodes.storage_first--;
     if (!host_is_distinct(decision, pending_request, &request.host)) return;
     decision_put_host(decision, &request.host);
-    moves_on_host_admitted(decision, &request.host);
+    struct host_record admitted = request.host;
+    if (controller->options.fault == CONTROLLER_KEEPS_REMOVED) admitted.nodes.storage_count = 0;
+    moves_on_host_admitted(decision, &admitted);
     join_grant(controller, proposed, pending_request, &request.host, &session);
 }
 

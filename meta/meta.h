@@ -47,6 +47,7 @@ enum controller_fault {
     CONTROLLER_ADMITS_OLD_PROGRAM,
     CONTROLLER_ERASES_UNSERVED,
     CONTROLLER_TRUSTS_ERASE,
+    CONTROLLER_KEEPS_REMOVED,
 };
 
 struct controller_options {

@@ -370,6 +370,43 @@ static void voter_replace(struct hosts *hosts) {
     (void)settle(hosts);
 }
 
+/* Uses up the storage node numbers with a host that never starts. Returns false if that fails. */
+static bool numbers_exhaust(struct hosts *hosts) {
+    struct host_model *model = &hosts->model;
+    uint32_t unused = NODE_STORAGE_FIRST;
+    for (uint32_t i = 0; i < model->host_count; i++) {
+        const struct host_nodes *nodes = &model->hosts[i].record.nodes;
+        unused = MAX(unused, (uint32_t)nodes->storage_first + nodes->storage_count);
+    }
+    struct model_host *host = host_model_add(model);
+    if (host == NULL || !token_get(hosts)) return false;
+    host->stage = HOST_REFUSED;
+    host->record.nodes.storage_first = NODE_STORAGE_FIRST;
+    host->record.nodes.storage_count = (uint16_t)(NODE_STORAGE_FIRST + NODES_MAX - unused);
+    return join_send(hosts, &host->record, hosts->token, NOW_S) == STATUS_OK;
+}
+
+/* Adds a host that can only get the number of a removed one, and gives it rows (SIM-HOSTS-6). */
+static void number_reuse(struct hosts *hosts) {
+    struct host_model *model = &hosts->model;
+    struct sim_cluster *sim_cluster = cluster_of(hosts);
+    if (model->host_count + 2 > HOST_MODEL_HOSTS_MAX || cluster_flaw(hosts) != NULL) return;
+    if (!numbers_exhaust(hosts)) return;
+    for (uint16_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        if (host_model_owner(model, NODE_STORAGE_FIRST + i) == NULL)
+            sim_inject_disk_fault(model->sim, sim_cluster_process_of_store(sim_cluster, i),
+                                  SIM_DISK_IS_NEW);
+    struct model_host *host = host_model_add(model);
+    join_complete(hosts, host);
+    run_for(hosts, POLL_US);
+    if (host->stage != HOST_GRANTED || !settle(hosts)) return;
+    hosts->counts.reused_numbers++;
+    uint64_t replicas = MIN(sim_cluster_members(sim_cluster)->replicas_wanted + 1, 3u);
+    (void)command_send(hosts, (struct admin){.command = ADMIN_REPLICAS, .number = replicas});
+    run_for(hosts, POLL_US);
+    (void)settle(hosts);
+}
+
 void hosts_finish(struct hosts *hosts) {
     struct host_model *model = &hosts->model;
     uint64_t began_us = sim_now(model->sim);
@@ -382,5 +419,6 @@ void hosts_finish(struct hosts *hosts) {
     for (uint32_t i = 0; i < model->host_count; i++)
         if (model->hosts[i].is_leaving) leave_complete(hosts, &model->hosts[i]);
     if (voters_fill(hosts)) voter_replace(hosts);
+    number_reuse(hosts);
     hosts->counts.removed = stage_count(hosts, HOST_REMOVED);
 }

@@ -110,6 +110,7 @@ static const struct {
     [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, SCENARIO_RESTARTS},
     [FAULT_ERASE_UNSERVED] = {"erase-unserved", FOUND_COPIES, SCENARIO_MEMBERS},
     [FAULT_TRUST_ERASE] = {"trust-erase", FOUND_COPIES, SCENARIO_MEMBERS},
+    [FAULT_KEEP_REMOVED] = {"keep-removed", FOUND_MEMBERS, SCENARIO_HOSTS},
 };
 
 struct totals {
@@ -195,6 +196,7 @@ struct totals {
     T(joins.strangers, "strangers refused")                                                        \
     T(joins.removed, "host records removed")                                                       \
     T(joins.voters_replaced, "voters replaced")                                                    \
+    T(joins.reused_numbers, "node numbers reused")                                                 \
     T(joins.command_crashes, "crashes during a command")                                           \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \

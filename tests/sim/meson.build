@@ -122,6 +122,7 @@ foreach fault : [
     'trust-placement',
     'forget-keys',
     'share-numbers',
+    'keep-removed',
     'keep-tokens',
     'keep-vacancy',
     'obey-removed',
