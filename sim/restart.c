@@ -11,6 +11,9 @@
 #define AWAY_US_MAX        100000
 #define BALANCE_US         3500000
 #define STALL_US_MAX       1500000 /* This is longer than a primary waits for the controller. */
+#define DECISION_US        1000000 /* A primary gives up after it has waited this long. */
+#define LATE_US_MAX        20000
+#define PROPOSING          5 /* This is HAND_OVER_PROPOSING. */
 #define ORDERLY_COUNT      2
 #define DISTURBED_COUNT    3
 
@@ -140,7 +143,58 @@ static bool restart_disturbed(struct restarts *restarts) {
     return seen.state >= state;
 }
 
-void restart_run(struct sim_cluster *sim_cluster, struct restart_counts *counts) {
+/* Pauses all SQL daemons, or lets them go on. */
+static void sql_nodes_set(struct restarts *restarts, enum sim_state wanted) {
+    for (uint32_t i = 0; i < sim_cluster_options(restarts->sim_cluster)->sql_node_count; i++) {
+        uint32_t process = sim_cluster_process_of_sql_node(restarts->sim_cluster, i);
+        enum sim_state state = sim_state(restarts->sim, process);
+        if (state == SIM_UP && wanted == SIM_PAUSED) sim_pause(restarts->sim, process);
+        if (state == SIM_PAUSED && wanted == SIM_UP) sim_resume(restarts->sim, process);
+    }
+}
+
+/* Delays the controller until the primary has voided its hand-over and has run the held requests.
+ * The SQL daemons often pause meanwhile, so that the transactions among those stay prepared. In
+ * some cases, the voiding record does not reach the successor. */
+static void decision_delay(struct restarts *restarts, uint32_t store, uint16_t successor) {
+    struct sim_cluster *sim_cluster = restarts->sim_cluster;
+    struct sim *sim = restarts->sim;
+    uint32_t from = sim_cluster_process_of_store(sim_cluster, store);
+    uint32_t to = sim_cluster_process_of_store(sim_cluster, successor - NODE_STORAGE_FIRST);
+    bool loses_record = random_chance(&restarts->random, 0.25);
+    sim_pause(sim, CONTROLLER_PROCESS);
+    outage_wait(sim_cluster, DECISION_US - 1);
+    if (loses_record) sim_cut(sim, from, to, SIM_CUT);
+    if (random_chance(&restarts->random, 0.7)) sql_nodes_set(restarts, SIM_PAUSED);
+    outage_wait(sim_cluster, random_below(&restarts->random, LATE_US_MAX));
+    sim_resume(sim, CONTROLLER_PROCESS);
+    outage_wait(sim_cluster, LATE_US_MAX);
+    sql_nodes_set(restarts, SIM_UP);
+    if (!loses_record) return;
+    sim_cut(sim, from, to, SIM_HEAL);
+    sim_break_link(sim, from, to);
+}
+
+/* Returns whether the controller's decision on a hand-over has come too late (RESTART-4). */
+static bool restart_late(struct restarts *restarts) {
+    struct sim *sim = restarts->sim;
+    uint32_t store = some_primary(restarts);
+    uint64_t end_us = sim_now(sim) + DRAIN_US;
+    struct inspect_hand_over seen = {0};
+    sim_act(sim, (uint16_t)(NODE_STORAGE_FIRST + store), act_drain);
+    for (const struct store *node; (node = store_of(restarts, store)) != NULL;) {
+        seen = inspect_hand_over_of(node);
+        if (seen.state == PROPOSING || store_is_drained(node) || !sim_step(sim, end_us)) break;
+    }
+    bool is_late = seen.state == PROPOSING && sim_state(sim, CONTROLLER_PROCESS) == SIM_UP;
+    if (is_late) decision_delay(restarts, store, seen.successor);
+    (void)await_drained(restarts, store);
+    stop_and_start(restarts, store);
+    return is_late;
+}
+
+void restart_run(struct sim_cluster *sim_cluster, uint32_t late_count,
+                 struct restart_counts *counts) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct restarts restarts = {.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
     random_open(&restarts.random, options->seed ^ 0x4e57);
@@ -152,4 +206,6 @@ void restart_run(struct sim_cluster *sim_cluster, struct restart_counts *counts)
         if (!restart_orderly(&restarts)) return;
     for (uint32_t i = 0; i < DISTURBED_COUNT && outage_await_in_sync(sim_cluster); i++)
         counts->disturbed += restart_disturbed(&restarts);
+    for (uint32_t i = 0; i < late_count && outage_await_in_sync(sim_cluster); i++)
+        counts->disturbed += restart_late(&restarts);
 }

@@ -6,6 +6,8 @@
  *       holds requests for longer than 100 ms.
  *   (RESTART-3) Any party may fail in any state of a hand-over. Transactions may then abort, but
  *       all other checkers still apply.
+ *   (RESTART-4) That also holds if the successor is elected after the primary has given up and
+ *       served again. The old locks must not displace those of later transactions (HAND-OVER-3).
  */
 #ifndef SIM_RESTART_H
 #define SIM_RESTART_H
@@ -17,7 +19,9 @@ struct restart_counts {
     uint64_t disturbed; /* Faults that struck during a hand-over. */
 };
 
-/* All processes must be running, and the random faults must have stopped. */
-void restart_run(struct sim_cluster *sim_cluster, struct restart_counts *counts);
+/* All processes must be running, and the random faults must have stopped. `late_count` is the
+ * number of restarts for RESTART-4. */
+void restart_run(struct sim_cluster *sim_cluster, uint32_t late_count,
+                 struct restart_counts *counts);
 
 #endif

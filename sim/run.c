@@ -47,6 +47,7 @@
 /* The time that clients get to finish their writes before a partition begins. */
 #define WATCH_US       20000
 #define POWER_FAILURES 6
+#define LATE_ELECTIONS 2
 #define JOB_CRASHES    6 /* The attempts in one seed to crash a process during a job. */
 
 struct run {
@@ -532,7 +533,8 @@ static void run_scripted_faults(struct run *run, const struct run_options *optio
     if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run->random, 0.15))
         partition_run(run->sim_cluster, &run->partitions);
     if (options->scenario == SCENARIO_RESTARTS || options->seed % 16 == 0)
-        restart_run(run->sim_cluster, &run->restarts);
+        restart_run(run->sim_cluster, options->scenario == SCENARIO_RESTARTS ? LATE_ELECTIONS : 0,
+                    &run->restarts);
     mix_up_run(run->sim_cluster, options->seed, &run->mix_ups);
     disaster_run(run->sim_cluster, options->seed, &run->disasters);
 }

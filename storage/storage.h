@@ -118,6 +118,7 @@ enum planted_fault {
     FAULT_IGNORE_SNAPSHOTS,     /* a successor accepts although it lacks a snapshot's rows (E2) */
     FAULT_SKIP_APPROVAL,        /* a primary pauses without asking the controller first (E2) */
     FAULT_SKIP_NOMINATION,      /* a leader exits without naming its successor (E2) */
+    FAULT_RESTORE_VOIDED,       /* a successor ignores the record that voids a hand-over (E2) */
     FAULT_ERASE_UNSERVED,       /* a released node erases rows that no replica serves (E1) */
     FAULT_TRUST_ERASE,          /* a node counts as empty once it is told to erase (E1) */
     FAULT_KEEP_REMOVED,         /* a reused node number still counts as removed (N4d) */

@@ -254,6 +254,7 @@ void carried_forget(struct shard *shard) {
 void carried_apply_record(struct shard *shard, const struct record_hand_over *record) {
     struct carried *carried = shard->carried;
     const struct store_common *store = shard->store;
+    if (record->state == PART_VOID && store_has_fault(store, FAULT_RESTORE_VOIDED)) return;
     if (record->offset == 0) carried_forget(shard);
     bool is_ours = record->node == store->options.node && store->incarnation != 0 &&
                    record->incarnation == store->incarnation;
