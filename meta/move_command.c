@@ -118,7 +118,7 @@ static uint16_t shard_at_risk(const struct placement *placement, struct slice ho
 /* Returns why the cluster cannot do without the host's controller, or NULL. */
 static const char *controller_duty(const struct controller *controller,
                                    const struct placement *placement, struct slice host) {
-    bool has_controller = false, has_first = false, is_live = false;
+    bool has_controller = false, has_first = false, is_live = false, is_other_leaving = false;
     uint32_t other_count = 0, other_live_count = 0;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
@@ -126,6 +126,7 @@ static const char *controller_duty(const struct controller *controller,
         has_controller |= node_stays_on(node, host);
         has_first |= node_stays_on(node, host) && node->node == NODE_META_FIRST;
         is_live |= node_stays_on(node, host) && node->is_live;
+        is_other_leaving |= node->departure == DEPARTURE_LEAVING;
         other_count += node_stays_elsewhere(node, host);
         other_live_count += node_stays_elsewhere(node, host) && node->is_live;
     }
@@ -138,8 +139,10 @@ static const char *controller_duty(const struct controller *controller,
                          : NULL;
     /* A dead host adds nothing to the quorum. It has to leave before a successor can get its
      * number, even if another one is dead too. */
-    return (is_live ? other_live_count : other_count) >= 2
-               ? NULL
+    if ((is_live ? other_live_count : other_count) >= 2) return NULL;
+    return is_other_leaving
+               ? "etcd would lose its quorum. Another host with a controller is leaving, so wait "
+                 "for that, or keep that host with `tessera leave HOST --cancel`"
                : "etcd would lose its quorum. Two other hosts must run a controller, "
                  "so start them, or add a host or a witness";
 }
@@ -222,10 +225,11 @@ void moves_decide_stay(struct decision *decision, struct pending_request *pendin
         decision_put_node(decision, node);
     }
     if (!stays)
-        admin_refuse(pending_request, STATUS_NOT_FOUND,
-                     "%.*s is no host of the cluster, or has already left it. Use `tessera join` "
-                     "to add it.",
-                     SLICE_ARGUMENTS(host));
+        admin_refuse(
+            pending_request, STATUS_NOT_FOUND,
+            "%.*s is no host of the cluster, or its daemons have already been told to exit. "
+            "Use `tessera join` to add it once it has left.",
+            SLICE_ARGUMENTS(host));
 }
 
 void moves_decide_force(struct controller *controller, const struct decision *decision,

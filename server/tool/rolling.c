@@ -109,7 +109,8 @@ static bool rolling_await(struct rolling *rolling, const struct json *node, uint
     uint64_t until_us = clock_monotonic_us() + (wait_s != 0 ? wait_s : WAIT_S_DEFAULT) * 1000000;
     for (uint64_t explain_us = clock_monotonic_us() + EXPLAIN_US;; usleep(LOOK_US)) {
         const char *obstacle = rolling_obstacle(rolling);
-        if (obstacle == NULL && number_of(node_now(rolling, node), "incarnation") <= incarnation)
+        const struct json *now = node_now(rolling, node); /* Its host may have left meanwhile. */
+        if (obstacle == NULL && is_member(now) && number_of(now, "incarnation") <= incarnation)
             obstacle = "the daemon has not restarted";
         if (obstacle == NULL) return true;
         obstacle_explain(obstacle, &explain_us);

@@ -249,6 +249,11 @@ static void moves_print(struct status_report *report) {
             printf("\n%s", report_text(report, json_get(step, "text")));
             line_count++;
         }
+        const struct json *exiting = json_get(moves, "exiting");
+        for (uint32_t k = 0; k < json_array_length(exiting); k++, line_count++)
+            printf("\n%s leaves the cluster when its last daemon has exited. `tessera leave` names "
+                   "the connections that delay that.",
+                   report_text(report, &exiting->items[k]));
         if (line_count > 0) putchar('\n');
     }
 }

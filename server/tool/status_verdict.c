@@ -80,8 +80,21 @@ static bool node_has_full_disk(const struct status_report *report, const struct 
     return !node->is_remote && file_disk_is_full(report->deployment.directory);
 }
 
+/* Returns whether the node's host is leaving, and its daemons have been told to exit. */
+static bool node_is_told_to_exit(const struct status_report *report,
+                                 const struct node_state *node) {
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *moves = json_get(json_get(report->nodes[i].reply, "meta"), "moves");
+        const struct json *hosts = json_get(moves, "exiting");
+        for (uint32_t k = 0; k < json_array_length(hosts); k++)
+            if (json_is_text(&hosts->items[k], node->host)) return true;
+    }
+    return false;
+}
+
 static enum problem problem_of(const struct status_report *report, const struct node_state *node) {
     const struct json *store = json_get(node->reply, "store");
+    if (node->reply == NULL && node_is_told_to_exit(report, node)) return PROBLEM_NONE;
     if (node_has_full_disk(report, node) || disk_note_is_full(store)) return PROBLEM_DISK_FULL;
     if (disk_note_is_stalled(store)) return PROBLEM_DISK_STALLED;
     if (node->mismatch != NULL) return PROBLEM_MISMATCH;
@@ -244,14 +257,20 @@ static struct verdict verdict_of_etcd(struct status_report *report, struct verdi
         arena_printf(arena, "tessera %s %s%s", is_down ? "start" : "logs", node.name, data_option)};
 }
 
+static const char *next_of_removed_host(const struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++)
+        if (!report->nodes[i].is_remote && strcmp(report->nodes[i].state, "stopping") == 0)
+            return "end the open transactions of its SQL daemons, and then delete this directory";
+    return "ask another host for the cluster's status, and delete this directory";
+}
+
 struct verdict verdict_of(struct status_report *report, const char *data_option) {
     struct arena *arena = &report->arena;
     struct cause cause = cause_of(report);
     struct verdict verdict = verdict_of_rows(report);
     if (!report->is_remote && deployment_is_removed(&report->deployment))
-        return (struct verdict){
-            HEALTH_UNAVAILABLE, "this host has left it",
-            "ask another host for the cluster's status, and delete this directory"};
+        return (struct verdict){HEALTH_UNAVAILABLE, "this host has left it",
+                                next_of_removed_host(report)};
     if (cause.problem == PROBLEM_DOWN && cause.count == report->count && !report->is_remote) {
         const char *command =
             foreground_pid(&report->deployment) != 0 ? "start" : "up --background";

@@ -297,6 +297,8 @@ def test_leave_waits_for_a_transaction_of_its_sql_daemon(is_forced):
         run(busy, "UPDATE t SET n = 7 WHERE id = 1")
         with command(running, "leave", host) as leave:
             await_naming(leave, busy, "its SQL daemon has to stop")
+            assert wait_until(lambda: "sql2 is stopping" in running.tool("status"), 60), running.tool("status")
+            assert f"{host} leaves the cluster when" in running.tool("status")
             if is_forced:
                 running.tool("leave", host, "--force")
                 assert error_of(busy, "COMMIT") in CLOSED
