@@ -162,6 +162,7 @@ struct preparation {
     struct admin request;
     uint64_t began_us;
     bool is_asked;
+    bool is_silent; /* The daemon has not answered the last look. */
 };
 
 static bool node_may_stop(const struct node_state *node, uint64_t incarnation) {
@@ -185,6 +186,13 @@ static bool preparation_step(struct preparation *preparation, struct status_repo
             node = &report->nodes[i];
     /* The tool does not manage such a daemon, and cannot ask it. */
     if (node == NULL && report->newest != NULL) return true;
+    bool was_silent = preparation->is_silent;
+    preparation->is_silent = node == NULL || node->reply == NULL;
+    if (preparation->is_silent && !was_silent) {
+        printf("  waiting, because %s does not answer\n",
+               arena_text(&report->arena, preparation->request.name));
+        fflush(stdout);
+    }
     if (node == NULL || node->reply == NULL) return false;
     preparation->is_asked |= !node_has_older_work(node, preparation->began_us);
     if (preparation->is_asked)
@@ -207,6 +215,10 @@ bool stop_wait_prepare(const struct deployment *deployment, const char *name, ui
         if (may_stop) return true;
         if (clock_monotonic_us() >= preparation.began_us + timeout_s * 1000000) break;
         usleep(pause_us);
+    }
+    if (preparation.is_silent) {
+        log_error("%s was not restarted, because it does not answer. See `tessera status`.", name);
+        return false;
     }
     log_error("%s was not restarted, because that would still abort transactions after %" PRIu64
               " s. End them, or run this command again with a longer --timeout or with --force.",

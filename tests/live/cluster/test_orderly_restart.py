@@ -257,6 +257,16 @@ def test_rolling_restart_gives_up_without_harm_and_can_be_forced(cluster):
     assert run(connect(cluster.port), "SELECT n FROM t WHERE id = 1") == ((1,),)
 
 
+def test_rolling_restart_names_a_daemon_that_dies_while_it_waits(cluster):
+    busy = connect(cluster.sql_ports()[0])
+    run(busy, "BEGIN")
+    with command(cluster, "restart", "--rolling") as rolling:
+        await_naming(rolling, busy, "its SQL daemon has to stop")
+        cluster.tool("kill", "sql1")
+        assert any("sql1 does not answer" in line for line in rolling.stdout)
+        cluster.tool("start")
+
+
 @pytest.mark.parametrize("sql_count", ["1", "2"])
 def test_a_sql_daemon_accepts_clients_again_after_an_interrupted_rolling_restart(sql_count):
     def states():
