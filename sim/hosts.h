@@ -11,8 +11,8 @@
  *   (SIM-HOSTS-4) Any host that votes can be replaced, also the first and the leading one. Its
  *       controller stops if it comes back and reads the placement (HOSTS-5).
  *   (SIM-HOSTS-5) No controller number stays free while a running host has none (N3b).
- *   (SIM-HOSTS-6) When no unused storage node number is left, a new host runs with that of a removed
- *       one (HOSTS-3, HOSTS-6).
+ *   (SIM-HOSTS-6) When no unused storage node number is left, a new host runs with that of a
+ *       removed one (HOSTS-3, HOSTS-6).
  */
 #ifndef SIM_HOSTS_H
 #define SIM_HOSTS_H

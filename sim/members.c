@@ -241,7 +241,7 @@ static uint64_t member_set(const struct members *members) {
     return set;
 }
 
-/* Asks for one replica fewer, and runs until one of `stores` is released. Returns those that are. */
+/* Asks for one replica fewer, waits until one of `stores` is released, and returns those. */
 static uint64_t release_await(struct members *members, uint64_t stores) {
     uint64_t end_us = sim_now(members->sim) + RELEASE_US;
     (void)command_send(members, ADMIN_REPLICAS, seen_by(members)->replicas_wanted - 1);
