@@ -272,12 +272,23 @@ def upsert_free_key(divergence):
     return case.locks_ranges and divergence.steps == divergence.late and all(reads_unused_key(case.steps[i]) for i in divergence.late)
 
 
-def unwritten_child(divergence):
-    """On InnoDB, an insert that waits for its foreign key's parent has already put its row into the primary index,
-    so a locking scan waits for that row. Tessera writes the row only after it has locked the parent."""
-    blocked = {divergence.case.steps[number].connection: divergence.case.steps[number] for number in divergence.mysql.blocked_after(divergence.at)}
-    for_parent = {divergence.case.steps[wait.step].connection for wait in divergence.waits if wait.table == "t" and wait.mode[0] == "S"}
-    return any(wait.table == "c" and wait.step in divergence.early and wait.holder in for_parent and "INTO c " in blocked[wait.holder].sql
+def unwritten_row(divergence):
+    """On InnoDB, an insert that waits for its foreign key's parent or for a unique key has already put its row into the primary
+    index, so a locking scan waits for that row. Tessera writes a child only after it has locked the parent, and the row of an
+    upsert only after it has locked all unique keys."""
+    steps = divergence.case.steps
+    blocked = {steps[number].connection: number for number in divergence.mysql.blocked_after(divergence.at)}
+
+    def is_unwritten(number, table):
+        waits = [wait for wait in divergence.waits if wait.step == number]
+        if table == "c":
+            return "INTO c " in steps[number].sql and any(wait.table == "t" and wait.mode[0] == "S" for wait in waits)
+        return bool(re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", steps[number].statement)) and any(wait.index == "u" for wait in waits)
+
+    def is_new_row(wait):
+        return wait.table == "c" or wait.index == "PRIMARY" and f"({wait.record}, " not in divergence.case.rows[0]
+
+    return any(wait.step in divergence.early and is_new_row(wait) and is_unwritten(blocked[wait.holder], wait.table)
                for wait in divergence.waits if wait.holder in blocked)
 
 
@@ -583,7 +594,7 @@ RULES = {
     "no-deleted-row-locks": no_deleted_row_locks,
     "undone-key-change": undone_key_change,
     "upsert-free-key": upsert_free_key,
-    "unwritten-child": unwritten_child,
+    "unwritten-row": unwritten_row,
     "rejected-key-rows": rejected_key_rows,
     "failed-partition-scan": failed_partition_scan,
     "ddl-without-effect": ddl_without_effect,
