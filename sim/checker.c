@@ -187,12 +187,18 @@ static void check_size(struct checker *checker, uint16_t node, const struct effe
         (unsigned long)size);
 }
 
+/* A hand-over keeps the old primary in sync, so it gives up no replica. */
+static bool gives_up_replica(enum proposal_kind kind) {
+    return kind != PROPOSAL_ADD_IN_SYNC && kind != PROPOSAL_CHECK_HAND_OVER &&
+           kind != PROPOSAL_HAND_OVER;
+}
+
 /* Counts the messages about disks, and checks the results of comparisons (CHECKER-7). */
 static void check_disks_and_checksums(struct checker *checker, const struct message *sent) {
     const struct message_header *header = &sent->header;
     checker->disk_refusals += header->kind == MESSAGE_DISK_FULL;
     checker->removals_proposed +=
-        header->kind == MESSAGE_PROPOSE && sent->propose.proposal_kind != PROPOSAL_ADD_IN_SYNC;
+        header->kind == MESSAGE_PROPOSE && gives_up_replica(sent->propose.proposal_kind);
     if (header->kind != MESSAGE_COMPARED) return;
     checker->ranges_compared += sent->compared.status == STATUS_OK;
     if (sent->compared.status == STATUS_CORRUPT)
