@@ -14,6 +14,16 @@
 
 enum { FILE_BYTES_MAX = 512 };
 
+bool etcd_members_are_same(const struct etcd_members *a, const struct etcd_members *b) {
+    for (uint32_t i = 0; i < ETCD_MEMBER_COUNT; i++) {
+        const struct etcd_member *one = &a->members[i], *other = &b->members[i];
+        if (one->host_number != other->host_number || one->port != other->port ||
+            strcmp(one->address, other->address) != 0)
+            return false;
+    }
+    return true;
+}
+
 bool etcd_members_learn(struct etcd_members *members,
                         const struct cluster_configuration *configuration) {
     struct etcd_members next = {.revision = configuration->revision,
@@ -30,8 +40,7 @@ bool etcd_members_learn(struct etcd_members *members,
         snprintf(member->address, sizeof member->address, "%.*s", (int)host->address.size,
                  (const char *)host->address.data);
     }
-    bool is_same = next.is_in_use == members->is_in_use &&
-                   memcmp(next.members, members->members, sizeof next.members) == 0;
+    bool is_same = next.is_in_use == members->is_in_use && etcd_members_are_same(&next, members);
     if (!is_same) *members = next;
     return !is_same;
 }

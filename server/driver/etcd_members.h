@@ -27,6 +27,8 @@ struct etcd_members {
     struct etcd_member members[ETCD_MEMBER_COUNT]; /* Indexed by controller number minus 1. */
 };
 
+/* Returns whether both have the same host in every place. The revisions may differ. */
+bool etcd_members_are_same(const struct etcd_members *a, const struct etcd_members *b);
 /* Updates the members from a configuration, unless it is older. Returns whether they changed. */
 bool etcd_members_learn(struct etcd_members *members,
                         const struct cluster_configuration *configuration);

@@ -233,7 +233,7 @@ static void *member_watch(void *argument) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct etcd_members now;
     while (members_read(member->deployment, &now) != STATUS_OK || !etcd_members_are_needed(&now) ||
-           memcmp(now.members, member->members.members, sizeof now.members) == 0)
+           etcd_members_are_same(&now, &member->members))
         nanosleep(&pause, NULL);
     log_info("the voting hosts have changed, so etcd is restarted to trust only their keys");
     if (getppid() != member->pid) return NULL;
