@@ -433,10 +433,17 @@ static enum status propose_hand_over(struct controller *controller, struct decis
     if (!replica_is_live(&decision->proposed, successor->node, successor->incarnation) ||
         !node_is_present(controller, successor->node))
         return STATUS_BUSY;
-    if (propose->proposal_kind == PROPOSAL_CHECK_HAND_OVER)
-        return abdication_decide_check(controller);
-    shard_elect(decision, shard, successor->node, successor->incarnation);
-    return STATUS_OK;
+    if (propose->proposal_kind == PROPOSAL_HAND_OVER) {
+        shard_elect(decision, shard, successor->node, successor->incarnation);
+        return STATUS_OK;
+    }
+    /* A more isolated successor would be replaced at once (PLACEMENT-7), and that failover would
+     * abort the transactions that it has just received. */
+    const struct placement *proposed = &decision->proposed;
+    if (reachability_isolation(controller, proposed, shard->shard, successor->node) >
+        reachability_isolation(controller, proposed, shard->shard, shard->primary))
+        return STATUS_BUSY;
+    return abdication_decide_check(controller);
 }
 
 enum status placement_propose(struct controller *controller, struct decision *decision,

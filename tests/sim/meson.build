@@ -20,6 +20,7 @@ foreach seeds : [
     ['partitions', 1, 60, ['extended']],
     ['routing', 1, 10, []],
     ['restarts', 1, 6, []],
+    ['restarts', 11027, 11027, ['extended']],
     ['planned', 1, 8, []],
     ['controllers', 1, 40, ['extended']],
     ['members', 1, 12, []],
