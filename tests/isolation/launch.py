@@ -48,7 +48,7 @@ def accepts_logins(port):
 def private_mysql():
     """Starts a MySQL server in a temporary directory, and yields its port. The options only make commits and DDL
     cheaper. The binary log stays on, as it is by default."""
-    program, port = os.path.join(mysql_directory(), "bin", "mysqld"), live.free_port(1)
+    program, port = os.path.join(mysql_directory(), "bin", "mysqld"), live.free_port()
     with tempfile.TemporaryDirectory(prefix="tessera-mysql-") as directory:
         command = [program, "--no-defaults", f"--datadir={directory}/data", "--innodb-flush-method=nosync",
                    *(["--user=root"] if os.getuid() == 0 else [])]

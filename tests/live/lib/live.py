@@ -3,6 +3,7 @@
 The environment variable BUILD names the build directory (default: build). Every server listens on
 the loopback interface, and is stopped by the test that started it.
 """
+import collections
 import contextlib
 import fcntl
 import glob
@@ -40,12 +41,32 @@ def is_free(port):
     return True
 
 
-def free_port(count=16):
-    """Returns the first of `count` consecutive free ports. They lie below the kernel's ephemeral
-    range, so that no outgoing connection takes one in the meantime."""
+PORT_BLOCK_SIZE = 32
+port_reservations = collections.deque()
+
+
+def reserve_port_block(first_port):
+    """Returns whether this process now holds a block of ports that no test held. The reservation is a name in the
+    abstract socket namespace, which ends with the process. A process keeps only its 128 newest blocks."""
+    reservation = socket.socket(socket.AF_UNIX)
+    try:
+        reservation.bind(f"\0tessera-test-ports-{first_port}")
+    except OSError:
+        reservation.close()
+        return False
+    port_reservations.append(reservation)
+    if len(port_reservations) > 128:
+        port_reservations.popleft().close()
+    return True
+
+
+def free_port():
+    """Returns the first of PORT_BLOCK_SIZE consecutive free ports. A server may bind them much later, or again after a
+    restart. They are therefore reserved against other tests, and lie below the kernel's ephemeral range, which
+    outgoing connections use."""
     while True:
-        port = random.randrange(10000, 32000)
-        if all(is_free(port + i) for i in range(count)):
+        port = random.SystemRandom().randrange(10240, 32000, PORT_BLOCK_SIZE)
+        if all(is_free(port + i) for i in range(PORT_BLOCK_SIZE)) and reserve_port_block(port):
             return port
 
 

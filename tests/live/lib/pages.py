@@ -27,7 +27,7 @@ class Site:
     """A context manager that serves the directory `pages`. `settings` are php.ini settings."""
 
     def __init__(self, pages, log, settings=(), environment=()):
-        self.pages, self.log, self.port = pages, log, free_port(1)
+        self.pages, self.log, self.port = pages, log, free_port()
         self.environment = dict(os.environ, PHP_CLI_SERVER_WORKERS="4", **dict(environment))
         self.settings = ["display_errors=0", "log_errors=1", f"error_log={log}", "opcache.enable_cli=1", *settings]
         self.address = f"http://127.0.0.1:{self.port}"
