@@ -211,7 +211,7 @@ struct status_options {
 
 static int status_finish(struct status_report *report, const struct status_options *options) {
     report_interpret(report);
-    struct verdict verdict = verdict_of(report, options->data_option);
+    struct verdict verdict = status_verdict_of(report, options->data_option);
     if (options->wants_json)
         report_print_json(report, &verdict);
     else

@@ -109,7 +109,7 @@ struct verdict {
     const char *next;   /* The command to type next, or an instruction if no command applies. */
 };
 /* `data_option` is appended to a suggested command (tool_data_option). */
-struct verdict verdict_of(struct status_report *report, const char *data_option);
+struct verdict status_verdict_of(struct status_report *report, const char *data_option);
 const char *health_name(enum health health);
 
 /* ---- status_print.c ---- */

@@ -264,7 +264,7 @@ static const char *next_of_removed_host(const struct status_report *report) {
     return "ask another host for the cluster's status, and delete this directory";
 }
 
-struct verdict verdict_of(struct status_report *report, const char *data_option) {
+struct verdict status_verdict_of(struct status_report *report, const char *data_option) {
     struct arena *arena = &report->arena;
     struct cause cause = cause_of(report);
     struct verdict verdict = verdict_of_rows(report);
