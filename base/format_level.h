@@ -15,8 +15,11 @@ enum format_level {
     FORMAT_LEVEL_FIRST = 1,
     /* Table definitions may keep runs of ids together (K2), and may have GLOBAL indexes (K3). */
     FORMAT_LEVEL_ROUTING = 2,
+    /* Buckets move and shards come and go (E3 to E6). Hosts may have zones (E8), and tables may be
+     * fully replicated (E9). */
+    FORMAT_LEVEL_ELASTIC = 3,
 };
-#define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_ROUTING
+#define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_ELASTIC
 
 /* The COLLATION_WEIGHTS_VERSION of a placement or a directory that names none. */
 #define FORMAT_WEIGHTS_FIRST 14

@@ -5,6 +5,7 @@
  *   | nodes | shards | maps | ended | and from format 2 on:
  *   | host count u8 | hosts | whether the placement is shared u8 |
  *   | and in format 3, which format level 1 does not use: | format level u8 |
+ *   | and from FORMAT_LEVEL_ELASTIC on, for each shard: | ownership version u32 |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -45,13 +46,17 @@ static bool has_level(const struct cluster_configuration *c) {
     return c->format_level > FORMAT_LEVEL_FIRST;
 }
 
+static uint32_t ownership_version_count(const struct cluster_configuration *c) {
+    return c->format_level >= FORMAT_LEVEL_ELASTIC ? c->shard_count : 0;
+}
+
 size_t configuration_encoded_size(const struct cluster_configuration *c) {
     size_t size = 1 + 8 + 1 + 1 + 2 + 2 + 2 + 4 + (size_t)4 * c->ended_count;
     for (uint32_t i = 0; i < c->node_count; i++) size += node_size(&c->nodes[i]);
     for (uint32_t i = 0; i < c->shard_count; i++) size += shard_size(&c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
     for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
-    return size + 2 + has_level(c);
+    return size + 2 + has_level(c) + (size_t)4 * ownership_version_count(c);
 }
 
 static void node_write(struct writer *writer, const struct configuration_node *node) {
@@ -106,6 +111,8 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
     for (uint32_t i = 0; i < c->host_count; i++) host_write(writer, &c->hosts[i]);
     writer_u8(writer, c->is_placement_shared);
     if (has_level(c)) writer_u8(writer, c->format_level);
+    for (uint32_t i = 0; i < ownership_version_count(c); i++)
+        writer_u32(writer, c->shards[i].ownership_version);
 }
 
 static void node_read(struct reader *reader, struct arena *arena, struct configuration_node *node) {
@@ -222,6 +229,8 @@ enum status configuration_read(struct slice bytes, struct arena *arena,
     if (format >= 2) c->is_placement_shared = reader_u8(&reader);
     c->format_level = format >= 3 ? reader_u8(&reader) : FORMAT_LEVEL_FIRST;
     if (format >= 3 && !has_level(c)) return STATUS_CORRUPT;
+    for (uint32_t i = 0; i < ownership_version_count(c); i++)
+        c->shards[i].ownership_version = reader_u32(&reader);
     if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
     if (c->durability > DURABILITY_REPLICATED || !configuration_is_ordered(c))
         return STATUS_CORRUPT;

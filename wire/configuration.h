@@ -59,6 +59,9 @@ struct configuration_shard {
     uint8_t durability;
     uint8_t replica_count; /* The size of the in-sync set, including the primary. */
     struct configuration_replica replicas[GROUP_NODES_MAX];
+    /* The ownership version at which the shard owned exactly the buckets that MAP_DEFAULT assigns
+     * to it, or OWNERSHIP_UNSURE (wire/bucket_move.h). */
+    uint32_t ownership_version;
 };
 
 struct configuration_map {

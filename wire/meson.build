@@ -1,4 +1,5 @@
 wire_sources = files(
+    'bucket_set.c',
     'configuration.c',
     'host.c',
     'join.c',

@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "wire/admin.h"
+#include "wire/bucket_move.h"
 #include "wire/hand_over.h"
 #include "wire/member.h"
 #include "wire/meta.h"
@@ -92,6 +93,9 @@
     M(155, RESENT, resent, RESENT_FIELDS)                                                          \
     M(156, RESIGN, resign, RESIGN_FIELDS)                                                          \
     M(157, RESTART, restart, RESTART_FIELDS)                                                       \
+    M(170, MOVE_BUCKETS, move_buckets, MOVE_BUCKETS_FIELDS)                                        \
+    M(171, QUERY_OWNERSHIP, query_ownership, QUERY_OWNERSHIP_FIELDS)                               \
+    M(172, OWNERSHIP, ownership, OWNERSHIP_FIELDS)                                                 \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \
@@ -133,7 +137,7 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
  *     kind, wire_version    These come first, and keep their place in every wire version.
  *     shard                 The addressed shard, or 0 for the node itself.
  *     term, config_version  The state of `shard` as the sender knows it (R2).
- *     map_version           The version of the bucket map that the sender used.
+ *     map_version           The ownership version of `shard` that a request assumes (E3).
  *     schema_version        The version of the table definition that the sender planned with.
  *     request_id            Chosen by the requester and echoed in the reply. 0 if none is wanted.
  *     timestamp_seen        The largest timestamp that the sender has seen or revealed (T4).

@@ -25,6 +25,8 @@
  * refuses it with TOO_LARGE if it needs several steps, and the SQL daemon repeats it at a snapshot
  * (T8).
  *
+ * The fields `buckets` and `owners` matter once buckets have moved (wire/bucket_move.h).
+ *
  * wire/pack.h encodes the lists of points, ranges, rows and write operations. A point is a key in
  * the memcmp-comparable form of row/format/key.h, and a row has the format of row/format/row.h.
  */
@@ -119,7 +121,8 @@ enum read_lock_flags {
     F(u32, byte_limit)                                                                             \
     F(u8, lock_flags)                                                                              \
     F(u32, lock_round)                                                                             \
-    F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, until)
+    F(bytes, program)                                                                              \
+    F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, until) F(bytes, buckets, 3)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -142,7 +145,8 @@ enum rows_more {
 #define ROWS_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
-    F(u8, more) F(u8, has_stubs) F(u32, row_count) F(bytes, rows) F(bytes, resume)
+    F(u8, more)                                                                                    \
+    F(u8, has_stubs) F(u32, row_count) F(bytes, rows) F(bytes, resume) F(bytes, owners, 3)
 
 enum write_kind {
     WRITE_INSERT = 1, /* Fails with DUPLICATE if the key exists. */
@@ -202,7 +206,8 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u8, commit_mode)                                                                             \
     F(u8, position_kind)                                                                           \
     F(u32, row_limit)                                                                              \
-    F(u32, lock_round) F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
+    F(u32, lock_round)                                                                             \
+    F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, buckets, 3)
 
 /* Whether a refused write has met a range that another transaction has locked (X12). */
 enum met_range {
@@ -221,7 +226,8 @@ enum met_range {
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
     F(u8, met_range)                                                                               \
-    F(u32, matched) F(u32, changed) F(u8, more) F(u64, timestamp) F(bytes, resume)
+    F(u32, matched)                                                                                \
+    F(u32, changed) F(u8, more) F(u64, timestamp) F(bytes, resume) F(bytes, owners, 3)
 
 /* ROLL_BACK: undoes all statements of the transaction from statement_number on. As in InnoDB, their
  * locks stay. Requests of the transaction that still wait in the shard end with CANCELLED, so that
@@ -282,7 +288,8 @@ enum met_range {
 
 /* DONE: the reply to ROLL_BACK, COMMIT, COMPLETE, ABORT, SCHEMA and other requests that return no
  * data. A shard may also refuse any other request with a DONE. */
-#define DONE_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u32, error_detail)
+#define DONE_FIELDS(F)                                                                             \
+    F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u32, error_detail) F(bytes, owners, 3)
 
 /* QUERY_OUTCOME: SQL daemon -> any participant, when the reply to a commit was lost or was a
  * refusal (X7). If place_abort_marker is set and the shard has no record of the commit, it logs an

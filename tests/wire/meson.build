@@ -1,5 +1,6 @@
 # Each entry stands for test_<name>.c, which tests wire/<name>.c.
 wire_tests = [
+    'bucket_set',
     'configuration',
     'leader',
     'message',
