@@ -16,13 +16,15 @@
 #define GIB ((uint64_t)1 << 30)
 
 /* The size of a cluster. Sets of nodes and of shards are bitmaps, which these limits size. */
-#define NODES_MAX    144 /* Storage nodes. MySQL NDB Cluster has the same limit. */
-#define REPLICAS_MAX 4   /* The copies of each row that an operator can ask for. */
+#define NODES_MAX 960 /* Storage nodes. Each is a process with one thread. */
+/* The storage nodes of one host, and those with which a cluster is created. */
+#define HOST_STORAGE_NODES_MAX 144
+#define REPLICAS_MAX           4 /* The copies of each row that an operator can ask for. */
 /* The storage nodes in one node group. A new member joins before the old one leaves (E1). */
 #define GROUP_NODES_MAX  (REPLICAS_MAX + 1)
-#define NODE_GROUPS_MAX  144
-#define SHARDS_MAX       64 /* Shards in one node group. */
-#define SHARDS_TOTAL_MAX (NODE_GROUPS_MAX * SHARDS_MAX)
+#define NODE_GROUPS_MAX  NODES_MAX
+#define SHARDS_MAX       64   /* Shards in one node group. */
+#define SHARDS_TOTAL_MAX 9216 /* Shards in a cluster, and the highest number of a shard. */
 #define SQL_NODES_MAX    255
 #define META_NODES_MAX   7
 /* A row's bucket is the hash of its partition key modulo this number. It is 2^8 * 3 * 5, so the
@@ -88,8 +90,9 @@
 
 static_assert(SHARDS_MAX <= 64, "a set of shards of a group is a uint64_t");
 static_assert(GROUP_NODES_MAX <= 8, "a set of replicas of a shard is a byte");
-static_assert(NODES_MAX <= UINT8_MAX && SQL_NODES_MAX <= UINT8_MAX, "node numbers are bytes");
-static_assert(NODE_GROUPS_MAX <= NODES_MAX, "a group has a node at least");
+static_assert(SQL_NODES_MAX <= UINT8_MAX, "the index of a SQL daemon is a byte");
+static_assert(HOST_STORAGE_NODES_MAX * SHARDS_MAX <= SHARDS_TOTAL_MAX, "any first shape fits");
+static_assert(NODES_MAX <= BUCKET_COUNT, "every storage node can own a bucket");
 static_assert(SHARDS_TOTAL_MAX <= UINT16_MAX, "shard numbers are 16 bits");
 static_assert(BUCKET_COUNT % 256 == 0 && BUCKET_COUNT % 15 == 0, "buckets divide evenly");
 static_assert(BUCKET_COUNT >= SHARDS_MAX, "no shard of a group is empty");

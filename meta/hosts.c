@@ -237,6 +237,17 @@ static struct number_run node_numbers_choose(const struct placement *placement,
     return longest;
 }
 
+/* Prefers the low range of numbers, because the high one needs FORMAT_LEVEL_ELASTIC. */
+static struct number_run storage_numbers_choose(const struct placement *placement,
+                                                uint16_t wanted) {
+    const struct number_run low = node_numbers_choose(
+        placement, (struct number_run){NODE_STORAGE_FIRST, NODE_STORAGE_LOW_COUNT}, wanted);
+    if (low.count == wanted || placement->format_level < FORMAT_LEVEL_ELASTIC) return low;
+    const struct number_run high = node_numbers_choose(
+        placement, (struct number_run){NODE_STORAGE_HIGH_FIRST, NODE_STORAGE_HIGH_COUNT}, wanted);
+    return high.count > low.count ? high : low;
+}
+
 static uint32_t serial_last(const struct placement *placement) {
     uint32_t last = placement->host_count;
     for (uint32_t i = 0; i < placement->host_count; i++)
@@ -271,10 +282,10 @@ static bool host_number(const struct placement *placement, struct pending_reques
     host->number = record_number_choose(placement);
     host->serial = serial_last(placement) + 1;
     /* With one storage node for each node group, the host can hold a copy of all rows. */
-    if (nodes->storage_count == 0) nodes->storage_count = group_count_of(placement);
+    if (nodes->storage_count == 0)
+        nodes->storage_count = MIN(group_count_of(placement), HOST_STORAGE_NODES_MAX);
     if (host->is_witness) nodes->storage_count = nodes->sql_count = 0;
-    const struct number_run storage = node_numbers_choose(
-        placement, (struct number_run){NODE_STORAGE_FIRST, NODES_MAX}, nodes->storage_count);
+    const struct number_run storage = storage_numbers_choose(placement, nodes->storage_count);
     const struct number_run sql = node_numbers_choose(
         placement, (struct number_run){NODE_SQL_FIRST, SQL_NODES_MAX}, nodes->sql_count);
     nodes->controller = controller_number_free(placement);

@@ -69,7 +69,7 @@ struct controller_options {
     bool has_external_store;
     /* The next four options form the cluster at the first start. Later starts use the stored
      * values. */
-    uint16_t storage_node_count; /* 1 to NODES_MAX */
+    uint16_t storage_node_count; /* 1 to HOST_STORAGE_NODES_MAX */
     uint16_t replica_count;      /* 1 to REPLICAS_MAX. It must divide storage_node_count. */
     /* The number of shards in each group of storage nodes, from 1 to SHARDS_MAX. Their primaries
      * are spread over the nodes of the group. */

@@ -76,9 +76,7 @@ static uint32_t nodes_by_host(struct decision *decision, struct meta_node **node
     *grouped_out = 0;
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
-        if (node->role != ROLE_STORAGE ||
-            node->node >= NODE_STORAGE_FIRST + proposed->storage_nodes)
-            continue;
+        if (node_storage_index(node->node) >= proposed->storage_nodes) continue;
         nodes_out[count++] = node;
         *grouped_out += node->group != 0;
     }
@@ -98,7 +96,7 @@ static void groups_form(struct decision *decision) {
     bool is_by_number = grouped > 0 || slice_equal(nodes[0]->host, nodes[count - 1]->host);
     uint32_t group_count = count / proposed->replicas_wanted;
     for (uint32_t i = 0; i < count; i++) {
-        uint32_t place = (uint32_t)(nodes[i]->node - NODE_STORAGE_FIRST);
+        uint32_t place = node_storage_index(nodes[i]->node);
         uint32_t group = is_by_number ? place / proposed->replicas_wanted : i % group_count;
         nodes[i]->group = (uint16_t)(1 + group);
         decision_put_node(decision, nodes[i]);

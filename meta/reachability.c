@@ -24,11 +24,12 @@ static const struct meta_node *node_of(const struct controller *controller, uint
 /* Returns whether a current report of `reporter` lists `node`. */
 static bool node_reports(struct controller *controller, const struct meta_node *reporter,
                          uint16_t node) {
-    if (reporter == NULL || !reporter->is_live || node >= NODE_SQL_FIRST) return false;
+    uint32_t index = node_storage_index(node);
+    if (reporter == NULL || !reporter->is_live || index == NODES_MAX) return false;
     const struct member *member = member_of(controller, reporter->node);
     return member != NULL && member->reach.report_incarnation == reporter->incarnation &&
            member->reach.report_until_us > controller->now_us &&
-           (member->reach.unreached[node / 64] & BIT(node % 64)) != 0;
+           (member->reach.unreached[index / 64] & BIT(index % 64)) != 0;
 }
 
 static void reachability_on_news(struct controller *controller, const struct meta_node *reporter,
@@ -59,13 +60,14 @@ void reachability_on_report(struct controller *controller, const struct message 
     struct reader reader = reader_of(message->unreached.nodes);
     while (reader_left(&reader) >= sizeof(uint16_t)) {
         const struct meta_node *node = node_of(controller, reader_u16(&reader));
-        if (node == NULL || node->role != ROLE_STORAGE || node->node >= NODE_SQL_FIRST) continue;
+        if (node == NULL || !node_is_storage(node->node)) continue;
         struct member *target = member_of(controller, node->node);
         /* A node that the controller cannot reach either is left to the failure detector. */
         if (target == NULL || !node->is_live || !target->is_connected || node == reporter) continue;
         if (!node_reports(controller, reporter, node->node))
             reachability_on_news(controller, reporter, node);
-        unreached[node->node / 64] |= BIT(node->node % 64);
+        uint32_t index = node_storage_index(node->node);
+        unreached[index / 64] |= BIT(index % 64);
         target->reach.avoided_incarnation = node->incarnation;
         target->reach.avoided_until_us = controller->now_us + AVOID_US;
         controller->reachability.reports_until_us = controller->now_us + REPORT_LIFE_US;

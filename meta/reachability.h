@@ -26,7 +26,7 @@ struct controller;
 /* The part of struct member that reachability.c owns. */
 struct member_reach {
     /* The storage nodes that this node has reported, as a bit set, and when that report expires. */
-    uint64_t unreached[(NODE_SQL_FIRST + 63) / 64];
+    uint64_t unreached[(NODES_MAX + 63) / 64];
     uint64_t report_until_us;
     uint32_t report_incarnation;
     /* Until when balancing avoids this incarnation of the node (REACHABILITY-3). */

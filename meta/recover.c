@@ -45,7 +45,7 @@ void recover_close(struct controller *controller) {
 
 void recover_on_register(struct controller *controller, const struct message *message) {
     const struct register_node *request = &message->register_node;
-    uint32_t index = (uint32_t)request->node - NODE_STORAGE_FIRST;
+    uint32_t index = node_storage_index(request->node);
     if (request->role != ROLE_STORAGE || index >= NODES_MAX) return;
     if (message->header.from_incarnation != 0) { /* RECOVER-1 */
         controller_message(controller, MESSAGE_REGISTERED, request->node)->registered =
@@ -102,8 +102,8 @@ static bool node_is_chosen(const struct survey *survey, uint16_t node) {
 static void storage_rebuild(struct decision *decision, const struct survey *survey,
                             struct meta_node *node) {
     struct placement *proposed = &decision->proposed;
-    const struct survey_node *found = &survey->nodes[node->node - NODE_STORAGE_FIRST];
-    proposed->storage_nodes = (uint16_t)(node->node - NODE_STORAGE_FIRST + 1);
+    const struct survey_node *found = &survey->nodes[node_storage_index(node->node)];
+    proposed->storage_nodes = (uint16_t)(node_storage_index(node->node) + 1);
     node->revision_max = proposed->revision;
     if (found->flaw != NULL && !node_is_chosen(survey, node->node)) {
         node->incarnation = node->recorded_incarnation = proposed->incarnation_last; /* RECOVER-4 */
@@ -126,7 +126,7 @@ static void nodes_rebuild(struct decision *decision, const struct survey *survey
     for (uint32_t i = 0; i < shape->node_count; i++) {
         const struct configuration_node *known = &shape->nodes[i];
         if (known->role == ROLE_SQL) decision_end_incarnation(decision, known->incarnation);
-        if ((uint32_t)known->node - NODE_STORAGE_FIRST >= NODES_MAX) continue;
+        if (!node_is_storage(known->node)) continue;
         struct meta_node *node = proposed_add_node(decision, known->node);
         node->role = ROLE_STORAGE;
         node->group = known->group;
@@ -239,7 +239,7 @@ const struct recover_plan *controller_recover_plan(const struct controller *cont
 static uint16_t awaited_find(const struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count && controller->recover.is_active; i++) {
         const struct member *member = &controller->members[i];
-        uint32_t index = (uint32_t)member->node - NODE_STORAGE_FIRST;
+        uint32_t index = node_storage_index(member->node);
         if (index < NODES_MAX && member->is_connected && controller->recover.reports[index] == NULL)
             return member->node;
     }

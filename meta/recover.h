@@ -25,7 +25,7 @@ struct survey {
     bool is_placement_current; /* No directory is ahead of the configuration store. */
     /* The newest known configuration, which gives the node groups and the bucket maps. */
     const struct cluster_configuration *shape;
-    struct survey_node nodes[NODES_MAX]; /* Indexed from NODE_STORAGE_FIRST. */
+    struct survey_node nodes[NODES_MAX]; /* by node_storage_index */
     uint16_t *chosen;                    /* For each shard of `shape`, the node to continue from. */
     /* The highest numbers that were found anywhere. */
     uint64_t revision_max, timestamp_max;
@@ -34,7 +34,7 @@ struct survey {
 
 struct recover {
     bool is_active; /* The controller decides nothing else, and admits no node. */
-    struct pending_request *reports[NODES_MAX]; /* Indexed from NODE_STORAGE_FIRST. */
+    struct pending_request *reports[NODES_MAX]; /* by node_storage_index */
     struct recover_plan plan;
     struct arena plan_arena; /* Holds the text of the plan. */
 };

@@ -28,8 +28,7 @@ static const struct register_node *report_of(const struct planner *planner, uint
 }
 
 static struct survey_node *survey_node_of(const struct planner *planner, uint16_t node) {
-    static_assert(NODE_STORAGE_FIRST + NODES_MAX <= NODE_SQL_FIRST, "storage nodes have a range");
-    uint32_t index = (uint32_t)node - NODE_STORAGE_FIRST;
+    uint32_t index = node_storage_index(node);
     return index < NODES_MAX ? &planner->survey->nodes[index] : NULL;
 }
 
@@ -164,7 +163,7 @@ static void nodes_judge(struct planner *planner) {
         uint16_t number = shape->nodes[i].node;
         struct survey_node *node = survey_node_of(planner, number);
         if (node == NULL) continue;
-        node->flaw = flaw_of(planner, report_of(planner, number - NODE_STORAGE_FIRST));
+        node->flaw = flaw_of(planner, report_of(planner, node_storage_index(number)));
         name_append(planner, number, &planner->text);
         buffer_printf(&planner->text, " %s.\n", node->flaw == NULL ? "is intact" : node->flaw);
     }
@@ -211,7 +210,7 @@ static struct holders holders_of(const struct planner *planner,
             continue;
         holders.intact_count += node->flaw == NULL;
         if (node->flaw == NULL) continue;
-        const struct register_node *report = report_of(planner, number - NODE_STORAGE_FIRST);
+        const struct register_node *report = report_of(planner, node_storage_index(number));
         holders.absent_count += report == NULL || (node->report == NULL && report->cluster_id != 0);
         if (holders.flawed_count++ > 0) buffer_printf(&holders.flawed_names, " or ");
         name_append(planner, number, &holders.flawed_names);

@@ -22,11 +22,13 @@ bool incarnation_is_ended(const struct placement *placement, uint32_t incarnatio
     return false;
 }
 
-static bool node_is_expected(const struct register_node *node) {
-    uint32_t storage_last = NODE_STORAGE_FIRST + NODES_MAX;
+static bool node_is_expected(const struct placement *placement, const struct register_node *node) {
+    bool has_high_numbers = placement->format_level >= FORMAT_LEVEL_ELASTIC;
     switch ((enum node_role)node->role) {
-    case ROLE_STORAGE: return node->node >= NODE_STORAGE_FIRST && node->node < storage_last;
-    case ROLE_SQL: return node->node >= NODE_SQL_FIRST && node->node < NODE_TOOL_FIRST;
+    case ROLE_STORAGE:
+        return node_storage_index(node->node) <
+               (has_high_numbers ? NODES_MAX : NODE_STORAGE_LOW_COUNT);
+    case ROLE_SQL: return node_is_sql(node->node);
     case ROLE_META: return node->node >= NODE_META_FIRST && node->node < NODE_STORAGE_FIRST;
     case ROLE_TOOL: return false;
     }
@@ -83,7 +85,7 @@ void registration_decide_own(struct controller *controller, struct decision *dec
                                           .name = options->node_name,
                                           .address = options->node_address,
                                           .host = options->node_host};
-    CHECK(node_is_expected(&request));
+    CHECK(node_is_expected(proposed, &request));
     if (incarnation_decide(decision, &request) != STATUS_OK) return;
     proposed->leader = options->node;
     proposed->epoch = proposed->incarnation_last;
@@ -150,7 +152,8 @@ void registration_decide(struct controller *controller, struct decision *decisio
         "the controller refuses to register this daemon. Check that --node is one of the cluster's "
         "nodes, and that --meta names the controller of this cluster.";
     pending_request->status = STATUS_DENIED;
-    if (!node_is_expected(request) || !moves_admit(decision, pending_request)) return;
+    if (!node_is_expected(&decision->proposed, request) || !moves_admit(decision, pending_request))
+        return;
     if (!upgrade_admit(controller, &decision->proposed, pending_request)) return;
     pending_request->status = STATUS_INVALID;
     if (is_storage && !verdict_check(controller, &decision->proposed, pending_request)) return;

@@ -57,7 +57,7 @@
 #include "wire/join.h"
 #include "wire/pack.h"
 
-#define META_NODES_STORED_MAX 512
+#define META_NODES_STORED_MAX (META_NODES_MAX + NODES_MAX + SQL_NODES_MAX)
 #define META_ENDED_MAX        4096
 #define META_DONE_MAX         4096
 #define META_OLD_DONE_MAX     32

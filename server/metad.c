@@ -22,7 +22,7 @@ int main(int argument_count, char **arguments) {
          .kind = SETTING_NUMBER,
          .value = &meta.storage_count,
          .least = 1,
-         .greatest = NODES_MAX,
+         .greatest = HOST_STORAGE_NODES_MAX,
          .what = "NUMBER",
          .help = "The number of storage daemons, a multiple of --replicas. Default: 1."},
         {.name = "replicas",

@@ -108,9 +108,9 @@ static bool is_planned(enum stop_kind kind) { return kind == STOP_ERASE || kind 
 /* Reports a violation if a node stops although its files are its own and intact (CHECKER-3). */
 static void check_stop(struct checker *checker, uint16_t node, const char *reason) {
     uint32_t process = node < NODE_STORAGE_FIRST ? 0 : 1u + node - NODE_STORAGE_FIRST;
-    bool is_corrupted = process > 0 && (checker->corrupted >> (process - 1) & 1) != 0;
-    bool may_stop = (checker->may_stop >> process & 1) != 0;
-    checker->may_stop &= ~((uint64_t)1 << process);
+    bool is_corrupted = process > 0 && checker->is_corrupted[process - 1];
+    bool may_stop = checker->may_stop[process];
+    checker->may_stop[process] = false;
     if (is_corrupted || may_stop) return;
     history_violation(checker->history, FOUND_ENDED, "node %u stopped by itself: %s", node, reason);
 }

@@ -26,11 +26,11 @@
 
 #include "meta/meta.h"
 #include "sim/history.h"
+#include "sim/sim.h"
 #include "storage/inspect.h"
-#include "wire/step.h"
 
-#define CHECKER_NODES_MAX  32
-#define CHECKER_SHARDS_MAX 32
+#define CHECKER_NODES_MAX  SIM_NODES_MAX
+#define CHECKER_SHARDS_MAX SIM_SHARDS_MAX
 #define CHECKER_TERMS_MAX  256
 /* The largest batch that storage/ builds, plus space for headers. */
 #define CHECKER_BATCH_BYTES (MIB + 4 * KIB)
@@ -60,10 +60,10 @@ struct checker {
     uint32_t system_term; /* The term in which `system_node` is the primary. */
     uint64_t touched_max; /* The most allocations of row memory that one step has touched. */
     size_t size_max;      /* The size limit for a message or a disk write (CHECKER-5). */
-    /* Bit n is set if the simulator has corrupted the disk of node NODE_STORAGE_FIRST + n. That
-     * node is then allowed to stop by itself (CHECKER-3). */
-    uint64_t corrupted;
-    uint64_t may_stop;    /* Bit n is set if process n has the wrong files, and may stop once. */
+    /* For each storage node, whether the simulator has corrupted its disk. The node is then allowed
+     * to stop by itself (CHECKER-3). */
+    bool is_corrupted[CHECKER_NODES_MAX];
+    bool may_stop[SIM_PROCESSES_MAX]; /* The process has the wrong files, and may stop once. */
     uint64_t failovers;   /* The number of terms after the first in which a shard had a primary. */
     uint64_t prepared;    /* The number of successful PREPARED replies. */
     uint16_t prepared_to; /* The SQL daemon to which the latest PREPARED reply was sent. */

@@ -370,7 +370,7 @@ static void voter_replace(struct hosts *hosts) {
     (void)settle(hosts);
 }
 
-/* Uses up the storage node numbers with a host that never starts. Returns false if that fails. */
+/* Uses up the low storage node numbers with a host that never starts. Returns false if that fails. */
 static bool numbers_exhaust(struct hosts *hosts) {
     struct host_model *model = &hosts->model;
     uint32_t unused = NODE_STORAGE_FIRST;
@@ -382,7 +382,8 @@ static bool numbers_exhaust(struct hosts *hosts) {
     if (host == NULL || !token_get(hosts)) return false;
     host->stage = HOST_REFUSED;
     host->record.nodes.storage_first = NODE_STORAGE_FIRST;
-    host->record.nodes.storage_count = (uint16_t)(NODE_STORAGE_FIRST + NODES_MAX - unused);
+    host->record.nodes.storage_count =
+        (uint16_t)(NODE_STORAGE_FIRST + NODE_STORAGE_LOW_COUNT - unused);
     return join_send(hosts, &host->record, hosts->token, NOW_S) == STATUS_OK;
 }
 

@@ -28,8 +28,8 @@ static void link_cut(struct link_cuts *cuts, uint32_t a, uint32_t b, uint64_t us
  * never loses data in the middle of a stream. */
 static void heal_until(struct link_cuts *cuts, uint64_t until_us) {
     struct sim *sim = sim_cluster_sim(cuts->sim_cluster);
-    for (uint32_t a = 0; a < SIM_PROCESSES_MAX; a++) {
-        for (uint32_t b = a + 1; b < SIM_PROCESSES_MAX; b++) {
+    for (uint32_t a = 0; a < SIM_FEW_PROCESSES_MAX; a++) {
+        for (uint32_t b = a + 1; b < SIM_FEW_PROCESSES_MAX; b++) {
             if (cuts->heal_at_us[a][b] == 0 || cuts->heal_at_us[a][b] > until_us) continue;
             cuts->heal_at_us[a][b] = 0;
             sim_cut(sim, a, b, SIM_HEAL);

@@ -14,7 +14,7 @@ struct link_cuts {
     struct random random;
     /* The time at which each link heals, or 0 if it is not cut. The lower process number is the
      * first index. */
-    uint64_t heal_at_us[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
+    uint64_t heal_at_us[SIM_FEW_PROCESSES_MAX][SIM_FEW_PROCESSES_MAX];
     uint64_t count; /* The number of cuts so far. */
 };
 

@@ -26,8 +26,8 @@ static uint64_t processes_of(const struct sim_cluster *sim_cluster, uint32_t hos
 }
 
 static void sever_between(struct sim *sim, uint64_t one_side, uint64_t other_side) {
-    for (uint32_t a = 0; a < SIM_PROCESSES_MAX; a++)
-        for (uint32_t b = 0; b < SIM_PROCESSES_MAX; b++)
+    for (uint32_t a = 0; a < SIM_FEW_PROCESSES_MAX; a++)
+        for (uint32_t b = 0; b < SIM_FEW_PROCESSES_MAX; b++)
             if ((one_side & BIT(a)) != 0 && (other_side & BIT(b)) != 0) sim_sever(sim, a, b);
 }
 

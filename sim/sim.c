@@ -28,6 +28,7 @@
 struct node {
     uint16_t node;
     uint32_t process;
+    struct node *next_of_process; /* in the order in which the nodes were added */
     struct sim_machine machine;
     void *context, *state; /* `state` is the state machine, or NULL while the node is down. */
     uint32_t generation;
@@ -53,7 +54,9 @@ struct sim {
     struct sim_event *heap;
     uint32_t heap_count, heap_capacity;
     struct node nodes[SIM_NODES_MAX];
-    uint32_t node_count;
+    uint32_t node_count, process_count;
+    struct node *by_number[NODE_NUMBER_END];
+    struct node *first_of_process[SIM_PROCESSES_MAX];
     enum sim_state states[SIM_PROCESSES_MAX];
     bool is_kept_down[SIM_PROCESSES_MAX];
     bool is_cut[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
@@ -141,10 +144,7 @@ bool sim_with_probability(struct sim *sim, uint32_t per_ten_thousand) {
 }
 
 static struct node *node_find(const struct sim *sim, uint16_t number) {
-    for (uint32_t i = 0; i < sim->node_count; i++) {
-        if (sim->nodes[i].node == number) return (struct node *)&sim->nodes[i];
-    }
-    return NULL;
+    return number < NODE_NUMBER_END ? sim->by_number[number] : NULL;
 }
 
 void *sim_machine_of(const struct sim *sim, uint16_t node_number) {
@@ -205,20 +205,30 @@ static void notify_peer_state(struct sim *sim, const struct node *node, const st
                                      .payload_size = sizeof *message});
 }
 
+/* Notifies `node` about its connections to the nodes of another process. */
+static void notify_node(struct sim *sim, const struct node *node, uint32_t other,
+                        enum peer_state state) {
+    if (node->state == NULL) return;
+    for (const struct node *peer = sim->first_of_process[other]; peer != NULL;
+         peer = peer->next_of_process) {
+        if (state == PEER_OPEN && peer->state == NULL) continue;
+        uint64_t after_us = sim->is_severed[node->process][other]
+                                ? random_range(&sim->random, SILENCE_US_MIN, SILENCE_US_MAX)
+                            : state == PEER_OPEN ? random_range(&sim->random, 2000, 6000)
+                                                 : random_range(&sim->random, 10, 2000);
+        notify_peer_state(sim, node, peer, state, sim->now_us + after_us);
+    }
+}
+
+/* Notifies the nodes of two processes, in the order in which the nodes were added. */
 static void notify_connection(struct sim *sim, uint32_t a, uint32_t b, enum peer_state state) {
-    for (uint32_t i = 0; i < sim->node_count; i++) {
-        for (uint32_t k = 0; k < sim->node_count; k++) {
-            const struct node *node = &sim->nodes[i], *peer = &sim->nodes[k];
-            bool is_pair = (node->process == a && peer->process == b) ||
-                           (node->process == b && peer->process == a);
-            if (!is_pair || node->state == NULL) continue;
-            if (state == PEER_OPEN && peer->state == NULL) continue;
-            uint64_t after_us = sim->is_severed[a][b]
-                                    ? random_range(&sim->random, SILENCE_US_MIN, SILENCE_US_MAX)
-                                : state == PEER_OPEN ? random_range(&sim->random, 2000, 6000)
-                                                     : random_range(&sim->random, 10, 2000);
-            notify_peer_state(sim, node, peer, state, sim->now_us + after_us);
-        }
+    const struct node *of_a = sim->first_of_process[a];
+    const struct node *of_b = a == b ? NULL : sim->first_of_process[b];
+    while (of_a != NULL || of_b != NULL) {
+        bool is_of_a = of_b == NULL || (of_a != NULL && of_a < of_b);
+        const struct node **next = is_of_a ? &of_a : &of_b;
+        notify_node(sim, *next, is_of_a ? b : a, state);
+        *next = (*next)->next_of_process;
     }
 }
 
@@ -239,8 +249,8 @@ void sim_sever(struct sim *sim, uint32_t a, uint32_t b) {
 }
 
 void sim_rejoin_all(struct sim *sim) {
-    for (uint32_t a = 0; a < SIM_PROCESSES_MAX; a++) {
-        for (uint32_t b = a + 1; b < SIM_PROCESSES_MAX; b++) {
+    for (uint32_t a = 0; a < sim->process_count; a++) {
+        for (uint32_t b = a + 1; b < sim->process_count; b++) {
             if (!sim->is_severed[a][b]) continue;
             sim->is_severed[a][b] = sim->is_severed[b][a] = false;
             sim_break_link(sim, a, b);
@@ -249,7 +259,7 @@ void sim_rejoin_all(struct sim *sim) {
 }
 
 void sim_break_connections(struct sim *sim, uint32_t process) {
-    for (uint32_t other = 0; other < SIM_PROCESSES_MAX; other++) {
+    for (uint32_t other = 0; other < sim->process_count; other++) {
         if (other != process && sim->states[other] != SIM_DOWN) sim_break_link(sim, process, other);
     }
 }
@@ -413,6 +423,12 @@ void sim_add_node(struct sim *sim, uint16_t node_number, uint32_t process,
                           .machine = *machine,
                           .context = context,
                           .deadline_us = UINT64_MAX};
+    CHECK(node_number < NODE_NUMBER_END);
+    sim->by_number[node_number] = node;
+    sim->process_count = MAX(sim->process_count, process + 1);
+    struct node **last = &sim->first_of_process[process];
+    while (*last != NULL) last = &(*last)->next_of_process;
+    *last = node;
     node_memory_open(&node->memory);
     node_memory_open(&node->effects_memory);
     arena_open(&node->arena, &node->effects_memory.source, 0);
@@ -446,7 +462,7 @@ void sim_start(struct sim *sim, uint32_t process) {
     for (uint32_t i = 0; i < sim->node_count; i++) {
         if (sim->nodes[i].process == process) node_start(sim, &sim->nodes[i]);
     }
-    for (uint32_t other = 0; other < SIM_PROCESSES_MAX; other++) {
+    for (uint32_t other = 0; other < sim->process_count; other++) {
         if (other == process || sim->states[other] == SIM_DOWN || sim->is_severed[process][other])
             continue;
         sim->epochs[process][other]++;

@@ -20,9 +20,12 @@
 #include "base/random.h"
 #include "wire/step.h"
 
-#define SIM_NODES_MAX     16
-#define SIM_PROCESSES_MAX 16
-#define SIM_SHARDS_MAX    256
+/* Enough for 144 storage nodes, as many SQL daemons, and the controllers. */
+#define SIM_NODES_MAX     304
+#define SIM_PROCESSES_MAX SIM_NODES_MAX
+/* The most processes of a world that keeps sets of them in one word, or a table of all pairs. */
+#define SIM_FEW_PROCESSES_MAX 32
+#define SIM_SHARDS_MAX        256
 
 struct sim;
 struct sim_disk;

@@ -360,17 +360,17 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
 void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store) {
     sim_inject_disk_fault(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
                           SIM_DISK_CORRUPTS);
-    sim_cluster->checker.corrupted |= BIT(store);
+    sim_cluster->checker.is_corrupted[store] = true;
 }
 
 void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store) {
     sim_inject_disk_fault(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
                           SIM_DISK_IS_NEW);
-    sim_cluster->checker.corrupted &= ~BIT(store);
+    sim_cluster->checker.is_corrupted[store] = false;
 }
 
 void sim_cluster_allow_stop(struct sim_cluster *sim_cluster, uint32_t process) {
-    sim_cluster->checker.may_stop |= BIT(process);
+    sim_cluster->checker.may_stop[process] = true;
 }
 
 void sim_cluster_start_recovery(struct sim_cluster *sim_cluster, uint32_t confirmed_id) {

@@ -30,8 +30,8 @@
 #include "storage/inspect.h"
 #include "storage/storage.h"
 
-#define SIM_CLUSTER_STORES_MAX    10
-#define SIM_CLUSTER_SQL_NODES_MAX 3
+#define SIM_CLUSTER_STORES_MAX    144
+#define SIM_CLUSTER_SQL_NODES_MAX 144
 #define SIM_CLUSTER_CLIENTS_MAX   8 /* The most clients of one workload in each SQL daemon. */
 
 struct sim_cluster_options {

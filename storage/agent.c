@@ -243,7 +243,7 @@ static void agent_on_peer(struct store *store, const struct message *message, st
 static void agent_tell_if_ended(struct store *store, const struct message_header *from,
                                 struct effects *out) {
     const struct cluster_configuration *configuration = store->agent.configuration;
-    if (from->from_node < NODE_SQL_FIRST || configuration == NULL ||
+    if (!node_is_sql(from->from_node) || configuration == NULL ||
         !configuration_has_ended(configuration, from->from_incarnation))
         return;
     size_t size = configuration_encoded_size(configuration);

@@ -240,10 +240,15 @@ enum status configuration_read(struct slice bytes, struct arena *arena,
 
 const struct configuration_node *configuration_node_find(const struct cluster_configuration *c,
                                                          uint16_t node) {
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        if (c->nodes[i].node == node) return &c->nodes[i];
+    uint32_t low = 0, high = c->node_count;
+    while (low < high) { /* CONFIGURATION-1 */
+        uint32_t middle = (low + high) / 2;
+        if (c->nodes[middle].node < node)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    return NULL;
+    return low < c->node_count && c->nodes[low].node == node ? &c->nodes[low] : NULL;
 }
 
 const struct host_record *configuration_remote_host(const struct cluster_configuration *c,

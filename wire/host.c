@@ -25,7 +25,7 @@ bool host_nodes_have(const struct host_nodes *nodes, uint16_t node) {
 uint16_t host_port_offset(const struct host_nodes *nodes, uint16_t node) {
     CHECK(host_nodes_have(nodes, node));
     if (node == nodes->controller) return HOST_PORT_CONTROLLER;
-    if (node < NODE_SQL_FIRST) return (uint16_t)(HOST_PORT_NODES + node - nodes->storage_first);
+    if (node_is_storage(node)) return (uint16_t)(HOST_PORT_NODES + node - nodes->storage_first);
     return (uint16_t)(HOST_PORT_NODES + nodes->storage_count + node - nodes->sql_first);
 }
 
@@ -161,12 +161,17 @@ static bool range_is_within(uint32_t first, uint32_t count, uint32_t least, uint
     return count == 0 || (first >= least && first + count <= least + count_max);
 }
 
+static bool storage_range_is_valid(uint32_t first, uint32_t count) {
+    return count <= HOST_STORAGE_NODES_MAX &&
+           (range_is_within(first, count, NODE_STORAGE_FIRST, NODE_STORAGE_LOW_COUNT) ||
+            range_is_within(first, count, NODE_STORAGE_HIGH_FIRST, NODE_STORAGE_HIGH_COUNT));
+}
+
 static bool host_is_valid(const struct host_record *host) {
     const struct host_nodes *nodes = &host->nodes;
     return host_name_is_valid(host->name) && host_name_is_valid(host->address) &&
            host->number <= HOSTS_MAX && nodes->controller <= HOST_CONTROLLERS_MAX &&
-           range_is_within(nodes->storage_first, nodes->storage_count, NODE_STORAGE_FIRST,
-                           NODES_MAX) &&
+           storage_range_is_valid(nodes->storage_first, nodes->storage_count) &&
            range_is_within(nodes->sql_first, nodes->sql_count, NODE_SQL_FIRST, SQL_NODES_MAX) &&
            host->port != 0 && host->port + host_port_count(nodes) - 1 <= UINT16_MAX;
 }

@@ -7,14 +7,47 @@
 #define WIRE_MEMBER_H
 
 #include "base/format_level.h"
+#include "base/limits.h"
 #include "wire/message_field.h"
 
 enum node_role { ROLE_META = 1, ROLE_STORAGE = 2, ROLE_SQL = 3, ROLE_TOOL = 4 };
-/* Each role has its own range of node numbers. Controllers use 1 to 7. */
-#define NODE_META_FIRST    1
-#define NODE_STORAGE_FIRST 11
-#define NODE_SQL_FIRST     201
-#define NODE_TOOL_FIRST    901
+/* Each role has its own node numbers. Those of the storage nodes lie in two ranges, of which the
+ * high one needs FORMAT_LEVEL_ELASTIC. Tables of storage nodes use node_storage_index.
+ *
+ *     1 to 7          controllers
+ *     11 to 154       store1 to store144
+ *     201 to 455      SQL daemons
+ *     901 to 1023     connections of tools
+ *     1145 to 1960    store145 to store960
+ */
+#define NODE_META_FIRST         1
+#define NODE_STORAGE_FIRST      11
+#define NODE_SQL_FIRST          201
+#define NODE_TOOL_FIRST         901
+#define NODE_TOOL_END           1024
+#define NODE_STORAGE_HIGH_FIRST 1145
+#define NODE_STORAGE_LOW_COUNT  HOST_STORAGE_NODES_MAX
+#define NODE_STORAGE_HIGH_COUNT (NODES_MAX - NODE_STORAGE_LOW_COUNT)
+#define NODE_NUMBER_END         (NODE_STORAGE_HIGH_FIRST + NODE_STORAGE_HIGH_COUNT)
+
+/* Returns the index of a storage node, which is below NODES_MAX, or NODES_MAX for other numbers. */
+static inline uint32_t node_storage_index(uint64_t node) {
+    if (node - NODE_STORAGE_FIRST < NODE_STORAGE_LOW_COUNT)
+        return (uint32_t)(node - NODE_STORAGE_FIRST);
+    if (node - NODE_STORAGE_HIGH_FIRST < NODE_STORAGE_HIGH_COUNT)
+        return (uint32_t)(node - NODE_STORAGE_HIGH_FIRST) + NODE_STORAGE_LOW_COUNT;
+    return NODES_MAX;
+}
+
+/* The inverse of node_storage_index. */
+static inline uint16_t node_storage_number(uint32_t index) {
+    return (uint16_t)(index < NODE_STORAGE_LOW_COUNT
+                          ? NODE_STORAGE_FIRST + index
+                          : NODE_STORAGE_HIGH_FIRST + index - NODE_STORAGE_LOW_COUNT);
+}
+
+static inline bool node_is_storage(uint64_t node) { return node_storage_index(node) < NODES_MAX; }
+static inline bool node_is_sql(uint64_t node) { return node - NODE_SQL_FIRST < SQL_NODES_MAX; }
 
 /* CHALLENGE and then HELLO are the first two messages on every connection, in both directions.
  * `proof` shows that the sender knows the cluster's secret (server/driver/peer_auth.h). */

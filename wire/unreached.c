@@ -19,8 +19,8 @@ void unreached_on_configuration(struct unreached_tracker *tracker, uint64_t now_
 
 void unreached_on_peer(struct unreached_tracker *tracker, const struct peer *peer,
                        uint64_t now_us) {
-    if (peer->node >= ARRAY_COUNT(tracker->nodes) || peer->peer_state == PEER_DEAD) return;
-    struct unreached_node *node = &tracker->nodes[peer->node];
+    if (!node_is_storage(peer->node) || peer->peer_state == PEER_DEAD) return;
+    struct unreached_node *node = &tracker->nodes[node_storage_index(peer->node)];
     node->is_open = peer->peer_state == PEER_OPEN;
     node->was_open = true;
     node->missing_ticks = 0;
@@ -47,10 +47,8 @@ bool unreached_tick(struct unreached_tracker *tracker,
     tracker->tick_us = UINT64_MAX;
     for (uint32_t i = 0; configuration != NULL && i < configuration->node_count; i++) {
         const struct configuration_node *listed = &configuration->nodes[i];
-        if (listed->role != ROLE_STORAGE || listed->node == tracker->own_node ||
-            listed->node >= ARRAY_COUNT(tracker->nodes))
-            continue;
-        struct unreached_node *node = &tracker->nodes[listed->node];
+        if (!node_is_storage(listed->node) || listed->node == tracker->own_node) continue;
+        struct unreached_node *node = &tracker->nodes[node_storage_index(listed->node)];
         if (unreached_count(node, listed)) tracker->tick_us = now_us + TICK_US;
         bool is_listed =
             node->missing_ticks >= (node->was_open ? CLOSED_TICKS : FIRST_CONNECTION_TICKS);

@@ -22,7 +22,7 @@ struct unreached_tracker {
         uint32_t incarnation;
         uint8_t missing_ticks;
         bool is_open, was_open, is_listed; /* was_open refers to this incarnation. */
-    } nodes[NODE_SQL_FIRST];
+    } nodes[NODES_MAX];                    /* by node_storage_index */
     uint16_t own_node;
     uint32_t ticks_since_report;
     uint64_t tick_us; /* When unreached_tick is due, or UINT64_MAX. */

@@ -32,16 +32,18 @@ void read_balancer_close(struct read_balancer *read_balancer) { map_close(&read_
 
 void read_balancer_note_load(struct read_balancer *read_balancer,
                              const struct message_header *header, uint64_t now_us) {
-    if (header->from_node >= ARRAY_COUNT(read_balancer->nodes)) return;
-    read_balancer->nodes[header->from_node].heard_us = now_us;
-    read_balancer->nodes[header->from_node].busy_percent = header->busy_percent;
+    uint32_t index = node_storage_index(header->from_node);
+    if (index == NODES_MAX) return;
+    read_balancer->nodes[index].heard_us = now_us;
+    read_balancer->nodes[index].busy_percent = header->busy_percent;
 }
 
 static uint32_t busy_percent(const struct cluster *cluster, uint16_t node) {
     const struct read_balancer *read_balancer = &cluster->read_balancer;
-    bool is_known = node < ARRAY_COUNT(read_balancer->nodes) &&
-                    cluster->now_us < read_balancer->nodes[node].heard_us + SILENT_US;
-    return is_known ? read_balancer->nodes[node].busy_percent : 0;
+    uint32_t index = node_storage_index(node);
+    bool is_known =
+        index < NODES_MAX && cluster->now_us < read_balancer->nodes[index].heard_us + SILENT_US;
+    return is_known ? read_balancer->nodes[index].busy_percent : 0;
 }
 
 static bool primary_needs_help(const struct cluster *cluster, const struct route_shard *route) {

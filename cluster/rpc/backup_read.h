@@ -15,7 +15,7 @@ struct read_balancer {
     struct {
         uint64_t heard_us;
         uint8_t busy_percent;
-    } nodes[NODE_SQL_FIRST];
+    } nodes[NODES_MAX]; /* by node_storage_index */
 };
 
 void read_balancer_open(struct read_balancer *read_balancer, struct chunk_source *source);

@@ -102,12 +102,12 @@ static void driver_post(struct driver *driver, const struct message *message) {
 static bool driver_takes_restart(struct driver *driver, const struct message *message) {
     bool is_removal = message->header.kind == MESSAGE_REGISTERED &&
                       message->registered.verdict == VERDICT_REMOVED &&
-                      message->header.to_node >= NODE_SQL_FIRST;
+                      node_is_sql(message->header.to_node);
     if (message->header.kind != MESSAGE_RESTART && !is_removal) return false;
     if (message->header.from_node >= NODE_STORAGE_FIRST) return true;
     if (!is_removal && message->restart.only_prepares) {
         /* A storage node prepares by itself (DRAIN-4), and a controller has no need to. */
-        if (message->header.to_node < NODE_SQL_FIRST) return false;
+        if (!node_is_sql(message->header.to_node)) return false;
         driver->prepares_until_us = driver->now_us + RESTART_PREPARE_US;
         return true;
     }

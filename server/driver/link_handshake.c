@@ -85,7 +85,7 @@ bool link_accept_hello(struct link *link, const struct message *message) {
         link->failure = is_for_us ? LINK_FAILURE_SECRET : LINK_FAILURE_OTHER_NODE;
         return false;
     }
-    if (hello->node >= NODE_NUMBERS_MAX) return false;
+    if (hello->node >= NODE_NUMBER_END) return false;
     if (link->peer != NULL && link->peer->node != hello->node) return false;
     if (hello->node == peers->options.node) return false;
     if (peers->by_node[hello->node] != NULL && peers->by_node[hello->node]->is_local) return false;

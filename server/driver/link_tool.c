@@ -24,8 +24,8 @@ void link_answer_tool(struct link *link, const struct message *request) {
 void link_take_command(struct link *link, struct message *message, uint64_t now_us) {
     struct peers *peers = link->peers;
     if (link->tool_node == 0)
-        link->tool_node = (uint16_t)(NODE_TOOL_FIRST +
-                                     peers->tool_count++ % (NODE_NUMBERS_MAX - NODE_TOOL_FIRST));
+        link->tool_node =
+            (uint16_t)(NODE_TOOL_FIRST + peers->tool_count++ % (NODE_TOOL_END - NODE_TOOL_FIRST));
     link->tool_nonce = message->admin.nonce;
     /* The controller has no wall clock, and the sender must not choose when its token expires. */
     if (message->admin.command == ADMIN_JOIN) message->admin.number = clock_wall_us() / 1000000;

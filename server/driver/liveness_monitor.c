@@ -22,7 +22,7 @@ struct liveness_monitor {
     struct known_page {
         uint32_t incarnation;
         const struct liveness_page *page; /* NULL if the page is not mapped. */
-    } by_node[NODE_SQL_FIRST];
+    } by_node[NODES_MAX];                 /* by node_storage_index */
 };
 
 static void liveness_monitor_on_dead(void *context, uint64_t tag) {
@@ -61,7 +61,7 @@ static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
 
 static void liveness_monitor_open_page(struct liveness_monitor *liveness_monitor,
                                        const struct configuration_node *node) {
-    struct known_page *known = &liveness_monitor->by_node[node->node];
+    struct known_page *known = &liveness_monitor->by_node[node_storage_index(node->node)];
     char path[PATH_BYTES_MAX];
     if (known->incarnation == node->incarnation || !page_path(node->address, path)) return;
     liveness_unmap(known->page);
@@ -78,17 +78,16 @@ void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
         const struct configuration_node *node = &configuration->nodes[i];
         bool is_remote = configuration_remote_host(configuration, liveness_monitor->options.node,
                                                    node->node) != NULL;
-        if (node->role == ROLE_STORAGE && node->is_live && !is_remote &&
-            node->node < ARRAY_COUNT(liveness_monitor->by_node))
+        if (node_is_storage(node->node) && node->is_live && !is_remote)
             liveness_monitor_open_page(liveness_monitor, node);
     }
 }
 
 bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
                                   const struct message *check_leader) {
-    uint16_t node = check_leader->header.to_node;
+    uint32_t index = node_storage_index(check_leader->header.to_node);
     const struct liveness_page *page =
-        node < ARRAY_COUNT(liveness_monitor->by_node) ? liveness_monitor->by_node[node].page : NULL;
+        index < NODES_MAX ? liveness_monitor->by_node[index].page : NULL;
     return page != NULL &&
            published_term_answers(liveness_notice(page, check_leader->header.shard), check_leader);
 }

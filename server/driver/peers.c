@@ -81,7 +81,7 @@ void peer_log_attempt(struct neighbour *peer, enum link_failure failure) {
 }
 
 struct neighbour *peer_of(struct peers *peers, uint16_t node) {
-    CHECK(node < NODE_NUMBERS_MAX);
+    CHECK(node < NODE_NUMBER_END);
     if (peers->by_node[node] != NULL) return peers->by_node[node];
     struct neighbour *peer = calloc(1, sizeof *peer);
     if (peer == NULL) die_no_memory("a peer");
@@ -160,7 +160,7 @@ void peers_close(struct peers *peers) {
         free(listener);
     }
     LIST_EACH(place, &peers->links) link_free(CONTAINER_OF(place, struct link, all));
-    for (uint32_t i = 0; i < NODE_NUMBERS_MAX; i++) free(peers->by_node[i]);
+    for (uint32_t i = 0; i < NODE_NUMBER_END; i++) free(peers->by_node[i]);
     peer_keys_close(peers->keys);
     free(peers->secret);
     free(peers);
@@ -187,10 +187,15 @@ void peers_add(struct peers *peers, uint16_t node, struct slice address) {
     if (peer->link == NULL) peer_connect(peers, peer);
 }
 
+/* Orders the nodes by role and then by number, so that SQL daemons come after all storage nodes. */
+static uint32_t node_rank(uint16_t node) {
+    return node_is_sql(node) ? NODE_NUMBER_END + node : node;
+}
+
 static bool peers_connects_to(const struct peers *peers, const struct configuration_node *node) {
     const struct neighbour *known = peers->by_node[node->node];
     if (known != NULL && known->is_local) return false;
-    return node->node < peers->options.node;
+    return node_rank(node->node) < node_rank(peers->options.node);
 }
 
 void peers_add_local(struct peers *peers, uint16_t node) { peer_of(peers, node)->is_local = true; }
@@ -230,7 +235,7 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
             peers_aim(peers, configuration, node);
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
-        if (node->node >= NODE_NUMBERS_MAX) continue;
+        if (node->node >= NODE_NUMBER_END) continue;
         struct neighbour *peer = peer_of(peers, node->node);
         snprintf(peer->name, sizeof peer->name, "%.*s", (int)node->name.size,
                  node->name.size > 0 ? (const char *)node->name.data : "");
@@ -256,7 +261,7 @@ void peers_send(struct peers *peers, const struct message *message) {
     if (header->from_node == peers->options.node && header->from_incarnation != 0)
         peers->incarnation = header->from_incarnation;
     if (header->kind == MESSAGE_ADMIN_REPLY) peers_send_to_tool(peers, message);
-    if (node >= NODE_NUMBERS_MAX || peers->by_node[node] == NULL) return;
+    if (node >= NODE_NUMBER_END || peers->by_node[node] == NULL) return;
     struct link *link = peers->by_node[node]->link;
     if (link == NULL || link->machine.state != OPEN) return;
     link_encode(link, message);

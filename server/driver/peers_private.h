@@ -14,8 +14,6 @@
 
 #define RETRY_US_MIN 5000
 
-enum { NODE_NUMBERS_MAX = 1024 };
-
 enum {
     CONNECTING,
     SECURING,
@@ -76,7 +74,7 @@ struct peers {
     uint32_t tool_count; /* The tools that have been given a number (PEERS-10). */
     uint64_t tick_us;    /* When to examine the TCP links next, or UINT64_MAX if there are none. */
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
-    struct neighbour *by_node[NODE_NUMBERS_MAX];
+    struct neighbour *by_node[NODE_NUMBER_END];
     uint8_t *secret;
     struct peer_keys *keys;
     uint64_t review_us;   /* When to judge the certificates of all links again, or UINT64_MAX. */

@@ -48,8 +48,9 @@ void deployment_name_node(struct deployment_node *node) {
     const char *kind = node->role == ROLE_META      ? "meta"
                        : node->role == ROLE_STORAGE ? "store"
                                                     : "sql";
-    snprintf(node->name, sizeof node->name, "%s%u", kind,
-             (unsigned)(uint16_t)(node->node - role_first(node->role) + 1));
+    uint32_t index = node->role == ROLE_STORAGE ? node_storage_index(node->node)
+                                                : (uint32_t)(node->node - role_first(node->role));
+    snprintf(node->name, sizeof node->name, "%s%u", kind, (unsigned)(uint16_t)(index + 1));
 }
 
 static void node_add(struct node_list *list, const struct deployment_node *base, uint64_t index) {
@@ -275,7 +276,7 @@ static void deployment_settings(struct deployment *deployment, char **ports,
         {.name = "storage",
          .kind = SETTING_NUMBER,
          .value = &deployment->storage,
-         .greatest = NODES_MAX},
+         .greatest = HOST_STORAGE_NODES_MAX},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
          .value = &deployment->replicas,
@@ -294,7 +295,7 @@ static void deployment_settings(struct deployment *deployment, char **ports,
         {.name = "hosts",
          .kind = SETTING_NUMBER,
          .value = &deployment->hosts,
-         .greatest = NODES_MAX},
+         .greatest = HOST_STORAGE_NODES_MAX},
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
          .value = &deployment->batch_rows,
@@ -344,8 +345,7 @@ static void host_settings(struct deployment_host *host,
         number_setting("cluster-port", &host->port, 1, UINT16_MAX),
         {.name = "joined", .kind = SETTING_FLAG, .value = &host->is_joined},
         number_setting("first-meta", &host->first_meta, NODE_META_FIRST, HOST_CONTROLLERS_MAX),
-        number_setting("first-storage", &host->first_storage, NODE_STORAGE_FIRST,
-                       NODE_STORAGE_FIRST + NODES_MAX),
+        number_setting("first-storage", &host->first_storage, NODE_STORAGE_FIRST, NODE_NUMBER_END),
         number_setting("first-sql", &host->first_sql, NODE_SQL_FIRST,
                        NODE_SQL_FIRST + SQL_NODES_MAX),
         word_setting("controllers", host->controllers, sizeof host->controllers),

@@ -15,7 +15,7 @@
 
 #define DEPLOYMENT_PATH_BYTES_MAX 512
 #define DEPLOYMENT_SQL_MAX        64
-#define DEPLOYMENT_NODES_MAX      (NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX)
+#define DEPLOYMENT_NODES_MAX      (HOST_STORAGE_NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX)
 
 /* The options that `tessera up` passes on to the SQL daemons. An empty text or 0 means the daemon's
  * default. */

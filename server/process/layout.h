@@ -50,7 +50,7 @@ struct layout {
     uint32_t loops, free_cores;
     enum layout_placement placement;
     /* With LAYOUT_BOUND, each daemon's index in topology.cores. */
-    uint16_t storage_cores[NODES_MAX], sql_cores[DEPLOYMENT_SQL_MAX];
+    uint16_t storage_cores[HOST_STORAGE_NODES_MAX], sql_cores[DEPLOYMENT_SQL_MAX];
 };
 
 /* Computes the layout. The result depends only on the arguments, so every process that starts a

@@ -148,7 +148,7 @@ static bool has_other_hosts(const struct deployment *deployment) {
     const struct json *live = json_get(reply, "live");
     for (uint32_t i = 0; i < json_array_length(live); i++) {
         uint64_t node = json_as_number(&live->items[i]);
-        bool is_other = node >= NODE_STORAGE_FIRST && node < NODE_SQL_FIRST;
+        bool is_other = node_is_storage(node);
         for (uint32_t k = 0; k < count; k++) is_other &= nodes[k].node != node;
         other_count += is_other;
     }

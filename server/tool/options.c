@@ -7,12 +7,12 @@ struct setting tool_size_setting(enum tool_size size, uint64_t *value, const cha
         const char *name;
         uint64_t greatest;
     } sizes[] = {
-        [TOOL_SIZE_STORAGE] = {"storage", NODES_MAX},
+        [TOOL_SIZE_STORAGE] = {"storage", HOST_STORAGE_NODES_MAX},
         [TOOL_SIZE_REPLICAS] = {"replicas", REPLICAS_MAX},
         [TOOL_SIZE_SHARDS] = {"shards", SHARDS_MAX},
         [TOOL_SIZE_META] = {"meta", META_NODES_MAX},
         [TOOL_SIZE_SQL] = {"sql", DEPLOYMENT_SQL_MAX},
-        [TOOL_SIZE_HOSTS] = {"hosts", NODES_MAX},
+        [TOOL_SIZE_HOSTS] = {"hosts", HOST_STORAGE_NODES_MAX},
         [TOOL_SIZE_MEMORY] = {"memory", UINT64_MAX},
     };
     bool is_bytes = size == TOOL_SIZE_MEMORY;

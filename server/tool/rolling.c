@@ -191,7 +191,7 @@ static bool is_chosen(const struct rolling *rolling, const struct json *node) {
     uint64_t number = number_of(node, "node");
     if (!is_member(node_now(rolling, node))) return false;
     return rolling->choose == NULL ||
-           (number < NODE_TOOL_FIRST && rolling->choice.is_chosen[number]);
+           (number < NODE_NUMBER_END && rolling->choice.is_chosen[number]);
 }
 
 static bool have_one_host(struct rolling *rolling, uint32_t a, uint32_t b) {

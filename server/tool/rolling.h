@@ -15,7 +15,7 @@ int rolling_restart(const struct deployment *deployment, enum rolling_patience p
 
 /* The daemons that an upgrade restarts, by node number. */
 struct rolling_choice {
-    bool is_chosen[NODE_TOOL_FIRST];
+    bool is_chosen[NODE_NUMBER_END];
 };
 /* Works like rolling_restart, but only for the daemons that `choose` marks. That function is called
  * once the cluster is healthy, and returns false after printing a message if it cannot choose. */

@@ -32,7 +32,7 @@ static void hear_other_leader(uint32_t epoch) {
 }
 
 Test(election, the_placement_of_the_largest_cluster_is_one_value_that_fits_etcd) {
-    meta_world_open_wide(&world, NODES_MAX, 1, SHARDS_MAX);
+    meta_world_open_wide(&world, HOST_STORAGE_NODES_MAX, 1, SHARDS_MAX);
     cr_assert_eq(world.store.pair_count, 1);
     struct slice value = fake_store_value(&world.store, "cluster");
     cr_assert_eq(value.data[0], PLACEMENT_PACKED);

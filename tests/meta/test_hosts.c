@@ -178,7 +178,7 @@ Test(hosts, names_ports_and_numbers_must_be_free) {
     cr_assert(is_refused(join(TOKEN, NOW_S, host), "already has this name"));
     host = host_at("10.0.0.3", 3);
     host.nodes.storage_first = NODE_STORAGE_FIRST;
-    host.nodes.storage_count = NODES_MAX;
+    host.nodes.storage_count = HOST_STORAGE_NODES_MAX;
     cr_assert(is_refused(join(TOKEN, NOW_S, host), "numbers left"));
 }
 
@@ -332,7 +332,7 @@ Test(hosts, hundreds_of_replacements_use_up_no_numbers) {
 
 Test(hosts, the_old_directory_of_a_number_that_is_used_again_does_not_serve) {
     host_start(host_add(0, 1, 1));
-    const struct host_record old = host_start(host_add(1, NODES_MAX - 5, 1));
+    const struct host_record old = host_start(host_add(1, HOST_STORAGE_NODES_MAX - 5, 1));
     const uint16_t node = old.nodes.storage_first;
     struct register_node returning = world.directories[node - NODE_STORAGE_FIRST];
     returning.seen_revision = world.configuration->revision;
