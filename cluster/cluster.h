@@ -53,6 +53,8 @@ struct cluster_options {
     /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows,
      * so that small tables take the code paths of large ones. 0 selects the normal sizes. */
     uint32_t batch_rows;
+    /* Tests lower the memory for copies of fully replicated tables. 0 selects 64 MiB. */
+    uint32_t copy_bytes_max;
     uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* Enables a deliberate bug that the simulator must detect: open transactions survive when this
      * daemon is declared dead and registers again, so they can commit with an outdated schema (V5).
@@ -152,7 +154,7 @@ struct table {
     const struct key_layout *const *index_keys; /* Parallel to definition->indexes. */
     const struct key_layout *partition_key;
     /* The number of the map that assigns the table's hash buckets to shards. It is MAP_SYSTEM for
-     * the tables of the `mysql` database, and otherwise MAP_DEFAULT. */
+     * the tables of the `mysql` database and for fully replicated tables, and otherwise MAP_DEFAULT. */
     uint32_t map_number;
     uint32_t child_key_count;
     const struct table_child_key *child_keys;
@@ -614,6 +616,14 @@ uint32_t scan_count_shards(struct cluster *cluster, const struct scan_spec *spec
 /* Returns how many leading parts of the index a search must fix to have a single shard. Returns 0
  * if the index does not contain the shard key. */
 uint32_t table_routing_part_count(const struct table *table, uint32_t index, struct arena *arena);
+
+/* Where the non-locking reads of a table get their rows (E9). */
+enum copy_use {
+    COPY_USE_NONE,      /* From the shards, because the table or the index has no copy. */
+    COPY_USE_LOCAL,     /* From this daemon's copy, which the reads load if necessary. */
+    COPY_USE_TOO_LARGE, /* From the system shard, because the copy does not fit in memory. */
+};
+enum copy_use cluster_copy_use(struct cluster *cluster, const struct table *table, uint32_t index);
 
 /* Returns whether txn_lock_entries works for the index. The index must be unique and not
  * multi-valued, and the table must not be temporary. */

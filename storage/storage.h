@@ -77,6 +77,8 @@ enum planted_fault {
     FAULT_OMIT_OWN_SHARDS,    /* a lookup skips the shards with its transaction's rows (K3) */
     FAULT_TRUST_OLD_SNAPSHOT, /* a lookup reads an index table from before its backfill (K3) */
     FAULT_TRUST_OLD_ENTRY,    /* a lookup without a snapshot overlooks that its key moved (K3) */
+    FAULT_IGNORE_UNDECIDED,   /* a copy of a table stays valid despite a prepared change (E9) */
+    FAULT_FORGET_CHANGES,     /* a new system primary reports no change from before its term (E9) */
     FAULT_IGNORE_UNREACHED,   /* a primary stays although other hosts cannot reach it (N5) */
     FAULT_BALANCE_UNREACHED,  /* balancing moves a primary back to such a node (N5) */
     FAULT_TRUST_DIRECTORY,    /* the controller ignores the incarnation in a directory (N4a) */

@@ -33,6 +33,7 @@
 #ifndef WIRE_REQUEST_H
 #define WIRE_REQUEST_H
 
+#include "base/format_level.h"
 #include "wire/message_field.h"
 
 enum lock_mode { LOCK_NONE = 0, LOCK_SHARED = 1, LOCK_EXCLUSIVE = 2 };
@@ -360,9 +361,18 @@ enum listed_wait_kind {
  *
  * `sequence` rises with each SNAPSHOT and LIVE message of a daemon, so that the system shard
  * recognizes late ones. The request id cannot serve for that, because it wraps around.
+ *
+ * `copies` lists the fully replicated tables of which the daemon has a copy, each as a u32 table id
+ * and a u32 schema version (E9). `changes` has a u32 table id and a u64 timestamp for each of them.
+ * The table has the same rows at all snapshots from that timestamp up to `snapshot`. The timestamp
+ * is TABLE_GONE if a read would get OLD_SCHEMA. A table with an undecided change is left out.
  */
-#define SNAPSHOT_FIELDS(F)       F(u32, incarnation) F(u32, count) F(u64, sequence)
-#define SNAPSHOT_REPLY_FIELDS(F) F(u8, status) F(u64, snapshot) F(u64, fence)
+#define SNAPSHOT_COPIES_MAX 256
+#define TABLE_GONE          UINT64_MAX
+#define SNAPSHOT_FIELDS(F)                                                                         \
+    F(u32, incarnation) F(u32, count) F(u64, sequence) F(bytes, copies, FORMAT_LEVEL_ELASTIC)
+#define SNAPSHOT_REPLY_FIELDS(F)                                                                   \
+    F(u8, status) F(u64, snapshot) F(u64, fence) F(bytes, changes, FORMAT_LEVEL_ELASTIC)
 
 /* SEQUENCE: SQL daemon -> system shard. It allocates `count` values of an AUTO_INCREMENT counter,
  * or raises the counter to at_least (X11). The reply, SEQUENCE_REPLY, grants the values from

@@ -65,13 +65,12 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
         arena_array(&arena, const struct key_layout *, definition->index_count);
     entry->index_tables = arena_array(&arena, struct index_table, definition->index_count);
     memset(entry->index_tables, 0, definition->index_count * sizeof *entry->index_tables);
-    bool is_system = slice_equal(definition->database, SLICE_LITERAL("mysql"));
     entry->table = (struct table){
         .definition = definition,
         .layout = layout,
         .index_keys = keys,
         .partition_key = key_layout_of_partition(definition, layout, &arena),
-        .map_number = is_system ? MAP_SYSTEM : MAP_DEFAULT,
+        .map_number = table_is_in_system_shard(definition) ? MAP_SYSTEM : MAP_DEFAULT,
     };
     entry->table.child_key_count = schema_child_keys(schema, definition->database, definition->name,
                                                      &arena, &entry->table.child_keys);

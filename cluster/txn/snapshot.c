@@ -52,7 +52,8 @@ static void snapshot_send(struct cluster *cluster) {
     if (count == 0) return;
     struct message *message =
         rpc_to_shard(cluster, &snapshots->rpc, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
-    message->snapshot = (struct snapshot){cluster->incarnation, count, ++snapshots->sequence};
+    message->snapshot = (struct snapshot){
+        .incarnation = cluster->incarnation, .count = count, .sequence = ++snapshots->sequence};
     leader_checks_begin(cluster, &snapshots->rpc, message);
     list_append(&snapshots->requested, &snapshots->waiting);
     snapshots->unsent = snapshots->rpc.state == RPC_SENT ? message : NULL;

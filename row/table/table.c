@@ -73,6 +73,7 @@ bool table_may_have_runs(const struct table_definition *table) {
 }
 
 uint32_t table_format_level(const struct table_definition *table) {
+    if (table_is_replicated(table)) return FORMAT_LEVEL_ELASTIC;
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].is_global) return FORMAT_LEVEL_ROUTING;
     return table->shard_run_bits != 0 || table->names_run_length ? FORMAT_LEVEL_ROUTING
@@ -285,7 +286,7 @@ struct table_definition *table_of_index(const struct table_definition *table, ui
         .name =
             slice_of_text(arena_printf(arena, "$%s_%llu_%u", own->is_global ? "global" : "unique",
                                        (unsigned long long)table->id, own->id)),
-        .options = TABLE_HIDDEN,
+        .options = TABLE_HIDDEN | (table->options & TABLE_REPLICATED),
         .collation = table->collation,
         .collation_weights_version = table->collation_weights_version,
         .column_count = count,
@@ -459,6 +460,7 @@ static bool subpartitions_legal(const struct table_definition *table) {
 static bool partitioning_legal(const struct table_definition *table) {
     const struct partitioning *partitioning = table->partitioning;
     if (partitioning == NULL) return true;
+    if (table_is_replicated(table)) return false;
     if (!level_legal(table, partitioning) || !subpartitions_legal(table)) return false;
     for (uint32_t i = 0; i < partitioning->count; i++)
         if (!partition_legal(partitioning, i)) return false;

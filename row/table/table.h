@@ -328,6 +328,9 @@ enum table_option {
     TABLE_FROZEN = 2,     /* read-only, because ALTER TABLE is copying its rows */
     TABLE_VIEW = 4,       /* describes the columns of a view; never stored */
     TABLE_TEMPORARY = 16, /* a temporary table, whose rows belong to one session */
+    /* A fully replicated table, or one of its index tables (E9). All rows are in the system shard.
+     * The flag changes only when the rows are written to a new table. */
+    TABLE_REPLICATED = 32,
 };
 
 /* The hidden table that an online ALTER TABLE is building to replace this one (V10). Every
@@ -392,6 +395,14 @@ struct table_definition {
     const struct table_successor *successor; /* NULL unless the table is being rebuilt online */
 };
 
+static inline bool table_is_replicated(const struct table_definition *table) {
+    return (table->options & TABLE_REPLICATED) != 0;
+}
+/* Returns whether the system shard has all rows of the table, whatever their buckets are. */
+static inline bool table_is_in_system_shard(const struct table_definition *table) {
+    return table_is_replicated(table) || slice_equal(table->database, SLICE_LITERAL("mysql"));
+}
+
 /* These two generate the name of an unnamed constraint: <table>_chk_<ordinal> or
  * <table>_ibfk_<ordinal>. */
 struct slice table_check_name(struct slice table, uint32_t ordinal, struct arena *arena);
@@ -441,8 +452,9 @@ static inline const struct index_definition *table_primary(const struct table_de
 }
 /* Returns whether the shard key is one integer column, which shard_run_bits requires. */
 bool table_may_have_runs(const struct table_definition *table);
-/* Returns the lowest format level of a cluster that may store this definition (E7). It is 2 if the
- * table has runs of ids, the option SHARD_RUN_LENGTH or a GLOBAL index, and otherwise 1. */
+/* Returns the lowest format level of a cluster that may store this definition (E7). It is 3 for a
+ * fully replicated table, 2 if the table has runs of ids, the option SHARD_RUN_LENGTH or a GLOBAL
+ * index, and otherwise 1. */
 uint32_t table_format_level(const struct table_definition *table);
 /* Returns the number of columns that are not COLUMN_HIDDEN. They come first in `columns`, and
  * include INVISIBLE ones. */

@@ -85,6 +85,7 @@ static struct slice stored_form(const struct table_definition *table, struct are
                                     .bucket_map_version = table->bucket_map_version,
                                     .partition_part_count = table->partition_part_count,
                                     .shard_run_bits = table->shard_run_bits,
+                                    .options = table->options & TABLE_REPLICATED,
                                     .column_count = table->column_count,
                                     .index_count = table->index_count,
                                     .check_count = table->check_count,

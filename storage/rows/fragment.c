@@ -482,6 +482,9 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     uint64_t used = MAX(memory->used_bytes, used_before); /* an index may have freed memory */
     writer_charge(&fragment->owner->writers, write->writer, used - used_before);
     if (parts.replaces) version_drop(fragment, parts.row, parts.version, parts.older);
+    fragment->pending_count += !parts.replaces;
+    if (table_is_replicated(fragment->schema->definition))
+        writer_at(&fragment->owner->writers, write->writer)->has_replicated = true;
     fragment->row_count += (uint64_t)(int64_t)(row_live(fragment, parts.row) - live);
     return STATUS_OK;
 }

@@ -254,6 +254,15 @@ struct fragment_image {
  * row whose tombstone is gone. */
 MUST_USE enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image);
 
+/* ---- fully replicated tables (E9) ---- */
+
+/* Returns the largest timestamp at which a transaction of this replica has committed a write to the
+ * fragment, or 0. Rows from fragment_apply do not count. */
+uint64_t fragment_changed_at(const struct fragment *fragment);
+/* Returns whether a fully replicated table may have a pending version whose writer has chosen a
+ * timestamp. fragment_changed_at does not include such a change yet. */
+bool fragment_has_undecided(const struct fragment *fragment);
+
 /* ---- garbage collection ---- */
 
 struct fragment_horizon {

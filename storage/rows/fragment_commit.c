@@ -138,6 +138,9 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
                          const struct writer_entry *entry) {
     struct version *newest = entry_newest(fragments, writer, entry);
     struct fragment *fragment = entry_fragment(fragments, entry);
+    const struct writer_slot *slot = writer_at(&fragments->writers, writer);
+    fragment->pending_count--;
+    fragment->changed_at = MAX(fragment->changed_at, slot->timestamp);
     /* A later statement overwrote this write, so its version can go (FRAGMENT-COMMIT-1). */
     if (version_statement(newest) != entry->statement) {
         if (entry->garbage != MEMORY_NONE) garbage_give(fragments, entry->garbage);
@@ -149,7 +152,6 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         commit_remove_row(fragment, entry->row, entry->garbage);
         return;
     }
-    const struct writer_slot *slot = writer_at(&fragments->writers, writer);
     version_set_committed(newest, slot->timestamp, slot->position);
     if (older == MEMORY_NONE) {
         if (entry->garbage != MEMORY_NONE) garbage_give(fragments, entry->garbage);
@@ -174,6 +176,14 @@ bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budg
     return writer_at(&fragments->writers, writer)->write_count == 0;
 }
 
+uint64_t fragment_changed_at(const struct fragment *fragment) { return fragment->changed_at; }
+
+/* The two counts may stem from different transactions, an open one that has written this table and
+ * a committing one that has written another. That errs on the safe side, and only briefly. */
+bool fragment_has_undecided(const struct fragment *fragment) {
+    return fragment->pending_count > 0 && fragment->owner->writers.undecided_count > 0;
+}
+
 /* ---- undo ---- */
 
 static void undo_entry(struct fragments *fragments, uint32_t writer,
@@ -182,6 +192,7 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
     /* rollback goes from newest to oldest (FRAGMENT-COMMIT-2) */
     CHECK(version_statement(newest) == entry->statement);
     struct fragment *fragment = entry_fragment(fragments, entry);
+    fragment->pending_count--;
     struct row_anchor *anchor = row_at(fragments->memory, entry->row);
     int32_t live = row_live(fragment, entry->row);
     version_drop(fragment, entry->row, MEMORY_NONE, anchor->newest);

@@ -121,6 +121,8 @@ struct fragment {
     uint64_t row_count;             /* rows whose newest version is no tombstone */
     uint64_t row_bytes;             /* memory of rows and versions, without indexes */
     uint64_t garbage_count;         /* garbage queue entries that refer to this slot */
+    uint64_t pending_count;         /* write set entries that refer to this slot */
+    uint64_t changed_at;            /* see fragment_changed_at */
 };
 
 /* The trees of dropped indexes that still have to be freed. It is allocated in row memory. */

@@ -222,11 +222,23 @@ enum status writer_open(struct writers *writers, struct writer_id id, uint32_t *
     return STATUS_OK;
 }
 
+static bool writer_is_undecided(const struct writer_slot *writer) {
+    return writer->has_replicated &&
+           (writer->state == WRITER_PREPARED || writer->state == WRITER_COMMITTED);
+}
+
+static void writer_move(struct writers *writers, struct writer_slot *writer,
+                        enum writer_state state) {
+    writers->undecided_count -= writer_is_undecided(writer);
+    writer->state = state;
+    writers->undecided_count += writer_is_undecided(writer);
+}
+
 void writer_close(struct writers *writers, uint32_t slot) {
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state != WRITER_FREE);
     CHECK(writer->write_count == 0 && writer->chunk_last == MEMORY_NONE);
-    writer->state = WRITER_FREE;
+    writer_move(writers, writer, WRITER_FREE);
     writer->next_free = writers->free_first;
     writers->free_first = slot;
     writers->used_count--;
@@ -237,7 +249,7 @@ void writer_prepare(struct writers *writers, uint32_t slot, uint64_t timestamp) 
     CHECK(writer->state == WRITER_ACTIVE);
     CHECK(timestamp <= TIMESTAMP_MAX);
     writer->timestamp = timestamp;
-    writer->state = WRITER_PREPARED;
+    writer_move(writers, writer, WRITER_PREPARED);
 }
 
 void writer_raise(struct writers *writers, uint32_t slot, uint64_t timestamp) {
@@ -255,14 +267,14 @@ void writer_decide_commit(struct writers *writers, uint32_t slot, uint64_t times
     CHECK(timestamp >= writer->timestamp && timestamp <= TIMESTAMP_MAX);
     writer->timestamp = timestamp;
     writer->position = position;
-    writer->state = WRITER_COMMITTED;
+    writer_move(writers, writer, WRITER_COMMITTED);
 }
 
 void writer_decide_abort(struct writers *writers, uint32_t slot) {
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state == WRITER_ACTIVE || writer->state == WRITER_PREPARED);
     CHECK((writer->write_count == 0) == (writer->chunk_last == MEMORY_NONE));
-    writer->state = WRITER_ABORTED;
+    writer_move(writers, writer, WRITER_ABORTED);
 }
 
 /* ---- write sets ---- */
@@ -405,7 +417,7 @@ void writers_abandon(struct writers *writers) {
             writer_drop_chunk(writers, writer);
         }
         writers->memory->undecided_bytes -= writer->bytes;
-        writer->state = WRITER_FREE;
+        writer_move(writers, writer, WRITER_FREE);
         writer->write_count = 0;
         writer->bytes = 0;
     }

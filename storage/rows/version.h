@@ -83,6 +83,7 @@ struct writer_slot {
     uint32_t taken_count; /* if COMMITTED: entries of the oldest chunk that commit has processed */
     uint64_t bytes;       /* memory of its writes; shrinks as commit or rollback processes them */
     uint32_t next_free;
+    bool has_replicated; /* whether it has written to a fully replicated table (E9) */
 };
 
 /* The table of a shard's transactions that may write or lock rows. The shard changes their states.
@@ -93,6 +94,9 @@ struct writers {
     uint32_t slot_count; /* used and free slots */
     uint32_t used_count;
     uint32_t free_first; /* head of the free list, or WRITER_NONE */
+    /* The writers with has_replicated that are PREPARED or COMMITTED. Their commit timestamps are
+     * not in the row versions yet. */
+    uint32_t undecided_count;
 };
 
 /* Initializes the table with `slot_count` free slots, which are allocated in `arena`. */

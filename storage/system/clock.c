@@ -135,7 +135,8 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_SNAPSHOT_REPLY, &answer);
     uint64_t snapshot = clock->counter++; /* every snapshot is a new value (T1) */
-    answer.snapshot_reply = (struct snapshot_reply){STATUS_OK, snapshot, clock_fence(shard)};
+    answer.snapshot_reply = (struct snapshot_reply){
+        .status = STATUS_OK, .snapshot = snapshot, .fence = clock_fence(shard)};
     answer.header.fence = clock_fence(shard);
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);
     horizon_note_given(shard, message, snapshot);

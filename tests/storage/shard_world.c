@@ -700,7 +700,8 @@ enum status world_commit(struct shard_world *world, uint16_t shard, uint64_t txn
 
 uint64_t world_snapshot(struct shard_world *world) {
     struct message *message = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
-    message->snapshot = (struct snapshot){WORLD_INCARNATION, 1, message->header.request_id};
+    message->snapshot = (struct snapshot){
+        .incarnation = WORLD_INCARNATION, .count = 1, .sequence = message->header.request_id};
     const struct message *answer = world_ask(world, message);
     CHECK(answer != NULL && answer->snapshot_reply.status == STATUS_OK);
     return answer->snapshot_reply.snapshot;

@@ -283,7 +283,8 @@ Test(system_shard, an_exhausted_counter_is_an_error) {
     counter_jump(world, TIMESTAMP_MAX - TIMESTAMP_MAX / 16 - 1);
     world_snapshot(world);
     struct message *message = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
-    message->snapshot = (struct snapshot){WORLD_INCARNATION, 1, message->header.request_id};
+    message->snapshot = (struct snapshot){
+        .incarnation = WORLD_INCARNATION, .count = 1, .sequence = message->header.request_id};
     cr_assert_eq(world_ask(world, message)->snapshot_reply.status, STATUS_OUT_OF_RANGE);
     put_now(world, 2, 1);
     cr_assert_eq(world_read(world, 2, 1, 0), 1);
