@@ -198,6 +198,13 @@ void decision_put_level(struct decision *decision) {
     decision->is_placement_changed = true;
 }
 
+void decision_put_primary_zone(struct decision *decision) {
+    struct buffer value = buffer_of(decision->arena);
+    put_text(&value, decision->proposed.primary_zone);
+    decision_put(decision, SLICE_LITERAL("zone"), buffer_slice(&value));
+    decision->is_placement_changed = true;
+}
+
 void decision_put_restarter(struct decision *decision) {
     struct buffer value = buffer_of(decision->arena);
     pack_u64(&value, decision->proposed.restarter);

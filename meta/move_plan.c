@@ -116,20 +116,44 @@ static struct planner planner_open(const struct move_facts *facts, struct arena 
     return planner;
 }
 
-/* Returns how many members on the host will stay in the group. */
-static uint32_t group_count_on(const struct group *group, struct slice host) {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < group->member_count; i++)
-        count += !group->members[i].must_go && slice_equal(group->members[i].node->host, host);
-    return count;
+/* Returns how much a failure of `a` threatens `b` too. A shared zone outweighs any number of shared
+ * hosts, because a host lies within one zone. */
+static uint32_t nodes_closeness(const struct meta_node *a, const struct meta_node *b) {
+    if (slice_equal(a->host, b->host)) return MEMBERS_MAX + 1;
+    return meta_nodes_share_zone(a, b) ? MEMBERS_MAX : 0;
 }
 
-/* Returns the most staying members that one host has. */
+/* Returns the closeness of the node to all other members that will stay in the group. */
+static uint32_t node_crowding(const struct group *group, const struct meta_node *node) {
+    uint32_t crowding = 0;
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct group_member *member = &group->members[i];
+        if (!member->must_go && member->node != node)
+            crowding += nodes_closeness(member->node, node);
+    }
+    return crowding;
+}
+
+/* Returns the highest crowding of a staying member. */
 static uint32_t group_crowding(const struct group *group) {
     uint32_t most = 0;
     for (uint32_t i = 0; i < group->member_count; i++)
-        most = MAX(most, group_count_on(group, group->members[i].node->host));
+        if (!group->members[i].must_go)
+            most = MAX(most, node_crowding(group, group->members[i].node));
     return most;
+}
+
+/* Returns whether the spare would be less crowded in the place of some member. Each such exchange
+ * lowers the sum of the closeness over all pairs of members, so the exchanges come to an end. */
+static bool spare_spreads(const struct group *group, const struct meta_node *spare) {
+    uint32_t crowding = node_crowding(group, spare);
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct meta_node *member = group->members[i].node;
+        if (!group->members[i].must_go &&
+            crowding - nodes_closeness(member, spare) < node_crowding(group, member))
+            return true;
+    }
+    return false;
 }
 
 static bool member_is_whole(const struct group *group, const struct group_member *member) {
@@ -148,7 +172,7 @@ static uint64_t group_needs_bytes(const struct group *group) {
     return MIN(group->memory_bytes, group->row_bytes / 3 * 4);
 }
 
-/* Returns how badly a spare suits the group. Among the hosts that the group uses least, the one
+/* Returns how badly a spare suits the group. Among the least crowded hosts, the one
  * with the most spares is best, and then the one that is of least use to other groups. */
 static uint64_t spare_cost(const struct planner *planner, const struct group *group,
                            const struct meta_node *spare) {
@@ -159,14 +183,15 @@ static uint64_t spare_cost(const struct planner *planner, const struct group *gr
         spare_count += node_is_spare(node) && !planner->is_taken[i];
         member_count += node->group != 0;
     }
-    return (uint64_t)group_count_on(group, spare->host) << 32 | (UINT16_MAX - spare_count) << 16 |
+    return (uint64_t)node_crowding(group, spare) << 32 | (UINT16_MAX - spare_count) << 16 |
            (UINT16_MAX - member_count);
 }
 
-/* Plans to add the best spare whose host has fewer than `crowding` members. Returns false if there
- * is none. */
-static bool group_plan_add(struct planner *planner, const struct group *group, uint32_t crowding,
-                           struct move *move) {
+enum add_purpose { ADD_TO_FILL, ADD_TO_SPREAD };
+
+/* Plans to add the best spare that serves the purpose. Returns false if there is none. */
+static bool group_plan_add(struct planner *planner, const struct group *group,
+                           enum add_purpose purpose, struct move *move) {
     const struct placement *placement = planner->placement;
     uint32_t best = 0;
     uint64_t best_cost = UINT64_MAX;
@@ -177,7 +202,7 @@ static bool group_plan_add(struct planner *planner, const struct group *group, u
         if (!node_is_spare(node) || planner->is_taken[i] || !meta_node_is_admitted(node)) continue;
         if (node->left_group != 0 || !facts->is_present) continue;
         if (facts->memory_bytes == 0 || facts->memory_bytes < group_needs_bytes(group)) continue;
-        if (group_count_on(group, node->host) >= crowding) continue;
+        if (purpose == ADD_TO_SPREAD && !spare_spreads(group, node)) continue;
         uint64_t cost = spare_cost(planner, group, node);
         if (cost >= best_cost) continue;
         best = i;
@@ -195,7 +220,7 @@ static bool group_plan_add(struct planner *planner, const struct group *group, u
 /* Returns how much the group should prefer to do without the member. */
 static uint32_t member_dispensability(const struct group *group,
                                       const struct group_member *member) {
-    uint32_t crowding = member->must_go ? 0 : group_count_on(group, member->node->host);
+    uint32_t crowding = member->must_go ? 0 : node_crowding(group, member->node);
     return (uint32_t)member->must_go << 24 | crowding << 16 |
            (uint32_t)(member->listed_count == 0) << 9 |
            (uint32_t)(member->in_sync_count < group->shard_count) << 8 |
@@ -276,7 +301,7 @@ static void group_plan(struct planner *planner, const struct group *group, struc
     uint32_t wanted = planner->placement->replicas_wanted;
     bool is_short = group->staying_count < wanted;
     *move = (struct move){.row_bytes = group->row_bytes};
-    if (is_short && group_plan_add(planner, group, UINT32_MAX, move)) return;
+    if (is_short && group_plan_add(planner, group, ADD_TO_FILL, move)) return;
     if (group->member_count > wanted) {
         const struct group_member *surplus = group_surplus(group);
         bool is_in_the_way = is_short && group->member_count >= GROUP_NODES_MAX &&
@@ -291,6 +316,19 @@ static void group_plan(struct planner *planner, const struct group *group, struc
         move->kind = group->memory_bytes == 0 ? MOVE_AWAIT_SOURCE : MOVE_AWAIT_SPARE;
 }
 
+/* Adds spares to the groups that have no other step, in descending order of their crowding. */
+static void plan_spreading(struct planner *planner, struct move *moves) {
+    for (uint32_t level = UINT32_MAX, next; level > 0; level = next) {
+        next = 0;
+        for (uint32_t i = 0; i < planner->group_count; i++) {
+            const struct group *group = &planner->groups[i];
+            uint32_t crowding = moves[i].kind == MOVE_NONE ? group_crowding(group) : 0;
+            if (crowding == level) (void)group_plan_add(planner, group, ADD_TO_SPREAD, &moves[i]);
+            if (crowding < level) next = MAX(next, crowding);
+        }
+    }
+}
+
 void move_plan(const struct move_facts *facts, struct arena *arena, struct move *moves_out) {
     struct planner planner = planner_open(facts, arena);
     bool is_any_added = false;
@@ -299,10 +337,7 @@ void move_plan(const struct move_facts *facts, struct arena *arena, struct move 
         is_any_added |= moves_out[i].kind == MOVE_ADD;
     }
     /* Groups that lack members get the spares first, and then the most crowded groups. */
-    for (uint32_t crowding = REPLICAS_MAX; crowding > 1 && !is_any_added; crowding--)
-        for (uint32_t i = 0; i < planner.group_count; i++)
-            if (moves_out[i].kind == MOVE_NONE && group_crowding(&planner.groups[i]) == crowding)
-                (void)group_plan_add(&planner, &planner.groups[i], crowding - 1, &moves_out[i]);
+    if (!is_any_added) plan_spreading(&planner, moves_out);
 }
 
 /* ---- whether the wanted state can be reached ---- */

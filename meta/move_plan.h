@@ -7,7 +7,7 @@
  * and so does one whose operator has changed their mind.
  *
  *   (MOVE-PLAN-1) A group gains a member if fewer than the wanted number will stay, or if two
- *       members share a host and a spare is on a less crowded one.
+ *       members share a zone or a host and a spare would share less. Zones count first (E8).
  *   (MOVE-PLAN-2) A member is released only if every shard has the wanted number of live in-sync
  *       replicas without it. The one exception is a member that must go, is in no in-sync set, and
  *       takes the last place in the group.

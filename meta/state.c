@@ -178,6 +178,17 @@ static enum status apply_restarter(struct meta_state *state, struct reader *read
     return read_end(reader);
 }
 
+static enum status apply_primary_zone(struct meta_state *state, struct reader *reader) {
+    keep_text(state, &state->placement.primary_zone, reader_slice(reader));
+    return read_end(reader);
+}
+
+static void node_derive_zone(const struct placement *placement, struct meta_node *node) {
+    const struct host_record *host =
+        host_of_node(placement->hosts, placement->host_count, node->node);
+    node->zone = host == NULL ? SLICE_EMPTY : host->zone;
+}
+
 static enum status apply_node(struct meta_state *state, uint64_t number, struct reader *reader) {
     struct meta_node *node = node_place(&state->placement, (uint16_t)number);
     if (node == NULL || number > UINT16_MAX) return STATUS_CORRUPT;
@@ -189,6 +200,7 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     keep_text(state, &node->name, reader_slice(reader));
     keep_text(state, &node->address, reader_slice(reader));
     keep_text(state, &node->host, reader_slice(reader));
+    node_derive_zone(&state->placement, node);
     node->revision_max = REVISION_ANY;
     node->departure = DEPARTURE_NONE;
     node->left_group = 0;
@@ -268,10 +280,12 @@ static enum status apply_host(struct meta_state *state, uint64_t number, struct 
     struct host_record host;
     host_read(reader, &host);
     if (reader->failed || number == 0 || number != host.number) return STATUS_CORRUPT;
-    host.name = arena_copy(&state->state_arena, host.name);
-    host.address = arena_copy(&state->state_arena, host.address);
+    host_copy_texts(&host, &state->state_arena);
     placement->hosts[number - 1] = host;
     placement->host_count = MAX(placement->host_count, (uint32_t)number);
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        if (host_nodes_have(&host.nodes, placement->nodes[i].node))
+            node_derive_zone(placement, &placement->nodes[i]);
     return read_end(reader);
 }
 
@@ -472,7 +486,7 @@ bool state_key_is_placement(struct slice key) {
            key_after(key, "host/", &rest) || slice_equal(key, SLICE_LITERAL("tokens")) ||
            key_after(key, "map/", &rest) || key_after(key, "floor/", &rest) ||
            slice_equal(key, SLICE_LITERAL("leader")) || slice_equal(key, STATE_KEY_LEVEL) ||
-           slice_equal(key, SLICE_LITERAL("restarts"));
+           slice_equal(key, SLICE_LITERAL("restarts")) || slice_equal(key, SLICE_LITERAL("zone"));
 }
 
 bool state_key_is_floor(struct slice key, uint16_t *node_out) {
@@ -490,6 +504,7 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, SLICE_LITERAL("leader"))) return apply_leader(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_LEVEL)) return apply_level(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("restarts"))) return apply_restarter(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("zone"))) return apply_primary_zone(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
         dictionary->version = reader_u32(&reader);
         dictionary->next_table_id = reader_u32(&reader);

@@ -22,6 +22,7 @@
  *                         moved to the shared store
  *     level               u8 format level, u16 version of the collation weights
  *     restarts            u64 id of the command that restarts the nodes, its description
+ *     zone                the zone that primaries prefer (E8)
  *     floor/00011         how far the node's logs have been (meta/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
@@ -83,6 +84,8 @@ struct meta_node {
     uint64_t nonce;
     struct slice name, address;
     struct slice host; /* The name of the node's host. It is a label, not a network address. */
+    /* The zone in the record of that host, or empty. state_apply derives it, and it is not stored. */
+    struct slice zone;
     /* The last incarnation that a storage node has recorded in its directory, and its nonce. */
     uint32_t recorded_incarnation;
     uint64_t recorded_nonce;
@@ -101,6 +104,11 @@ static inline bool meta_node_is_admitted(const struct meta_node *node) {
 
 static inline bool meta_node_is_departing(const struct meta_node *node) {
     return node->departure == DEPARTURE_LEAVING || node->departure == DEPARTURE_EXITING;
+}
+
+/* Returns whether the nodes are in one zone. A host without a label is a zone of its own (E8). */
+static inline bool meta_nodes_share_zone(const struct meta_node *a, const struct meta_node *b) {
+    return slice_equal(a->zone, b->zone) && (a->zone.size > 0 || slice_equal(a->host, b->host));
 }
 
 /* A token with which hosts may join the cluster (meta/hosts.h). */
@@ -131,6 +139,7 @@ struct placement {
     /* The command that holds the lease on restarts, or 0, and its description (UPGRADE-4). */
     uint64_t restarter;
     struct slice restarter_name;
+    struct slice primary_zone; /* The zone that primaries prefer, or empty (E8). */
     uint32_t node_count, shard_count, ended_count;
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
     struct configuration_shard *shards; /* Sorted by shard number, with capacity shard_capacity. */
@@ -255,6 +264,8 @@ void decision_put_leader(struct decision *decision);
 void decision_put_level(struct decision *decision);
 /* Writes the proposed restarter and its name. This alone raises no revision. */
 void decision_put_restarter(struct decision *decision);
+/* Writes the proposed primary_zone. */
+void decision_put_primary_zone(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
 /* Replaces the proposed record with this number, or appends it if the number is the next one. */
 void decision_put_host(struct decision *decision, const struct host_record *host);

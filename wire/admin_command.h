@@ -26,6 +26,10 @@ enum admin_command {
      * nor a certificate. The receiving driver sets `number` to the seconds since 1970. A
      * standby's reply has the list of host_controllers as its payload. */
     ADMIN_JOIN = 12,
+    /* Gives the host with this name or address the zone in the payload, which may be empty (E8). */
+    ADMIN_LABEL_ZONE = 13,
+    /* Makes primaries prefer the zone `name`, or no zone if that is empty. */
+    ADMIN_PREFER_ZONE = 14,
     /* Sends RESTART to the node `name`, if its incarnation is still `number`. */
     ADMIN_RESTART = 20,
     /* Raises the format level to the highest one that all nodes read (E7). */

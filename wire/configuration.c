@@ -207,8 +207,7 @@ static void hosts_read(struct reader *reader, struct arena *arena,
     for (uint32_t i = 0; i < c->host_count && !reader->failed; i++) {
         host_read(reader, &hosts[i]);
         if (hosts[i].number != i + 1) reader_fail(reader);
-        hosts[i].name = arena_copy(arena, hosts[i].name);
-        hosts[i].address = arena_copy(arena, hosts[i].address);
+        host_copy_texts(&hosts[i], arena);
     }
     c->hosts = hosts;
 }

@@ -2,7 +2,7 @@
  *
  *   | number u16 | flags u8 | port u16 | controller u16 | first storage u16 | storage count u16 |
  *   | first SQL u16 | SQL count u16 | key fingerprint (32 bytes) | public key, if flagged |
- *   | name | address | serial u32, if flagged |
+ *   | name | address | serial u32, if flagged | zone, if flagged |
  */
 #include "wire/host.h"
 
@@ -10,7 +10,7 @@
 
 #include "base/limits.h"
 
-enum { FLAG_WITNESS = 1, FLAG_REMOVED = 2, FLAG_PUBLIC_KEY = 4, FLAG_SERIAL = 8 };
+enum { FLAG_WITNESS = 1, FLAG_REMOVED = 2, FLAG_PUBLIC_KEY = 4, FLAG_SERIAL = 8, FLAG_ZONE = 16 };
 
 static bool range_has(uint16_t first, uint16_t count, uint16_t node) {
     return node >= first && node - first < count;
@@ -54,6 +54,16 @@ bool host_name_is_valid(struct slice text) {
         if (!is_plain && (byte == 0 || strchr(".:_-", byte) == NULL)) return false;
     }
     return true;
+}
+
+bool hosts_share_zone(const struct host_record *a, const struct host_record *b) {
+    return a->number == b->number || (a->zone.size > 0 && slice_equal(a->zone, b->zone));
+}
+
+void host_copy_texts(struct host_record *host, struct arena *arena) {
+    host->name = arena_copy(arena, host->name);
+    host->address = arena_copy(arena, host->address);
+    host->zone = arena_copy(arena, host->zone);
 }
 
 /* ---- lookups ---- */
@@ -127,15 +137,17 @@ static bool has_serial(const struct host_record *host) { return host->serial > h
 size_t host_encoded_size(const struct host_record *host) {
     return 2 + 1 + 6 * 2 + HOST_FINGERPRINT_BYTES + public_key_size(host) +
            varint_size(host->name.size) + host->name.size + varint_size(host->address.size) +
-           host->address.size + (has_serial(host) ? sizeof host->serial : 0);
+           host->address.size + (has_serial(host) ? sizeof host->serial : 0) +
+           (host->zone.size > 0 ? varint_size(host->zone.size) + host->zone.size : 0);
 }
 
 void host_write(struct writer *writer, const struct host_record *host) {
     writer_u16(writer, host->number);
-    writer_u8(writer, (uint8_t)((host->is_witness ? FLAG_WITNESS : 0) |
-                                (host->is_removed ? FLAG_REMOVED : 0) |
-                                (public_key_size(host) > 0 ? FLAG_PUBLIC_KEY : 0) |
-                                (has_serial(host) ? FLAG_SERIAL : 0)));
+    writer_u8(
+        writer,
+        (uint8_t)((host->is_witness ? FLAG_WITNESS : 0) | (host->is_removed ? FLAG_REMOVED : 0) |
+                  (public_key_size(host) > 0 ? FLAG_PUBLIC_KEY : 0) |
+                  (has_serial(host) ? FLAG_SERIAL : 0) | (host->zone.size > 0 ? FLAG_ZONE : 0)));
     writer_u16(writer, host->port);
     writer_u16(writer, host->nodes.controller);
     writer_u16(writer, host->nodes.storage_first);
@@ -147,6 +159,7 @@ void host_write(struct writer *writer, const struct host_record *host) {
     writer_slice(writer, host->name);
     writer_slice(writer, host->address);
     if (has_serial(host)) writer_u32(writer, host->serial);
+    if (host->zone.size > 0) writer_slice(writer, host->zone);
 }
 
 struct slice host_encode(const struct host_record *host, struct arena *arena) {
@@ -194,7 +207,11 @@ void host_read(struct reader *reader, struct host_record *host_out) {
     host_out->name = reader_slice(reader);
     host_out->address = reader_slice(reader);
     host_out->serial = (flags & FLAG_SERIAL) != 0 ? reader_u32(reader) : host_out->number;
-    if (flags > (FLAG_WITNESS | FLAG_REMOVED | FLAG_PUBLIC_KEY | FLAG_SERIAL) ||
+    if ((flags & FLAG_ZONE) != 0) {
+        host_out->zone = reader_slice(reader);
+        if (!host_name_is_valid(host_out->zone)) reader_fail(reader);
+    }
+    if (flags > (FLAG_WITNESS | FLAG_REMOVED | FLAG_PUBLIC_KEY | FLAG_SERIAL | FLAG_ZONE) ||
         key.size != public_key_size(host_out) || !host_is_valid(host_out))
         reader_fail(reader);
 }

@@ -51,7 +51,10 @@ struct host_record {
     uint32_t serial;
     struct slice name;    /* The label that the host's nodes register as their `host`. */
     struct slice address; /* An IP address or a DNS name, without a port or brackets. */
-    uint16_t port;        /* The first of the host's ports. */
+    /* The label of the host's zone (E8), which needs FORMAT_LEVEL_ELASTIC. A host with an empty
+     * label is a zone of its own. */
+    struct slice zone;
+    uint16_t port;                                   /* The first of the host's ports. */
     uint8_t key_fingerprint[HOST_FINGERPRINT_BYTES]; /* The SHA-256 of the host's public key. */
     /* That key in DER form, or zeros. The members of etcd trust it if the host has a controller. */
     uint8_t public_key[HOST_PUBLIC_KEY_BYTES];
@@ -70,9 +73,14 @@ void host_endpoint(struct slice address, uint32_t port, char endpoint_out[HOST_E
 /* Formats the address at which other hosts reach a node. The host must have the node. */
 void host_node_endpoint(const struct host_record *host, uint16_t node,
                         char endpoint_out[HOST_ENDPOINT_BYTES]);
-/* Returns whether the text can be the name or the address of a host. It can if it has 1 to
+/* Returns whether the text can be the name, address or zone of a host. It can if it has 1 to
  * HOST_NAME_BYTES_MAX letters, digits and characters of ".:_-", and does not begin with "-". */
 bool host_name_is_valid(struct slice text);
+
+/* Returns whether the two hosts are the same one, or have the same zone label. */
+bool hosts_share_zone(const struct host_record *a, const struct host_record *b);
+/* Replaces the slices of the record by copies in `arena`. */
+void host_copy_texts(struct host_record *host, struct arena *arena);
 
 /* Returns the host that has this node, or NULL. It is a removed one only if no present host has
  * taken over the number. */

@@ -90,6 +90,30 @@ Test(move_plan, a_spare_stays_idle_if_it_would_spread_nothing) {
     cr_assert(plans(MOVE_NONE, 0));
 }
 
+/* Each character of `zones` is the zone of one node. */
+static void label(const char *zones) {
+    for (uint16_t i = 0; zones[i] != '\0'; i++) world.nodes[i].zone = slice_of(zones + i, 1);
+}
+
+Test(move_plan, replicas_on_distinct_hosts_of_one_zone_spread_over_zones) {
+    open_cluster(3, "12345");
+    label("aabbc");
+    cr_assert(plans(MOVE_ADD, E));
+    get_in_sync(E);
+    cr_assert(plans(MOVE_RELEASE, B));
+}
+
+Test(move_plan, three_replicas_in_two_zones_spread_over_hosts_and_then_rest) {
+    open_cluster(3, "12345");
+    label("aabba");
+    cr_assert(plans(MOVE_NONE, 0));
+    open_cluster(3, "1123");
+    label("aabb");
+    cr_assert(plans(MOVE_ADD, D));
+    get_in_sync(D);
+    cr_assert(plans(MOVE_RELEASE, B));
+}
+
 Test(move_plan, a_leaving_primary_of_four_hands_over_after_a_fifth_is_in_sync) {
     open_cluster(4, "12345");
     node_of(A)->departure = DEPARTURE_LEAVING;
