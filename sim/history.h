@@ -80,6 +80,8 @@ enum history_outcome {
     F(EPOCH, "epoch")             /* a deposed controller was obeyed */                            \
     F(ELECTION, "election")       /* a leader was replaced too late or without need */             \
     F(MOVE, "move")               /* both stores of the placement were in use */                   \
+    F(BUCKETS, "buckets")         /* a bucket has two owners, none, or rows elsewhere */           \
+    F(RETIRED, "retired")         /* a shard has retired too early, or is not dropped */           \
     F(LEVEL, "format level")      /* a format level was used or raised too early */                \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */

@@ -27,6 +27,8 @@ enum scenario {
     SCENARIO_MEMBERS,     /* Hosts join and leave, and the number of replicas changes. */
     SCENARIO_HOSTS,       /* Hosts join with tokens, and voters are replaced (sim/hosts.h). */
     SCENARIO_PLANNED,     /* There are no faults, but planned changes (sim/planned.h). */
+    SCENARIO_BUCKETS,     /* Buckets move among the shards (sim/buckets.h). */
+    SCENARIO_ELASTIC,     /* The cluster grows from one shard, and shrinks (sim/elastic.h). */
     SCENARIO_POWER,       /* All replicas lose power with `replicated` durability (sim/power.h). */
 };
 
