@@ -20,10 +20,6 @@
 /* How long a successor expects returned PREPARE messages. */
 #define RETURN_US 1000000
 
-static bool node_is_sql(uint16_t node) {
-    return node >= NODE_SQL_FIRST && node < NODE_SQL_FIRST + SQL_NODES_MAX;
-}
-
 static void hold(struct shard *shard, struct list *list, const struct message *message,
                  struct effects *out) {
     struct request *request = request_take(&shard->hand_over->held, message);
