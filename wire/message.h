@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "wire/admin.h"
 #include "wire/bucket_move.h"
+#include "wire/bucket_transfer.h"
 #include "wire/hand_over.h"
 #include "wire/member.h"
 #include "wire/meta.h"
@@ -96,6 +97,11 @@
     M(170, MOVE_BUCKETS, move_buckets, MOVE_BUCKETS_FIELDS)                                        \
     M(171, QUERY_OWNERSHIP, query_ownership, QUERY_OWNERSHIP_FIELDS)                               \
     M(172, OWNERSHIP, ownership, OWNERSHIP_FIELDS)                                                 \
+    M(173, IMPORT, import, IMPORT_FIELDS)                                                          \
+    M(174, IMPORTED, imported, IMPORTED_FIELDS)                                                    \
+    M(175, CESSION, cession, CESSION_FIELDS)                                                       \
+    M(176, QUERY_CESSION, query_cession, CESSION_ROUND_FIELDS)                                     \
+    M(177, CESSION_TAKEN, cession_taken, CESSION_ROUND_FIELDS)                                     \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \

@@ -1,0 +1,78 @@
+/* wire/bucket_transfer.h: the messages between the source and the target of a move (E4, E5).
+ *
+ *     source                                        target
+ *       IMPORT: BEGIN, ROWS .., READY ----------->    logs each step
+ *       <------------------------------ IMPORTED
+ *       logs CEDE, or gives up
+ *       CESSION: yes or no ---------------------->    logs OWN, or goes on importing
+ *       <------------------------- CESSION_TAKEN
+ *
+ * All of them travel between primaries, and none has a refusal. Their senders repeat them instead.
+ * A move copies one portion of buckets, and a round is one attempt to cut some of them over. The
+ * ids of both have the source's term in their upper 32 bits, and never repeat.
+ */
+#ifndef WIRE_BUCKET_TRANSFER_H
+#define WIRE_BUCKET_TRANSFER_H
+
+#include "wire/message_field.h"
+
+enum import_step {
+    /* It offers `buckets`, each of which needs about bucket_bytes of memory. */
+    IMPORT_BEGIN = 1,
+    IMPORT_ROWS = 2,  /* It carries row versions, encoded as in the IMPORT log record. */
+    IMPORT_READY = 3, /* It asks the target to promise that it will take `buckets` in `round`. */
+    /* The next two steps have no number of their own, and repeat the last one that was sent. */
+    IMPORT_PROBE = 4, /* It asks for a reply, and shows that the source is alive. */
+    IMPORT_END = 5,   /* The source has given the move up. There is no reply. */
+};
+
+/* IMPORT: source -> target. It is one step of a move. `sequence` numbers the steps from 1, and the
+ * target accepts them only in that order. */
+#define IMPORT_FIELDS(F)                                                                           \
+    F(u16, from_shard, 3)                                                                          \
+    F(u64, move_id, 3)                                                                             \
+    F(u64, sequence, 3)                                                                            \
+    F(u8, step, 3) F(bytes, buckets, 3) F(u64, bucket_bytes, 3) F(u64, round, 3) F(bytes, rows, 3)
+
+/* How much a shard's clients need its time, which decides the speed of a copy. */
+enum move_pressure {
+    MOVE_PRESSURE_NONE = 0,    /* The node has no clients. */
+    MOVE_PRESSURE_SERVING = 1, /* It serves clients. */
+    MOVE_PRESSURE_HIGH = 2,    /* It serves clients, and is busy or confirms records late. */
+};
+
+/* IMPORTED: target -> source. The target has logged the steps up to `accepted`, and its replicas
+ * have those up to `stored`. `buckets` are those of the offer that it takes, and are set while
+ * `stored` is 1. ready_position is the log position of its last READY record. The status is one of:
+ *   OK
+ *   BUSY, WRONG_ORDER  The source must send the steps after `accepted` again.
+ *   OLD_SCHEMA         The same, because the target cannot read some row with its definitions.
+ *   FULL, DISK_FULL    The target has no room. It has ended the move, as for any other status.
+ */
+#define IMPORTED_FIELDS(F)                                                                         \
+    F(u16, from_shard, 3)                                                                          \
+    F(u64, move_id, 3)                                                                             \
+    F(u8, status, 3)                                                                               \
+    F(u64, accepted, 3)                                                                            \
+    F(u64, stored, 3) F(bytes, buckets, 3) F(u64, ready_position, 3) F(u8, pressure, 3)
+
+/* CESSION: source -> target. It is the final decision of a round. If is_ceded is set, the other
+ * fields repeat the source's CEDE record, and the source sends it until CESSION_TAKEN arrives. */
+#define CESSION_FIELDS(F)                                                                          \
+    F(u16, from_shard, 3)                                                                          \
+    F(u64, round, 3)                                                                               \
+    F(u8, is_ceded, 3)                                                                             \
+    F(u64, ready_position, 3)                                                                      \
+    F(u64, max_commit_timestamp, 3) F(u64, history_start, 3) F(bytes, ranges, 3)
+
+/* QUERY_CESSION: target -> source. It asks for CESSION, which comes once the round is decided.
+ * CESSION_TAKEN: target -> source. The target's OWN record of this round is durable. */
+#define CESSION_ROUND_FIELDS(F) F(u16, from_shard, 3) F(u64, round, 3)
+
+MESSAGE_STRUCT(import, IMPORT_FIELDS)
+MESSAGE_STRUCT(imported, IMPORTED_FIELDS)
+MESSAGE_STRUCT(cession, CESSION_FIELDS)
+MESSAGE_STRUCT(query_cession, CESSION_ROUND_FIELDS)
+MESSAGE_STRUCT(cession_taken, CESSION_ROUND_FIELDS)
+
+#endif
