@@ -96,6 +96,11 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_REPLICAS: moves_decide_replicas(controller, decision, pending_request); return;
     case ADMIN_LEAVE: moves_decide_leave(controller, decision, pending_request); return;
     case ADMIN_STAY: moves_decide_stay(decision, pending_request); return;
+    case ADMIN_MOVE_BUCKETS: bucket_orders_decide_move(decision, pending_request); return;
+    case ADMIN_PAUSE_REBALANCING:
+    case ADMIN_RESUME_REBALANCING:
+    case ADMIN_LEAVE_NODES:
+    case ADMIN_STAY_NODES: break;
     case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
     case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;
     case ADMIN_JOIN: hosts_decide_join(controller, decision, pending_request); return;

@@ -349,7 +349,7 @@ static void cluster_form(struct controller *controller, struct decision *decisio
     uint32_t group_shards = MAX(options->shards_per_group, 1);
     uint32_t shard_count =
         (uint32_t)(proposed->storage_nodes / proposed->replicas_wanted) * group_shards;
-    CHECK(group_shards <= SHARDS_MAX && shard_count <= proposed->shard_capacity);
+    CHECK(group_shards <= SHARDS_MAX && shard_count <= SHARDS_TOTAL_MAX);
     for (uint32_t i = 0; i < shard_count; i++) {
         struct configuration_shard shard = {.shard = (uint16_t)(i + 1),
                                             .group = (uint16_t)(i / group_shards + 1),
@@ -376,6 +376,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
     hosts_decide_voter(controller, decision);
+    bucket_map_decide(controller, decision);
     moves_decide(controller, decision);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
@@ -505,6 +506,7 @@ static void on_beat(struct controller *controller, const struct message *message
         members_on_answer(controller, message);
         log_floors_on_beat(controller, message);
         moves_on_beat(controller, message);
+        bucket_map_on_beat(controller, message);
         return;
     }
     struct message *beat = controller_message(controller, MESSAGE_BEAT, message->header.from_node);
@@ -523,6 +525,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_REGISTER:
     case MESSAGE_PROPOSE: inbox_add(controller, message); return;
     case MESSAGE_ADMIN: admin_on_request(controller, message); return;
+    case MESSAGE_OWNERSHIP: bucket_map_on_report(controller, message); return;
     case MESSAGE_SUSPECT: members_on_suspect(controller, &message->suspect); return;
     case MESSAGE_UNREACHED: reachability_on_report(controller, message); return;
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
@@ -565,6 +568,8 @@ static void controller_set_deadline(struct controller *controller) {
         at_us = MIN(at_us, moves_deadline(controller));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
+    if (controller->machine.state != LOADING)
+        at_us = MIN(at_us, bucket_orders_deadline(controller));
     if (election_is_standby(controller)) at_us = election_deadline(controller);
     at_us = MAX(at_us, controller->now_us);
     controller->expected_us = at_us;
@@ -598,6 +603,7 @@ void controller_step(struct controller *controller, const struct event *event,
         on_deadline(controller);
         dictionary_store_work(controller);
         controller_decide(controller);
+        if (controller->machine.state != LOADING) bucket_orders_work(controller);
     }
     controller_set_deadline(controller);
 }

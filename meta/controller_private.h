@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/machine.h"
 #include "meta/admin.h"
+#include "meta/bucket_map.h"
 #include "meta/dictionary_store.h"
 #include "meta/election.h"
 #include "meta/move.h"
@@ -115,6 +116,9 @@ void decision_log(struct controller *controller, const struct decision *decision
 
 /* Returns whether this incarnation is the node's present one, and is not declared dead. */
 bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation);
+/* Returns whether the shard exists and has such a primary. `shard` may be NULL. */
+bool shard_has_live_primary(const struct placement *placement,
+                            const struct configuration_shard *shard);
 /* Forms the node groups, replaces dead primaries, and balances the primaries among the nodes. */
 void placement_decide(struct controller *controller, struct decision *decision);
 /* Decides a primary's proposal to add or remove an in-sync replica, or to switch its shard to
@@ -352,6 +356,8 @@ struct controller {
     uint64_t lease_until_us;   /* When the lease on restarts ends, or 0 if that is unknown. */
     struct reachability reachability;
     struct moves moves;
+    struct bucket_map bucket_map;
+    struct bucket_orders bucket_orders;
     struct changes changes;
 };
 

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/grow.h"
 #include "meta/state.h"
 
 void decision_open(struct decision *decision, struct meta_state *state, struct arena *arena) {
@@ -22,9 +23,7 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
                                   .next_table_id = state->dictionary.next_table_id};
     slice_map_open(&decision->by_key, state->source, 0);
     struct placement *proposed = &decision->proposed;
-    /* The number of shards is fixed once the cluster has been created, so the copy needs no spare
-     * capacity. */
-    if (from->is_formed) proposed->shard_capacity = from->shard_count;
+    proposed->shard_capacity = from->shard_count;
     proposed->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
     proposed->shards = arena_array(arena, struct configuration_shard, proposed->shard_capacity);
     proposed->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
@@ -55,10 +54,13 @@ struct meta_node *proposed_add_node(struct decision *decision, uint16_t node) {
 
 void proposed_add_shard(struct decision *decision, const struct configuration_shard *shard) {
     struct placement *proposed = &decision->proposed;
-    CHECK(proposed->shard_count < proposed->shard_capacity);
+    CHECK(shard->shard <= SHARDS_TOTAL_MAX);
     CHECK(proposed->shard_count == 0 ||
           proposed->shards[proposed->shard_count - 1].shard < shard->shard);
+    proposed->shards = array_grow(decision->arena, proposed->shards, proposed->shard_count,
+                                  &proposed->shard_capacity, sizeof *proposed->shards);
     proposed->shards[proposed->shard_count++] = *shard;
+    proposed->shard_id_max = MAX(proposed->shard_id_max, shard->shard);
 }
 
 /* ---- key-value pairs ---- */
@@ -110,9 +112,14 @@ void decision_put_node(struct decision *decision, const struct meta_node *node) 
     pack_u32(&value, node->recorded_incarnation);
     pack_u64(&value, node->recorded_nonce);
     pack_u64(&value, node->revision_max);
-    if (node->departure != DEPARTURE_NONE || node->left_group != 0) {
+    bool has_flags = node->leaves_alone || node->is_displaced;
+    if (node->departure != DEPARTURE_NONE || node->left_group != 0 || has_flags) {
         put_u8(&value, (uint8_t)node->departure);
         pack_u16(&value, node->left_group);
+    }
+    if (has_flags) {
+        put_u8(&value, node->leaves_alone);
+        put_u8(&value, node->is_displaced);
     }
     decision_put(decision, key_numbered(decision, "node/%05" PRIu64, node->node),
                  buffer_slice(&value));
@@ -132,13 +139,22 @@ void decision_put_shard(struct decision *decision, const struct configuration_sh
         pack_u16(&value, shard->replicas[i].node);
         pack_u32(&value, shard->replicas[i].incarnation);
     }
+    if (shard->ownership_version != 0 || configuration_shard_stage(shard) != 0) {
+        pack_u32(&value, shard->ownership_version);
+        put_u8(&value, configuration_shard_stage(shard));
+    }
     decision_put(decision, key_numbered(decision, "shard/%05" PRIu64, shard->shard),
                  buffer_slice(&value));
     decision->is_placement_changed = true;
 }
 
-void decision_put_map(struct decision *decision, uint32_t number) {
-    const struct configuration_map *map = &decision->proposed.maps[number];
+void decision_remove_shard(struct decision *decision, uint16_t shard) {
+    placement_remove_shard(&decision->proposed, shard);
+    decision_put(decision, key_numbered(decision, "shard/%05" PRIu64, shard), SLICE_EMPTY);
+    decision_put_shape(decision); /* It remembers that the id has been used. */
+}
+
+static struct slice map_encode(struct decision *decision, const struct configuration_map *map) {
     struct buffer value = buffer_of(decision->arena), runs = buffer_of(decision->arena);
     uint16_t run_count = 0;
     for (uint32_t at = 0; at < BUCKET_COUNT; run_count++) {
@@ -151,7 +167,31 @@ void decision_put_map(struct decision *decision, uint32_t number) {
     pack_u32(&value, map->map_version);
     pack_u16(&value, run_count);
     buffer_append(&value, buffer_slice(&runs));
-    decision_put(decision, key_numbered(decision, "map/%05" PRIu64, number), buffer_slice(&value));
+    return buffer_slice(&value);
+}
+
+void decision_put_map(struct decision *decision, uint32_t number) {
+    decision_put(decision, key_numbered(decision, "map/%05" PRIu64, number),
+                 map_encode(decision, &decision->proposed.maps[number]));
+    decision->is_placement_changed = true;
+}
+
+void decision_put_wanted(struct decision *decision) {
+    const struct configuration_map map = {0, decision->proposed.wanted};
+    decision_put(decision, SLICE_LITERAL("wanted"),
+                 map.shard_of_bucket == NULL ? SLICE_EMPTY : map_encode(decision, &map));
+    decision->is_placement_changed = true;
+}
+
+void decision_put_shape(struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    CHECK(proposed->format_level >= FORMAT_LEVEL_ELASTIC);
+    struct buffer value = buffer_of(decision->arena);
+    pack_u16(&value, proposed->shard_id_max);
+    put_u8(&value, proposed->is_paused);
+    put_u8(&value, proposed->is_plan_due);
+    put_u8(&value, proposed->is_repair_due);
+    decision_put(decision, SLICE_LITERAL("shape"), buffer_slice(&value));
     decision->is_placement_changed = true;
 }
 
@@ -228,8 +268,6 @@ void decision_clear_placement(struct decision *decision) {
                      key_numbered(decision, "shard/%05" PRIu64, proposed->shards[i].shard),
                      SLICE_EMPTY);
     proposed->node_count = proposed->shard_count = 0;
-    proposed->shard_capacity = SHARDS_TOTAL_MAX;
-    proposed->shards = arena_array(decision->arena, struct configuration_shard, SHARDS_TOTAL_MAX);
 }
 
 /* Adds a SQL daemon's registration number (incarnation) to the sorted list of those that are dead.

@@ -3,6 +3,8 @@ meta_sources = files(
     'admin.c',
     'alter.c',
     'alter_step.c',
+    'bucket_map.c',
+    'bucket_order.c',
     'child_index.c',
     'claim.c',
     'constraint.c',

@@ -48,6 +48,9 @@ enum controller_fault {
     CONTROLLER_ERASES_UNSERVED,
     CONTROLLER_TRUSTS_ERASE,
     CONTROLLER_KEEPS_REMOVED,
+    CONTROLLER_SKIPS_LOAD,
+    CONTROLLER_RETIRES_EARLY,
+    CONTROLLER_KEEPS_VERSION,
 };
 
 struct controller_options {
@@ -75,7 +78,10 @@ struct controller_options {
      * are spread over the nodes of the group. */
     uint16_t shards_per_group;
     enum durability durability;
-    uint8_t format_level;     /* The level of a new cluster. 0 selects the program's highest. */
+    uint8_t format_level; /* The level of a new cluster. 0 selects the program's highest. */
+    /* The controller acts as if rebalancing were always paused, so that spares stay spares. Only
+     * tests set this. */
+    bool is_shape_fixed;
     uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* Enables a deliberate bug that the simulator must detect: after loading the dictionary,
      * the controller forgets which account owns each dictionary entry (meta/owner.h). */
@@ -108,6 +114,9 @@ void controller_step(struct controller *controller, const struct event *event, s
 /* Says which members of the cluster's own etcd do not work now. Bit N stands for the member beside
  * controller N. The next step takes that into account (MOVE-4). */
 void controller_set_failing_members(struct controller *controller, uint32_t mask);
+/* Returns whether a leading controller has no node group to form or dissolve, and no bucket to
+ * move. */
+bool controller_is_balanced(const struct controller *controller);
 void controller_close(struct controller *controller);
 /* Prepares an orderly exit, by storing how far the logs of all connected replicas are (N4b). Keep
  * stepping the controller until controller_is_flushed returns true, but only for a bounded time. */

@@ -37,6 +37,7 @@ struct member_move {
         bool is_synced;
     } * led; /* NULL, or an array with capacity SHARDS_MAX. */
     uint32_t led_count;
+    uint64_t queried_us; /* When these shards were last asked for their buckets. */
     /* When the controller first saw the node copy, or 0, and how much memory it used then. */
     uint64_t copy_since_us, copy_first_bytes;
 };

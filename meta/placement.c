@@ -42,6 +42,11 @@ bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t 
            found->incarnation != 0;
 }
 
+bool shard_has_live_primary(const struct placement *placement,
+                            const struct configuration_shard *shard) {
+    return shard != NULL && replica_is_live(placement, shard->primary, shard->primary_incarnation);
+}
+
 static uint32_t primary_count(const struct placement *placement, uint16_t node) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < placement->shard_count; i++)

@@ -24,7 +24,6 @@ void run_close(struct schema_run *run) { arena_close(&run->run_arena); }
 
 void run_begin(struct controller *controller, struct schema_run *run, uint32_t map_number) {
     const struct placement *placement = &controller->state.placement;
-    const struct configuration_map *map = &placement->maps[map_number];
     arena_reset(&run->run_arena);
     run->item_count = run->item_capacity = run->shard_count = 0;
     run->failed = STATUS_OK;
@@ -33,10 +32,8 @@ void run_begin(struct controller *controller, struct schema_run *run, uint32_t m
     run->shards = arena_array(&run->run_arena, struct run_shard, placement->shard_count);
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         uint16_t shard = placement->shards[i].shard;
-        bool is_used = false;
-        for (uint32_t b = 0; b < BUCKET_COUNT && !is_used; b++)
-            is_used = map->shard_of_bucket[b] == shard;
-        if (is_used) run->shards[run->shard_count++] = (struct run_shard){.shard = shard};
+        if (map_number == MAP_DEFAULT || shard == SHARD_SYSTEM)
+            run->shards[run->shard_count++] = (struct run_shard){.shard = shard};
     }
 }
 

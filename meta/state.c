@@ -8,7 +8,10 @@
 
 #define DONE_BYTES ((META_DONE_MAX + META_OLD_DONE_MAX) * sizeof(struct meta_done))
 
-static void placement_open(struct placement *placement, struct arena *arena) {
+static void placement_open(struct meta_state *state) {
+    struct placement *placement = &state->placement;
+    struct arena *arena = &state->state_arena;
+    state->map_entries = arena_array(arena, uint16_t, (size_t)(META_MAPS + 1) * BUCKET_COUNT);
     *placement = (struct placement){.shard_capacity = SHARDS_TOTAL_MAX,
                                     .format_level = FORMAT_LEVEL_FIRST,
                                     .weights_version = FORMAT_WEIGHTS_FIRST};
@@ -40,7 +43,7 @@ static void dictionary_half_open(struct meta_state *state) {
 void state_open(struct meta_state *state, struct chunk_source *source) {
     *state = (struct meta_state){.source = source};
     arena_open(&state->state_arena, source, 0);
-    placement_open(&state->placement, &state->state_arena);
+    placement_open(state);
     dictionary_half_open(state);
 }
 
@@ -104,7 +107,7 @@ void state_close(struct meta_state *state) {
 
 void state_clear_placement(struct meta_state *state) {
     arena_reset(&state->state_arena);
-    placement_open(&state->placement, &state->state_arena);
+    placement_open(state);
 }
 
 void state_clear_dictionary(struct meta_state *state) {
@@ -204,6 +207,7 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     node->revision_max = REVISION_ANY;
     node->departure = DEPARTURE_NONE;
     node->left_group = 0;
+    node->leaves_alone = node->is_displaced = false;
     if (reader_left(reader) == 0) return read_end(reader); /* An older release wrote the value. */
     node->recorded_incarnation = reader_u32(reader);
     node->recorded_nonce = reader_u64(reader);
@@ -213,6 +217,9 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     if (departure > DEPARTURE_REMOVED) return STATUS_CORRUPT;
     node->departure = (enum departure)departure;
     node->left_group = reader_u16(reader);
+    if (reader_left(reader) == 0) return read_end(reader);
+    node->leaves_alone = reader_u8(reader) != 0;
+    node->is_displaced = reader_u8(reader) != 0;
     return read_end(reader);
 }
 
@@ -233,9 +240,24 @@ static struct configuration_shard *shard_place(struct placement *placement, uint
     return &placement->shards[place];
 }
 
+void placement_remove_shard(struct placement *placement, uint16_t shard) {
+    const struct configuration_shard *found = placement_shard(placement, shard);
+    if (found == NULL) return;
+    uint32_t place = (uint32_t)(found - placement->shards);
+    placement->shard_count--;
+    memmove(&placement->shards[place], &placement->shards[place + 1],
+            (placement->shard_count - place) * sizeof *placement->shards);
+}
+
 static enum status apply_shard(struct meta_state *state, uint64_t number, struct reader *reader) {
+    if (number == 0 || number > SHARDS_TOTAL_MAX) return STATUS_CORRUPT;
+    state->placement.shard_id_max = MAX(state->placement.shard_id_max, (uint16_t)number);
+    if (reader_left(reader) == 0) {
+        placement_remove_shard(&state->placement, (uint16_t)number);
+        return STATUS_OK;
+    }
     struct configuration_shard *shard = shard_place(&state->placement, (uint16_t)number);
-    if (shard == NULL || number > UINT16_MAX) return STATUS_CORRUPT;
+    if (shard == NULL) return STATUS_CORRUPT;
     shard->group = reader_u16(reader);
     shard->term = reader_u32(reader);
     shard->version = reader_u32(reader);
@@ -248,23 +270,50 @@ static enum status apply_shard(struct meta_state *state, uint64_t number, struct
         shard->replicas[i].node = reader_u16(reader);
         shard->replicas[i].incarnation = reader_u32(reader);
     }
+    bool has_stage = reader_left(reader) > 0;
+    shard->ownership_version = has_stage ? reader_u32(reader) : 0;
+    if (!configuration_shard_set_stage(shard, has_stage ? reader_u8(reader) : 0))
+        return STATUS_CORRUPT;
     return read_end(reader);
+}
+
+/* Decodes a map into the place `number` of state->map_entries, because maps change too often to
+ * allocate each version. */
+static enum status map_read(struct meta_state *state, uint64_t number, struct reader *reader,
+                            struct configuration_map *map_out) {
+    uint16_t *shards = state->map_entries + number * BUCKET_COUNT;
+    uint32_t filled = 0;
+    *map_out = (struct configuration_map){reader_u32(reader), shards};
+    for (uint32_t runs = reader_u16(reader); runs > 0; runs--) {
+        uint32_t count = reader_u16(reader);
+        uint16_t shard = reader_u16(reader);
+        if (count > BUCKET_COUNT - filled || shard > SHARDS_TOTAL_MAX) return STATUS_CORRUPT;
+        for (; count > 0; count--) shards[filled++] = shard;
+    }
+    return filled == BUCKET_COUNT ? read_end(reader) : STATUS_CORRUPT;
 }
 
 static enum status apply_map(struct meta_state *state, uint64_t number, struct reader *reader) {
     if (number >= META_MAPS) return STATUS_CORRUPT;
-    struct configuration_map *map = &state->placement.maps[number];
-    uint16_t *shards = arena_array(&state->state_arena, uint16_t, BUCKET_COUNT);
-    uint32_t filled = 0;
-    map->map_version = reader_u32(reader);
-    for (uint32_t runs = reader_u16(reader); runs > 0; runs--) {
-        uint32_t count = reader_u16(reader);
-        uint16_t shard = reader_u16(reader);
-        if (count > BUCKET_COUNT - filled) return STATUS_CORRUPT;
-        for (; count > 0; count--) shards[filled++] = shard;
-    }
-    map->shard_of_bucket = shards;
-    return filled == BUCKET_COUNT ? read_end(reader) : STATUS_CORRUPT;
+    return map_read(state, number, reader, &state->placement.maps[number]);
+}
+
+static enum status apply_wanted(struct meta_state *state, struct reader *reader) {
+    struct configuration_map map = {0};
+    enum status status =
+        reader_left(reader) == 0 ? STATUS_OK : map_read(state, META_MAPS, reader, &map);
+    state->placement.wanted = map.shard_of_bucket;
+    return status;
+}
+
+static enum status apply_shape(struct meta_state *state, struct reader *reader) {
+    struct placement *placement = &state->placement;
+    uint16_t shard_id_max = reader_u16(reader);
+    placement->shard_id_max = MAX(placement->shard_id_max, shard_id_max);
+    placement->is_paused = reader_u8(reader) != 0;
+    placement->is_plan_due = reader_u8(reader) != 0;
+    placement->is_repair_due = reader_u8(reader) != 0;
+    return read_end(reader);
 }
 
 static enum status apply_ended(struct meta_state *state, struct reader *reader) {
@@ -486,6 +535,7 @@ bool state_key_is_placement(struct slice key) {
            key_after(key, "host/", &rest) || slice_equal(key, SLICE_LITERAL("tokens")) ||
            key_after(key, "map/", &rest) || key_after(key, "floor/", &rest) ||
            slice_equal(key, SLICE_LITERAL("leader")) || slice_equal(key, STATE_KEY_LEVEL) ||
+           slice_equal(key, SLICE_LITERAL("wanted")) || slice_equal(key, SLICE_LITERAL("shape")) ||
            slice_equal(key, SLICE_LITERAL("restarts")) || slice_equal(key, SLICE_LITERAL("zone"));
 }
 
@@ -505,6 +555,8 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, STATE_KEY_LEVEL)) return apply_level(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("restarts"))) return apply_restarter(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("zone"))) return apply_primary_zone(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("wanted"))) return apply_wanted(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("shape"))) return apply_shape(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
         dictionary->version = reader_u32(&reader);
         dictionary->next_table_id = reader_u32(&reader);
@@ -539,9 +591,9 @@ const struct meta_node *placement_node(const struct placement *placement, uint16
 
 const struct configuration_shard *placement_shard(const struct placement *placement,
                                                   uint16_t shard) {
-    for (uint32_t i = 0; i < placement->shard_count; i++)
-        if (placement->shards[i].shard == shard) return &placement->shards[i];
-    return NULL;
+    const struct cluster_configuration sorted = {.shards = placement->shards,
+                                                 .shard_count = placement->shard_count};
+    return configuration_shard_find(&sorted, shard);
 }
 
 const struct meta_table *dictionary_table(const struct meta_dictionary *dictionary,
@@ -569,6 +621,7 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
         .replicas_wanted = placement->replicas_wanted,
         .is_placement_shared = placement->is_shared,
         .format_level = placement->format_level,
+        .shard_id_max = placement->shard_id_max,
         .shard_count = placement->shard_count,
         .map_count = META_MAPS,
         .ended_count = placement->ended_count,

@@ -11,10 +11,14 @@
  *     node/00011          u8 role, u8 live, u32 incarnation, u16 group, u64 nonce, name,
  *                         address, host, and from format 3 on u32 recorded incarnation, u64 its
  *                         nonce, u64 highest revision that the node can have seen, and unless both
- *                         are 0, u8 departure, u16 group that the node has left
+ *                         are 0, u8 departure, u16 group that the node has left, and if one is
+ *                         set, u8 whether it leaves alone, u8 whether it is displaced
  *     shard/00001         u16 group, u32 term, u32 version, u16 primary, u32 its incarnation,
- *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..
+ *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..,
+ *                         and unless both are 0, u32 ownership version, u8 stage
  *     map/00000           u32 version, u16 runs, (u16 buckets, u16 shard) ..
+ *     wanted              the bucket map that the moves work towards, in the same form
+ *     shape               u16 highest shard id, u8 is paused, u8 plan is due, u8 repair is due
  *     ended               u32 ended incarnation of a SQL daemon ..
  *     host/00001          the record of a host (wire/host.c)
  *     tokens              (32 bytes of SHA-256, u64 expiry in seconds since 1970) ..
@@ -95,6 +99,9 @@ struct meta_node {
     enum departure departure;
     /* The group whose rows a spare may still have in its directory, or 0 (MOVE-1). */
     uint16_t left_group;
+    bool leaves_alone; /* The departure is the node's own, and its host stays. */
+    bool
+        is_displaced; /* The node gives up its place in its group, and becomes a spare (SHAPE-2). */
 };
 
 /* Returns whether a storage node's present incarnation may be an in-sync replica (N4a). */
@@ -148,6 +155,12 @@ struct placement {
      * META_ENDED_MAX. */
     uint32_t *ended;
     struct configuration_map maps[META_MAPS];
+    /* The shard that should own each bucket of MAP_DEFAULT, or NULL if no move is wanted. */
+    const uint16_t *wanted;
+    uint16_t shard_id_max; /* The highest id that a shard has ever had. */
+    bool is_paused;        /* The operator has paused rebalancing. */
+    bool is_plan_due;      /* The shape has changed since the wanted map was planned (SHAPE-3). */
+    bool is_repair_due;    /* The shards' logs may disagree about the buckets (BUCKET-MAP-4). */
     /* hosts[i] has the number i + 1. Only decision_put_host may change a proposed record. */
     struct host_record *hosts;
     uint32_t host_count, token_count;
@@ -214,6 +227,7 @@ struct meta_state {
     struct chunk_source *source;
     struct arena state_arena; /* Holds the placement, and is freed when that is reloaded. */
     struct placement placement;
+    uint16_t *map_entries; /* The memory of the placement's maps, followed by the wanted one. */
     struct meta_dictionary dictionary;
     struct owner_ledger ledger;
 };
@@ -253,9 +267,12 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
  * must call decision_put_node or decision_put_shard. */
 struct meta_node *proposed_node(struct decision *decision, uint16_t node);
 struct configuration_shard *proposed_shard(struct decision *decision, uint16_t shard);
-/* These add a node or shard to the proposed placement, which must have capacity for it. */
+/* Adds a node to the proposed placement, which must have capacity for it. */
 struct meta_node *proposed_add_node(struct decision *decision, uint16_t node);
+/* Appends a shard with a higher id than all others. This may move the proposed shards. */
 void proposed_add_shard(struct decision *decision, const struct configuration_shard *shard);
+/* Removes a shard from the proposed placement and from the store. */
+void decision_remove_shard(struct decision *decision, uint16_t shard);
 void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
 /* Writes the proposed leader, epoch and is_shared. This alone raises no revision. */
@@ -267,11 +284,15 @@ void decision_put_restarter(struct decision *decision);
 /* Writes the proposed primary_zone. */
 void decision_put_primary_zone(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
+/* Writes the proposed wanted map. */
+void decision_put_wanted(struct decision *decision);
+/* Writes the proposed shard_id_max, is_paused, is_plan_due and is_repair_due. */
+void decision_put_shape(struct decision *decision);
 /* Replaces the proposed record with this number, or appends it if the number is the next one. */
 void decision_put_host(struct decision *decision, const struct host_record *host);
 void decision_put_tokens(struct decision *decision);
 /* Removes all nodes, shards and log floors from the proposed placement and from the store. The
- * caller must reload the store afterwards, because state_apply cannot remove them. */
+ * caller must reload the store afterwards, because state_apply cannot remove nodes. */
 void decision_clear_placement(struct decision *decision);
 void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors);
 void decision_end_incarnation(struct decision *decision, uint32_t incarnation);
@@ -322,6 +343,7 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
 const struct meta_node *placement_node(const struct placement *placement, uint16_t node);
 const struct configuration_shard *placement_shard(const struct placement *placement,
                                                   uint16_t shard);
+void placement_remove_shard(struct placement *placement, uint16_t shard);
 /* Decodes the table's definition in the arena. */
 struct table_definition *meta_table_definition(const struct meta_table *table, struct arena *arena);
 const struct meta_table *dictionary_table(const struct meta_dictionary *dictionary,

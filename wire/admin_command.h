@@ -44,6 +44,18 @@ enum admin_command {
     /* Lets the changes of members that are under way go on although transactions abort. With a
      * `name`, it applies only to that leaving host. A new leader does not remember it. */
     ADMIN_FORCE = 26,
+    /* Makes the shard `number` the wanted owner of the set of buckets in the payload. That lasts
+     * until the cluster next changes its shape, or rebalancing is paused or resumed. */
+    ADMIN_MOVE_BUCKETS = 30,
+    /* Stops the moves of buckets, and keeps spares from forming new node groups. */
+    ADMIN_PAUSE_REBALANCING = 31,
+    /* Ends such a pause, and evens out the buckets. */
+    ADMIN_RESUME_REBALANCING = 32,
+    /* Makes single storage and SQL daemons leave. The payload lists their numbers, each a u16. */
+    ADMIN_LEAVE_NODES = 33,
+    /* Withdraws that for the listed daemons, unless they have been told to exit. The numbers of
+     * those that have been removed become free for new daemons. */
+    ADMIN_STAY_NODES = 34,
 };
 
 #endif

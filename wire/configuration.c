@@ -5,7 +5,8 @@
  *   | nodes | shards | maps | ended | and from format 2 on:
  *   | host count u8 | hosts | whether the placement is shared u8 |
  *   | and in format 3, which format level 1 does not use: | format level u8 |
- *   | and from FORMAT_LEVEL_ELASTIC on, for each shard: | ownership version u32 |
+ *   | and from FORMAT_LEVEL_ELASTIC on, for each shard: | ownership version u32 | stage u8 |
+ *   | and then: | highest shard id u16 |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -46,8 +47,15 @@ static bool has_level(const struct cluster_configuration *c) {
     return c->format_level > FORMAT_LEVEL_FIRST;
 }
 
-static uint32_t ownership_version_count(const struct cluster_configuration *c) {
-    return c->format_level >= FORMAT_LEVEL_ELASTIC ? c->shard_count : 0;
+uint8_t configuration_shard_stage(const struct configuration_shard *shard) {
+    return (uint8_t)(shard->is_loading | shard->is_draining << 1 | shard->is_retiring << 2);
+}
+
+bool configuration_shard_set_stage(struct configuration_shard *shard, uint8_t stage) {
+    shard->is_loading = stage & 1;
+    shard->is_draining = stage >> 1 & 1;
+    shard->is_retiring = stage >> 2 & 1;
+    return stage == configuration_shard_stage(shard);
 }
 
 size_t configuration_encoded_size(const struct cluster_configuration *c) {
@@ -56,7 +64,8 @@ size_t configuration_encoded_size(const struct cluster_configuration *c) {
     for (uint32_t i = 0; i < c->shard_count; i++) size += shard_size(&c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
     for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
-    return size + 2 + has_level(c) + (size_t)4 * ownership_version_count(c);
+    if (c->format_level >= FORMAT_LEVEL_ELASTIC) size += (size_t)5 * c->shard_count + 2;
+    return size + 2 + has_level(c);
 }
 
 static void node_write(struct writer *writer, const struct configuration_node *node) {
@@ -111,8 +120,12 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
     for (uint32_t i = 0; i < c->host_count; i++) host_write(writer, &c->hosts[i]);
     writer_u8(writer, c->is_placement_shared);
     if (has_level(c)) writer_u8(writer, c->format_level);
-    for (uint32_t i = 0; i < ownership_version_count(c); i++)
+    if (c->format_level < FORMAT_LEVEL_ELASTIC) return;
+    for (uint32_t i = 0; i < c->shard_count; i++) {
         writer_u32(writer, c->shards[i].ownership_version);
+        writer_u8(writer, configuration_shard_stage(&c->shards[i]));
+    }
+    writer_u16(writer, c->shard_id_max);
 }
 
 static void node_read(struct reader *reader, struct arena *arena, struct configuration_node *node) {
@@ -212,6 +225,14 @@ static void hosts_read(struct reader *reader, struct arena *arena,
     c->hosts = hosts;
 }
 
+static void stages_read(struct reader *reader, struct cluster_configuration *c) {
+    for (uint32_t i = 0; i < c->shard_count; i++) {
+        c->shards[i].ownership_version = reader_u32(reader);
+        if (!configuration_shard_set_stage(&c->shards[i], reader_u8(reader))) reader_fail(reader);
+    }
+    c->shard_id_max = reader_u16(reader);
+}
+
 enum status configuration_read(struct slice bytes, struct arena *arena,
                                struct cluster_configuration **configuration_out) {
     struct reader reader = reader_of(bytes);
@@ -228,8 +249,9 @@ enum status configuration_read(struct slice bytes, struct arena *arena,
     if (format >= 2) c->is_placement_shared = reader_u8(&reader);
     c->format_level = format >= 3 ? reader_u8(&reader) : FORMAT_LEVEL_FIRST;
     if (format >= 3 && !has_level(c)) return STATUS_CORRUPT;
-    for (uint32_t i = 0; i < ownership_version_count(c); i++)
-        c->shards[i].ownership_version = reader_u32(&reader);
+    if (c->format_level >= FORMAT_LEVEL_ELASTIC) stages_read(&reader, c);
+    if (c->shard_count > 0)
+        c->shard_id_max = MAX(c->shard_id_max, c->shards[c->shard_count - 1].shard);
     if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
     if (c->durability > DURABILITY_REPLICATED || !configuration_is_ordered(c))
         return STATUS_CORRUPT;
@@ -280,6 +302,10 @@ const struct configuration_shard *configuration_shard_find(const struct cluster_
             high = middle;
     }
     return NULL;
+}
+
+bool configuration_shard_is_retired(const struct cluster_configuration *c, uint16_t shard) {
+    return shard != 0 && shard <= c->shard_id_max && configuration_shard_find(c, shard) == NULL;
 }
 
 const struct configuration_replica *

@@ -12,6 +12,8 @@
  *   (CONFIGURATION-2) Keys are hashed into BUCKET_COUNT buckets, and a bucket map assigns each
  *       bucket to a shard. Tables use map 0, except those of the database `mysql`. These use map 1,
  *       which assigns every bucket to the system shard.
+ *   (CONFIGURATION-4) A shard that is loading owns no buckets. A draining shard may be kept after
+ *       all, but a retiring one never is. The id of a removed shard is not used again.
  */
 #ifndef WIRE_CONFIGURATION_H
 #define WIRE_CONFIGURATION_H
@@ -62,6 +64,10 @@ struct configuration_shard {
     /* The ownership version at which the shard owned exactly the buckets that MAP_DEFAULT assigns
      * to it, or OWNERSHIP_UNSURE (wire/bucket_move.h). */
     uint32_t ownership_version;
+    /* These three flags are the stages of a shard that comes and goes (CONFIGURATION-4). */
+    uint8_t is_loading;  /* It is new, and is still getting the table definitions. */
+    uint8_t is_draining; /* Its group is being dissolved, so its buckets move away. */
+    uint8_t is_retiring; /* It takes no more buckets, and is about to be removed. */
 };
 
 struct configuration_map {
@@ -75,6 +81,7 @@ struct cluster_configuration {
     uint8_t replicas_wanted;     /* The configured number of replicas in each node group. */
     uint8_t is_placement_shared; /* The placement has moved to the cluster's own etcd (N1). */
     uint8_t format_level;        /* No node may write anything of a higher level (E7). */
+    uint16_t shard_id_max;       /* The highest id that a shard has ever had. */
     uint32_t node_count, shard_count, map_count, ended_count;
     struct configuration_node *nodes;
     struct configuration_shard *shards;
@@ -97,6 +104,14 @@ const struct configuration_node *
 configuration_node_find(const struct cluster_configuration *configuration, uint16_t node);
 const struct configuration_shard *
 configuration_shard_find(const struct cluster_configuration *configuration, uint16_t shard);
+/* Returns whether the shard has been removed. A shard that is newer than the configuration has not.
+ */
+bool configuration_shard_is_retired(const struct cluster_configuration *configuration,
+                                    uint16_t shard);
+/* These convert the three flags of a shard's stage to and from their stored form. The second
+ * returns false if an unknown flag is set. */
+uint8_t configuration_shard_stage(const struct configuration_shard *shard);
+bool configuration_shard_set_stage(struct configuration_shard *shard, uint8_t stage);
 /* Returns the record of a node's host if the node `from_node` is on another host, and otherwise
  * NULL. */
 const struct host_record *

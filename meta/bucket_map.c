@@ -1,0 +1,165 @@
+/* bucket_map.c: makes the bucket map follow the shards' reports. bucket_map.h has the invariants.
+ */
+#include "meta/controller_private.h"
+
+/* The sizes in the status are at most about this old. */
+#define QUERY_US 1000000
+
+/* ---- reports ---- */
+
+const struct shard_report *bucket_map_report(const struct controller *controller, uint16_t shard) {
+    struct shard_report *const *reports = controller->bucket_map.reports;
+    return reports == NULL || shard > SHARDS_TOTAL_MAX ? NULL : reports[shard];
+}
+
+static struct shard_report *report_take(struct controller *controller, uint16_t shard) {
+    struct bucket_map *map = &controller->bucket_map;
+    struct arena *arena = &controller->controller_arena;
+    if (map->reports == NULL)
+        map->reports = arena_array(arena, struct shard_report *, SHARDS_TOTAL_MAX + 1);
+    if (map->reports[shard] == NULL) map->reports[shard] = arena_new(arena, struct shard_report);
+    return map->reports[shard];
+}
+
+static bool report_is_late(const struct controller *controller,
+                           const struct configuration_shard *shard, const struct message *message) {
+    const struct shard_report *known = bucket_map_report(controller, shard->shard);
+    uint32_t version = message->ownership.ownership_version;
+    if (message->header.term != shard->term || version == OWNERSHIP_UNSURE) return true;
+    if (shard->ownership_version != OWNERSHIP_UNSURE && version < shard->ownership_version)
+        return true;
+    return known != NULL && version < known->ownership.ownership_version;
+}
+
+void bucket_map_on_report(struct controller *controller, const struct message *message) {
+    const struct placement *placement = &controller->state.placement;
+    const struct ownership *ownership = &message->ownership;
+    const struct configuration_shard *shard = placement_shard(placement, ownership->from_shard);
+    struct bucket_set owned;
+    if (controller->recover.is_active || placement->format_level < FORMAT_LEVEL_ELASTIC) return;
+    if (shard == NULL || report_is_late(controller, shard, message)) return;
+    if (bucket_set_decode(ownership->owned, &owned) != STATUS_OK) return;
+    struct shard_report *report = report_take(controller, shard->shard);
+    if (report->term == shard->term && ownership->bytes_sent > report->ownership.bytes_sent)
+        controller->bucket_map.sent_bytes += ownership->bytes_sent - report->ownership.bytes_sent;
+    *report = (struct shard_report){*ownership, owned, shard->term, message->header.config_version};
+    report->ownership.owned = SLICE_EMPTY;
+    if (ownership->ownership_version != shard->ownership_version || ownership->can_retire ||
+        placement->is_repair_due)
+        controller->is_placement_due = true;
+}
+
+void bucket_map_on_beat(struct controller *controller, const struct message *message) {
+    const struct placement *placement = &controller->state.placement;
+    if (placement->format_level < FORMAT_LEVEL_ELASTIC || message->beat.led_shards.size == 0)
+        return;
+    struct member *member = member_of(controller, message->header.from_node);
+    if (member == NULL || !member->is_registered) return;
+    bool is_due = controller->now_us >= member->move.queried_us + QUERY_US;
+    if (is_due) member->move.queried_us = controller->now_us;
+    for (uint32_t i = 0; i < member->move.led_count; i++) {
+        const struct configuration_shard *shard =
+            placement_shard(placement, member->move.led[i].shard);
+        if (shard == NULL || shard->primary != member->node) continue;
+        if (is_due || shard->is_retiring || placement->is_repair_due)
+            controller_message_to_shard(controller, MESSAGE_QUERY_OWNERSHIP, shard)
+                ->query_ownership.of_shard = shard->shard;
+    }
+}
+
+/* ---- following the reports ---- */
+
+uint16_t *bucket_map_counts(const struct placement *placement, struct arena *arena) {
+    const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;
+    uint16_t *counts = arena_array(arena, uint16_t, placement->shard_id_max + 1u);
+    for (uint32_t bucket = 0; bucket < BUCKET_COUNT && map != NULL; bucket++)
+        if (map[bucket] <= placement->shard_id_max) counts[map[bucket]]++;
+    return counts;
+}
+
+/* Returns the shard's report if the placement does not reflect it, and otherwise NULL. */
+static const struct shard_report *report_pending(const struct controller *controller,
+                                                 const struct configuration_shard *shard) {
+    const struct shard_report *report = bucket_map_report(controller, shard->shard);
+    if (report == NULL || report->ownership.ownership_version == shard->ownership_version)
+        return NULL;
+    bool is_old = shard->ownership_version != OWNERSHIP_UNSURE &&
+                  report->ownership.ownership_version < shard->ownership_version;
+    return is_old ? NULL : report;
+}
+
+struct follower {
+    const struct controller *controller;
+    const struct placement *proposed;
+    uint16_t *map;
+    bool *is_changed; /* For each shard id, whether its part of the map has changed. */
+    bool is_any_changed;
+};
+
+/* Returns whether the holder of a bucket yields it to the shard that claims it (BUCKET-MAP-2). */
+static bool holder_yields(const struct follower *follower, uint32_t bucket,
+                          const struct configuration_shard *claimant) {
+    const struct placement *proposed = follower->proposed;
+    uint16_t holder = follower->map[bucket];
+    const struct shard_report *report = bucket_map_report(follower->controller, holder);
+    if (report != NULL && !bucket_set_has(&report->owned, bucket)) return true;
+    return !proposed->is_repair_due && shard_has_live_primary(proposed, claimant) &&
+           !shard_has_live_primary(proposed, placement_shard(proposed, holder));
+}
+
+static void claims_follow(struct follower *follower, const struct configuration_shard *shard,
+                          const struct bucket_set *owned) {
+    for (uint32_t bucket = bucket_set_next(owned, 0); bucket < BUCKET_COUNT;
+         bucket = bucket_set_next(owned, bucket + 1)) {
+        uint16_t holder = follower->map[bucket];
+        if (holder == shard->shard || !holder_yields(follower, bucket, shard)) continue;
+        follower->is_changed[holder] = follower->is_changed[shard->shard] = true;
+        follower->is_any_changed = true;
+        follower->map[bucket] = shard->shard;
+    }
+}
+
+/* Returns the ownership version that describes the shard's part of the new map (BUCKET-MAP-1). */
+static uint32_t version_follow(const struct follower *follower,
+                               const struct configuration_shard *shard) {
+    const struct shard_report *report = report_pending(follower->controller, shard);
+    if (report != NULL) {
+        const struct bucket_set assigned = bucket_set_of_shard(follower->map, shard->shard);
+        if (bucket_set_equals(&assigned, &report->owned))
+            return report->ownership.ownership_version;
+    }
+    return follower->is_changed[shard->shard] ? OWNERSHIP_UNSURE : shard->ownership_version;
+}
+
+static void reports_follow(struct controller *controller, struct decision *decision) {
+    struct placement *proposed = &decision->proposed;
+    struct configuration_map *map = &proposed->maps[MAP_DEFAULT];
+    struct follower follower = {.controller = controller,
+                                .proposed = proposed,
+                                .map = arena_array(decision->arena, uint16_t, BUCKET_COUNT),
+                                .is_changed =
+                                    arena_array(decision->arena, bool, SHARDS_TOTAL_MAX + 1)};
+    memcpy(follower.map, map->shard_of_bucket, BUCKET_COUNT * sizeof *follower.map);
+    for (uint32_t i = 0; i < proposed->shard_count; i++) {
+        const struct shard_report *report = report_pending(controller, &proposed->shards[i]);
+        if (report != NULL) claims_follow(&follower, &proposed->shards[i], &report->owned);
+    }
+    for (uint32_t i = 0; i < proposed->shard_count; i++) {
+        struct configuration_shard *shard = &proposed->shards[i];
+        uint32_t version = version_follow(&follower, shard);
+        if (version == shard->ownership_version) continue;
+        shard->ownership_version = version;
+        decision_put_shard(decision, shard);
+    }
+    if (!follower.is_any_changed) return;
+    *map = (struct configuration_map){map->map_version + 1, follower.map};
+    decision_put_map(decision, MAP_DEFAULT);
+}
+
+void bucket_map_decide(struct controller *controller, struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    bool is_any_pending = false;
+    for (uint32_t i = 0; i < proposed->shard_count && !is_any_pending; i++)
+        is_any_pending = report_pending(controller, &proposed->shards[i]) != NULL;
+    if (is_any_pending) reports_follow(controller, decision);
+}
