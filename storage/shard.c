@@ -14,6 +14,7 @@
 #include "storage/hand_over.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/durable.h"
+#include "storage/retirement.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/backup_read.h"
@@ -73,6 +74,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->durable = durable_open(shard);
     shard->orphan_resolver = orphan_resolver_open(shard);
     shard->comparison = compare_open(shard);
+    shard->retirement = retirement_open(shard);
     shard->hand_over = hand_over_open(shard);
     shard->carried = carried_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
@@ -208,6 +210,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_FETCH:
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
     case MESSAGE_READ_INDEX: backup_read_on_cover(shard, message, out); return;
+    case MESSAGE_QUERY_UNDECIDED: retirement_on_query(shard, message, out); return;
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
@@ -278,6 +281,8 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
     case MESSAGE_READ_INDEX_REPLY: backup_read_on_covered(shard, message); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
+    case MESSAGE_UNDECIDED: retirement_on_undecided(shard, message, out); return;
+    case MESSAGE_QUERY_UNDECIDED:
     case MESSAGE_LOCK_WAITS:
     case MESSAGE_READ_INDEX:
     case MESSAGE_WRITE:

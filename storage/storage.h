@@ -123,6 +123,8 @@ enum planted_fault {
     FAULT_RESTORE_VOIDED,       /* a successor ignores the record that voids a hand-over (E2) */
     FAULT_ERASE_UNSERVED,       /* a released node erases rows that no replica serves (E1) */
     FAULT_TRUST_ERASE,          /* a node counts as empty once it is told to erase (E1) */
+    FAULT_RETIRE_EARLY,         /* a shard retires although transactions need its outcomes (E10) */
+    FAULT_RETIRE_UNASKED,       /* a shard retires with the commits of a dead SQL daemon (E10) */
     FAULT_KEEP_REMOVED,         /* a reused node number still counts as removed (N4d) */
     FAULT_COUNT
 };

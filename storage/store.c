@@ -25,6 +25,7 @@
 #include "storage/replica/backup.h"
 #include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
+#include "storage/retirement.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/backup_read.h"
 #include "storage/txn/orphan_resolver.h"
@@ -235,6 +236,7 @@ void store_on_beat(struct store *store, struct effects *out) {
     if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
     store_limit_rows(store);
     disk_watch_on_beat(store, out);
+    for (uint32_t i = 0; i < store->shard_count; i++) retirement_on_beat(store->shards[i], out);
     for (uint32_t i = 0; i < store->shard_count; i++) compare_on_beat(store->shards[i], out);
 }
 
@@ -610,6 +612,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     json_add_number(&json, "backup_reads", backup_read_count(shard));
     orphan_resolver_describe(shard, &json);
     compare_describe(shard, &json);
+    retirement_describe(shard, &json);
     hand_over_describe(shard, &json);
     json_add(&json, "in_sync", &in_sync.value);
     json_add(shards, NULL, &json.value);

@@ -94,6 +94,8 @@
     M(155, RESENT, resent, RESENT_FIELDS)                                                          \
     M(156, RESIGN, resign, RESIGN_FIELDS)                                                          \
     M(157, RESTART, restart, RESTART_FIELDS)                                                       \
+    M(188, QUERY_UNDECIDED, query_undecided, QUERY_UNDECIDED_FIELDS)                               \
+    M(189, UNDECIDED, undecided, UNDECIDED_FIELDS)                                                 \
     M(170, MOVE_BUCKETS, move_buckets, MOVE_BUCKETS_FIELDS)                                        \
     M(171, QUERY_OWNERSHIP, query_ownership, QUERY_OWNERSHIP_FIELDS)                               \
     M(172, OWNERSHIP, ownership, OWNERSHIP_FIELDS)                                                 \

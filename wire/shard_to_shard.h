@@ -51,6 +51,16 @@
 #define AWAIT_REVISION_FIELDS(F) F(u64, revision)
 #define HAS_REVISION_FIELDS(F)   F(u16, from_shard) F(u64, revision)
 
+/* QUERY_UNDECIDED: a retiring shard -> primary. It asks for the first transaction after the given
+ * one that is undecided in the receiver and belongs to one of `daemons`, which are packed u32
+ * incarnations (E10). The reply is UNDECIDED, whose txn_number is 0 if there is none. */
+#define QUERY_UNDECIDED_FIELDS(F)                                                                  \
+    F(u16, from_shard, 3)                                                                          \
+    F(u64, query_id, 3) F(bytes, daemons, 3) F(u32, incarnation, 3) F(u64, txn_number, 3)
+#define UNDECIDED_FIELDS(F) F(u64, query_id, 3) F(u32, incarnation, 3) F(u64, txn_number, 3)
+
+MESSAGE_STRUCT(query_undecided, QUERY_UNDECIDED_FIELDS)
+MESSAGE_STRUCT(undecided, UNDECIDED_FIELDS)
 MESSAGE_STRUCT(inquire, INQUIRE_FIELDS)
 MESSAGE_STRUCT(inquired, INQUIRED_FIELDS)
 MESSAGE_STRUCT(edges, EDGES_FIELDS)

@@ -77,7 +77,8 @@ static void leader_check_want(struct shard *shard) {
 
 void leader_check_refuse(struct shard *shard, const struct message_header *answer,
                          enum status status, struct effects *out) {
-    if (answer->kind == MESSAGE_INQUIRED) return; /* the other shard will repeat its inquiry */
+    /* The other shard will repeat its question. */
+    if (answer->kind == MESSAGE_INQUIRED || answer->kind == MESSAGE_UNDECIDED) return;
     struct message request = {.header = *answer};
     request.header.from_node = answer->to_node;
     request.header.to_node = answer->from_node;

@@ -41,6 +41,7 @@ struct chains;
 struct backup_reads;
 struct comparison;
 struct carried;
+struct retirement;
 struct hand_over_attempt;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
@@ -88,6 +89,7 @@ struct shard {
     struct durable *durable;
     struct orphan_resolver *orphan_resolver;
     struct comparison *comparison;
+    struct retirement *retirement;
     struct hand_over_attempt *hand_over;
     struct carried
         *carried; /* the open transactions that the primary has logged for this replica */

@@ -207,9 +207,23 @@ void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t
     participant_complete(shard, txn, timestamp, out);
 }
 
+/* Returns whether a participant on which the outcome depends has retired (ORPHAN-RESOLVER-4). */
+static bool orphan_has_retired_shard(const struct shard *shard, const struct shard_txn *txn) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    if (configuration_shard_is_retired(configuration, txn->first_shard)) return true;
+    for (uint32_t i = 0; txn->orphan != NULL && i < txn->orphan->shard_count; i++)
+        if (configuration_shard_is_retired(configuration, txn->orphan->shards[i].shard))
+            return true;
+    return false;
+}
+
 void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE);
     CHECK(shard->role.state >= SHARD_FENCING);
+    if (orphan_has_retired_shard(shard, txn)) {
+        participant_complete(shard, txn, 0, out);
+        return;
+    }
     if (branch_is_elsewhere(shard, txn)) {
         participant_finish_by(shard, txn, orphan_ask_again_at(shard, txn));
         orphan_inquire(shard, txn, txn->first_shard, out);

@@ -19,6 +19,8 @@
  *       others adopt it.
  *   (ORPHAN-RESOLVER-3) A shard reports a PREPARE or an outcome only from a confirmed and
  *       durable record (DURABLE-1). Until then, the reply waits.
+ *   (ORPHAN-RESOLVER-4) A participant that has retired counts as aborted. It would have stayed if
+ *       it were prepared, or if it had committed a transaction that is undecided here (E10).
  */
 #ifndef STORAGE_TXN_ORPHAN_RESOLVER_H
 #define STORAGE_TXN_ORPHAN_RESOLVER_H
