@@ -53,7 +53,8 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     schemas_open(&cluster->schemas, options->source);
     cluster->schemas.skips_changes = options->skips_changes != 0;
     cluster->schemas.hides_pins = options->hides_pins != 0;
-    snapshots_open(&cluster->snapshots);
+    snapshots_open(&cluster->snapshots, options->source);
+    table_copies_open(&cluster->table_copies, options->source);
     low_watermark_open(&cluster->low_watermark);
     name_requests_open(&cluster->name_requests, options->source);
     struct list *lists[] = {
@@ -77,6 +78,8 @@ void cluster_close(struct cluster *cluster) {
     scans_close(cluster);
     committers_close(cluster);
     statistics_close(cluster);
+    table_copies_close(&cluster->table_copies);
+    snapshots_close(&cluster->snapshots);
     name_requests_close(&cluster->name_requests);
     map_close(&cluster->sequences.counters);
     schemas_close(&cluster->schemas);
@@ -561,4 +564,6 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "commits", cluster->commit_count);
     json_add_number(json, "aborts", cluster->abort_count);
     json_add_number(json, "requests", cluster->request_count);
+    json_add_number(json, "table_copy_bytes", cluster->table_copies.bytes);
+    json_add_number(json, "table_copy_loads", cluster->table_copies.load_count);
 }

@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary/schema.h"
+#include "cluster/replicated/table_copy.h"
 #include "cluster/rpc/backup_read.h"
 #include "cluster/rpc/leader_check.h"
 #include "cluster/rpc/reach.h"
@@ -51,6 +52,7 @@ struct cluster {
     struct read_balancer read_balancer;
     struct schemas schemas;
     struct snapshots snapshots;
+    struct table_copies table_copies;
     struct watermark_tracker low_watermark;
     struct name_requests name_requests;
     struct sequences sequences;

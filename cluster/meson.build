@@ -15,6 +15,8 @@ cluster_sources = files(
     'dictionary/use.c',
     'txn/committer.c',
     'txn/unique_entry.c',
+    'replicated/copy_rows.c',
+    'replicated/table_copy.c',
     'rpc/sql_peer.c',
     'temp_table/temp_table.c',
     'temp_table/temp_table_index.c',

@@ -113,6 +113,8 @@ struct slice job_definition_bytes(const struct table_definition *definition, str
     return buffer_slice(&bytes);
 }
 
+/* A fully replicated table is defined in all shards, although only one has rows. A rebuild that
+ * changes the option can therefore send both definitions to the same shards. */
 uint32_t job_map_of(const struct table_definition *definition) {
     bool is_system = slice_equal(definition->database, SLICE_LITERAL("mysql"));
     return is_system ? MAP_SYSTEM : MAP_DEFAULT;

@@ -62,7 +62,8 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     const struct table_definition *now = meta_table_definition(table, decision->arena);
     target->database = now->database;
     target->name = now->name;
-    target->options = now->options;
+    target->options =
+        (now->options & ~(uint32_t)TABLE_REPLICATED) | (target->options & TABLE_REPLICATED);
     if (foreign_keys_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
         return STATUS_TOO_LARGE;
     stored_clear_ids(target, decision->arena);

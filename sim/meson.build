@@ -21,6 +21,7 @@ sim_sources = files(
     'level_checker.c',
     'lock_client.c',
     'lookup_client.c',
+    'replicated_client.c',
     'members.c',
     'members_checker.c',
     'migration_checker.c',

@@ -180,6 +180,14 @@ static void add_lookup_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->shards_per_group = (uint16_t)(6 / groups);
 }
 
+/* Adds the clients of SCENARIO_REPLICATED, in two SQL daemons that each keep a copy. */
+static void add_replicated_clients(struct sim_cluster_options *sim_cluster) {
+    sim_cluster->has_replicated_clients = true;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 /* Draws the hosts of SCENARIO_MEMBERS. The first storage nodes are on one host or on several. Each
  * later host has one node for each group. */
 static void draw_hosts(struct random *random, struct sim_cluster_options *sim_cluster) {
@@ -303,6 +311,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_migration_clients(side_random, scenario, &sim_cluster);
     add_rebuild_clients(side_random, scenario, &sim_cluster);
     if (scenario == SCENARIO_LOOKUPS) add_lookup_clients(&sim_cluster);
+    if (scenario == SCENARIO_REPLICATED) add_replicated_clients(&sim_cluster);
     if (has_restarts) add_contention(&sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too

@@ -9,6 +9,7 @@
  */
 #include "sim/atomicity_client.h"
 #include "sim/lookup_client.h"
+#include "sim/replicated_client.h"
 #include "sim/sim_cluster_private.h"
 #include "sim/upgrade.h"
 
@@ -35,6 +36,7 @@ struct sql_node_machine {
     struct migration_client migration_clients[MIGRATION_CLIENTS];
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
+    struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -117,6 +119,15 @@ static void sql_node_open_lookup_clients(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_replicated_clients(struct sql_node_machine *sql_node,
+                                             const struct workload_options *common) {
+    for (uint32_t i = 0; i < REPLICATED_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        replicated_client_open(&sql_node->replicated_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->replicated_clients[i];
+    }
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
@@ -126,7 +137,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                       options->has_lock_clients || options->has_order_clients ||
                       options->has_column_clients || options->has_migration_clients ||
                       options->has_rebuild_clients || options->has_lookup_clients ||
-                      options->has_upgrades;
+                      options->has_replicated_clients || options->has_upgrades;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
@@ -185,6 +196,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     }
     if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
+    if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
 }
 

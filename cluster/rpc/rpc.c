@@ -189,6 +189,11 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
         rpc->answer.statistics_reply.sample_rows =
             arena == NULL ? none : arena_copy(arena, message->statistics_reply.sample_rows);
         return;
+    case MESSAGE_SNAPSHOT_REPLY:
+        if (message->snapshot_reply.changes.size == 0) return;
+        rpc->answer.snapshot_reply.changes =
+            arena == NULL ? none : arena_copy(arena, message->snapshot_reply.changes);
+        return;
     case MESSAGE_BRANCH_LIST:
         rpc->answer.branch_list.list =
             arena == NULL ? none : arena_copy(arena, message->branch_list.list);

@@ -42,6 +42,7 @@
 
 #include "base/meter.h"
 #include "cluster/cluster_private.h"
+#include "cluster/replicated/copy_rows.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/scan/index_lookup.h"
 #include "cluster/scan/overflow.h"
@@ -65,6 +66,7 @@ static struct scan *scan_take(struct cluster *cluster) {
         arena_open(&scan->row_arena, cluster->options.source, 0);
     }
     scan->own_program.program = NULL;
+    scan->copy = NULL;
     return scan;
 }
 
@@ -378,17 +380,21 @@ static enum status scan_need_snapshot(const struct scan *scan) {
     return is_older ? STATUS_OLD_SNAPSHOT : STATUS_OK;
 }
 
-/* Opens a scan of a temporary table. Its rows are in this process, so no request is sent. */
-static enum status scan_open_temporary(struct txn *txn, const struct scan_spec *spec,
-                                       struct arena *arena, struct scan **scan_out) {
+/* Opens a scan of `copy`, or of a temporary table if that is NULL. The rows are in this process, so
+ * no request is sent. */
+static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec,
+                                   struct copy_rows *copy, struct arena *arena,
+                                   struct scan **scan_out) {
     struct scan *scan = scan_take(txn->cluster);
+    scan->copy = copy;
     scan->txn = txn;
     scan->spec = *spec;
     scan->arena = arena;
     scan->part_count = scan->rows_given = 0;
     scan->lock_flags = 0;
     list_push_last(&txn->cluster->open_scans, &scan->link);
-    enum status status = temp_scan_open(scan);
+    enum status status =
+        temp_scan_open(scan, copy != NULL ? copy->indexes : temp_table_of(spec->table)->indexes);
     if (status != STATUS_OK) scan_close(scan);
     *scan_out = scan;
     return status;
@@ -440,8 +446,14 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
                       struct scan **scan_out) {
     struct cluster *cluster = txn->cluster;
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    if (table_is_temporary(spec->table)) return scan_open_temporary(txn, spec, arena, scan_out);
+    if (table_is_temporary(spec->table)) return scan_open_local(txn, spec, NULL, arena, scan_out);
     if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    if (table_is_replicated(spec->table->definition)) {
+        struct copy_rows *copy;
+        enum status status = table_copy_take(txn, spec, &copy);
+        if (status != STATUS_OK) return status;
+        if (copy != NULL) return scan_open_local(txn, spec, copy, arena, scan_out);
+    }
     if (spec->lock_mode != LOCK_NONE) {
         enum status writable = txn_check_writable(spec->table);
         if (writable != STATUS_OK) return writable;
@@ -485,6 +497,7 @@ static void part_charge(struct scan_part *part) {
 
 void scan_close(struct scan *scan) {
     struct cluster *cluster = scan->txn->cluster;
+    if (scan->copy != NULL) table_copy_give(cluster, scan->copy);
     scan_unlock_rejected(scan);
     for (uint32_t i = 0; i < scan->part_count; i++) {
         struct scan_part *part = scan->parts[i];

@@ -124,8 +124,9 @@ struct scan_program {
 
 struct scan {
     struct list_link link; /* In cluster->open_scans or cluster->free_scans. */
-    /* The state of a scan of a temporary table, or NULL for other tables. */
+    /* The state of a scan of rows in this daemon's memory, or NULL if the scan asks shards. */
     struct temp_scan *temp;
+    struct copy_rows *copy; /* The copy of a fully replicated table that it reads, or NULL. */
     struct txn *txn;
     struct scan_spec spec;
     struct arena *arena; /* The statement's arena. */

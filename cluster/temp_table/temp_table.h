@@ -146,7 +146,8 @@ const struct table_statistics *temp_statistics(const struct table *table);
 
 /* ---- scans (temp_table_scan.c) ---- */
 
-MUST_USE enum status temp_scan_open(struct scan *scan);
+/* `indexes` are those of a temporary table, or of the copy of a fully replicated one. */
+MUST_USE enum status temp_scan_open(struct scan *scan, const struct temp_index *indexes);
 MUST_USE enum status temp_scan_next(struct scan *scan, struct scan_batch *batch_out);
 
 #endif

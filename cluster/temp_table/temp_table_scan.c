@@ -1,4 +1,4 @@
-/* temp_table_scan.c: scans of temporary tables.
+/* temp_table_scan.c: scans of temporary tables, and of the copies of fully replicated ones.
  *
  * Each batch examines a bounded number of index entries, like one request to a shard. A program
  * that aggregates or sorts therefore returns a partial result for each batch. The statement may
@@ -14,6 +14,7 @@
 #define BATCH_ROWS_MAX 512
 
 struct temp_scan {
+    const struct temp_index *index;
     struct reader positions;
     struct pack_range range; /* The range that is being scanned. */
     bool has_range, is_over;
@@ -21,8 +22,9 @@ struct temp_scan {
     struct buffer passed;
 };
 
-enum status temp_scan_open(struct scan *scan) {
+enum status temp_scan_open(struct scan *scan, const struct temp_index *indexes) {
     struct temp_scan *temp = arena_new(scan->arena, struct temp_scan);
+    temp->index = &indexes[scan->spec.index];
     temp->positions = reader_of(scan->spec.positions);
     temp->passed = buffer_of(scan->arena);
     scan->temp = temp;
@@ -137,7 +139,7 @@ static enum status batch_row(struct temp_batch *batch, const struct temp_row *ro
 static enum status batch_range(struct temp_batch *batch, bool *is_end_out) {
     struct temp_scan *temp = batch->temp;
     const struct scan_spec *spec = &batch->scan->spec;
-    const struct temp_index *index = &temp_table_of(spec->table)->indexes[spec->index];
+    const struct temp_index *index = temp->index;
     bool is_descending = (spec->flags & READ_DESCENDING) != 0;
     struct temp_entry *entry = first_entry(temp, index, spec->flags), *last = NULL;
     const struct temp_entry *end = end_entry(temp, index, spec->flags);

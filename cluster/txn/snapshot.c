@@ -15,14 +15,18 @@
 #define REPORT_US 50000
 #define RETRY_US  5000
 
-void snapshots_open(struct snapshots *snapshots) {
+void snapshots_open(struct snapshots *snapshots, struct chunk_source *source) {
     *snapshots = (struct snapshots){.report_at_us = UINT64_MAX};
     list_open(&snapshots->waiting);
     list_open(&snapshots->requested);
     list_open(&snapshots->live);
     snapshots->rpc.owner = RPC_OF_SNAPSHOT;
     snapshots->report.owner = RPC_OF_REPORT;
+    arena_open(&snapshots->reply_arena, source, 0);
+    snapshots->rpc.arena = &snapshots->reply_arena;
 }
+
+void snapshots_close(struct snapshots *snapshots) { arena_close(&snapshots->reply_arena); }
 
 /* ---- requests ---- */
 
@@ -54,6 +58,8 @@ static void snapshot_send(struct cluster *cluster) {
         rpc_to_shard(cluster, &snapshots->rpc, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){
         .incarnation = cluster->incarnation, .count = count, .sequence = ++snapshots->sequence};
+    message->snapshot.copies = table_copies_list(cluster);
+    arena_reset(&snapshots->reply_arena);
     leader_checks_begin(cluster, &snapshots->rpc, message);
     list_append(&snapshots->requested, &snapshots->waiting);
     snapshots->unsent = snapshots->rpc.state == RPC_SENT ? message : NULL;
@@ -111,6 +117,7 @@ void snapshot_on_answer(struct cluster *cluster) {
     }
     const struct snapshot_reply *snapshot_reply = &rpc->answer.snapshot_reply;
     snapshots->last_given = snapshot_reply->snapshot;
+    table_copies_on_snapshot(cluster, snapshot_reply);
     LIST_EACH(link, &snapshots->requested)
     pending_snapshot_grant(cluster, CONTAINER_OF(link, struct pending_snapshot, link),
                            snapshot_reply);

@@ -38,6 +38,7 @@ struct pending_snapshot {
 struct snapshots {
     struct list waiting, requested;
     struct rpc rpc;
+    struct arena reply_arena; /* Holds the list of changed tables in the reply (E9). */
     /* The SNAPSHOT request that is queued but not yet sent, or NULL. Transactions may join it until
      * this iteration of the event loop ends (SNAPSHOT-1). */
     struct message *unsent;
@@ -59,7 +60,8 @@ struct snapshots {
     struct rpc report;
 };
 
-void snapshots_open(struct snapshots *snapshots);
+void snapshots_open(struct snapshots *snapshots, struct chunk_source *source);
+void snapshots_close(struct snapshots *snapshots);
 /* Requests a snapshot for a transaction. When it arrives, it is stored in the transaction, and the
  * transaction's fiber is woken. */
 void snapshot_request(struct cluster *cluster, struct pending_snapshot *pending_snapshot);

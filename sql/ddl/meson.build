@@ -32,6 +32,7 @@ sources = files(
     'rebuild_step.c',
     'reconcile.c',
     'role.c',
+    'replicated.c',
     'run_length.c',
     'select.c',
     'spatial.c',

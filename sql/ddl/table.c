@@ -124,6 +124,18 @@ static enum status option_auto_id_cache(struct ddl_table *table, uint64_t size) 
     return STATUS_OK;
 }
 
+static enum status option_comment(struct ddl_table *table, struct slice comment) {
+    struct table_definition *definition = &table->definition;
+    definition->comment = arena_copy(table->arena, comment);
+    enum status status = ddl_replicated_option(table);
+    if (status != STATUS_OK) return status;
+    if (charset_length(CHARSET_UTF8MB4, definition->comment) <= TABLE_COMMENT_CHARS_MAX)
+        return STATUS_OK;
+    return diagnostics_error(table->diagnostics, ER_TOO_LONG_TABLE_COMMENT,
+                             ddl_text(table, definition->name),
+                             (unsigned long)TABLE_COMMENT_CHARS_MAX);
+}
+
 enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option) {
     struct table_definition *definition = &table->definition;
     switch (option->kind) {
@@ -133,13 +145,7 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
     case AST_OPTION_SHARD_RUN_LENGTH: return ddl_run_length_option(table, option);
     case AST_OPTION_CHARSET:
     case AST_OPTION_COLLATE: return option_collation(table, option);
-    case AST_OPTION_COMMENT:
-        if (charset_length(CHARSET_UTF8MB4, option->value) > TABLE_COMMENT_CHARS_MAX)
-            return diagnostics_error(table->diagnostics, ER_TOO_LONG_TABLE_COMMENT,
-                                     ddl_text(table, definition->name),
-                                     (unsigned long)TABLE_COMMENT_CHARS_MAX);
-        definition->comment = arena_copy(table->arena, option->value);
-        return STATUS_OK;
+    case AST_OPTION_COMMENT: return option_comment(table, option->value);
     case AST_OPTION_ROW_FORMAT:
     case AST_OPTION_MAX_ROWS:
     case AST_OPTION_MIN_ROWS:
@@ -300,6 +306,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (status == STATUS_OK) status = ddl_global_indexes_check(table, definition);
     if (status == STATUS_OK) status = ddl_foreign_keys_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
+    if (status == STATUS_OK) status = ddl_replicated_check(table, definition);
     if (status == STATUS_OK) status = ddl_run_length_finish(table, definition);
     if (status != STATUS_OK) return status;
     if (table_check(definition) != STATUS_OK)
@@ -389,7 +396,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     table->definition.name = name;
     table->definition.id = table->definition.schema_version = 0;
     table->definition.auto_increment = table->definition.creation_version = 0;
-    table->definition.options = 0;
+    table->definition.options &= TABLE_REPLICATED;
     for (uint32_t i = 0; i < table->column_count; i++)
         table->columns[i].absent_value = value_null();
     for (uint32_t i = 0; i < table->index_count; i++)

@@ -194,8 +194,21 @@ static void note_all_shards(struct execution *execution, const struct plan_scan 
     diagnostics_raise(execution->eval->diagnostics, &note);
 }
 
+/* Describes a scan of a fully replicated table, whose rows are in one shard and in copies (E9). */
+static const char *replicated_fan_out(struct execution *execution, const struct plan_scan *scan) {
+    if (scan->bound->lock_mode != LOCK_NONE) return "1 (locking read)";
+    switch (cluster_copy_use(execution->context->cluster, scan->path->table, scan->path->index)) {
+    case COPY_USE_NONE: return "1 (index not in the local copy)";
+    case COPY_USE_LOCAL: return "0 (local copy)";
+    case COPY_USE_TOO_LARGE: return "1 (too large for a local copy)";
+    }
+    UNREACHABLE();
+}
+
 const char *explain_fan_out(struct execution *execution, const struct plan_scan *scan) {
     if (!execution->context->explains_shards) return NULL;
+    if (table_is_replicated(scan->path->table->definition))
+        return replicated_fan_out(execution, scan);
     const uint32_t total = cluster_shard_count(execution->context->cluster, scan->path->table);
     if (total <= 1) return NULL;
     const struct fan_out fan_out = fan_out_of(execution, scan, total);

@@ -24,7 +24,7 @@
  * record that reserves the next range of values is confirmed. */
 struct clock_wait {
     struct list_link link;
-    struct message message; /* a shallow copy, because these requests contain no slices */
+    struct message message; /* a shallow copy without slices */
 };
 
 void clock_open(struct system_clock *clock, struct chunk_source *source) {
@@ -137,6 +137,8 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     uint64_t snapshot = clock->counter++; /* every snapshot is a new value (T1) */
     answer.snapshot_reply = (struct snapshot_reply){
         .status = STATUS_OK, .snapshot = snapshot, .fence = clock_fence(shard)};
+    answer.snapshot_reply.changes =
+        table_changes_report(shard, message->snapshot.copies, snapshot, out->arena);
     answer.header.fence = clock_fence(shard);
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);
     horizon_note_given(shard, message, snapshot);
@@ -187,8 +189,9 @@ void clock_on_request(struct shard *shard, const struct message *message, struct
         shard_refuse(shard, message, STATUS_BUSY, out);
         return;
     }
-    /* A shallow copy is enough, because SNAPSHOT, FETCH and FENCE contain no slices. */
+    /* The only slice of these requests is the list of copies, which the reply may ignore (E9). */
     wait->message = *message;
+    if (message->header.kind == MESSAGE_SNAPSHOT) wait->message.snapshot.copies = SLICE_EMPTY;
     list_push_last(&clock->waiting, &wait->link);
 }
 
@@ -199,6 +202,7 @@ void clock_begin(struct shard *shard) {
     /* The previous primary may have served reads at any snapshot up to the counter. Raising the max
      * read timestamp to it makes all new commits invisible to those snapshots (T9). */
     times_raise_max_read(&shard->times, clock->counter);
+    clock->begun_at = shard->times.max_read_timestamp;
     clock->counter = shard->times.max_read_timestamp + 1;
     times_raise_fence(&shard->times, clock_fence(shard));
 }

@@ -6,5 +6,6 @@ sources = files(
     'named_lock_expel.c',
     'sequence.c',
     'system_shard.c',
+    'table_changes.c',
     'wait_edges.c',
 )

@@ -104,6 +104,7 @@ struct system_clock {
     uint64_t reserved_below;
     uint64_t requested_below; /* the end of the last logged range, which may be unconfirmed */
     uint64_t fence_count;
+    uint64_t begun_at; /* above the commits of earlier terms, and below this term's snapshots */
     /* How often the counter was read as a lower bound for commit timestamps since such a read last
      * raised it (CLOCK-1). */
     uint32_t floor_count;
@@ -209,5 +210,11 @@ void named_lock_find_abandoned(struct shard *shard);
  * writes from those daemons, it frees none, and instead asks that shard to confirm that it knows of
  * their death. */
 void named_lock_expel(struct shard *shard, struct effects *out);
+
+/* ---- table_changes.c ---- */
+
+/* Returns the field `changes` of SNAPSHOT_REPLY for the field `copies` of its request (E9). */
+struct slice table_changes_report(struct shard *shard, struct slice copies, uint64_t snapshot,
+                                  struct arena *arena);
 
 #endif

@@ -31,6 +31,7 @@ static struct table_definition *definition_make(struct arena *arena, const char 
                                            .parts = &parts[1]};
     definition->database = TEST_CLUSTER_DATABASE;
     definition->name = slice_of_text(name);
+    definition->options = kind == TEST_CLUSTER_REPLICATED ? TABLE_REPLICATED : 0;
     definition->collation = COLLATION_BINARY;
     definition->column_count = 2;
     definition->index_count = 2;

@@ -10,7 +10,8 @@ enum test_cluster_table_kind {
     TEST_CLUSTER_PLAIN, /* (id BIGINT PRIMARY KEY, value BIGINT, INDEX by_value (value)) */
     /* The same columns as TEST_CLUSTER_PLAIN, but by_value is a UNIQUE index. */
     TEST_CLUSTER_UNIQUE,
-    TEST_CLUSTER_GLOBAL, /* The same again, but by_value is a GLOBAL index. */
+    TEST_CLUSTER_GLOBAL,     /* The same again, but by_value is a GLOBAL index. */
+    TEST_CLUSTER_REPLICATED, /* Like TEST_CLUSTER_PLAIN, but fully replicated. */
 };
 /* Creates the table test.`name`, and the database `test` if it does not exist yet. */
 MUST_USE enum status test_cluster_create_table(struct test_cluster_fiber *fiber, const char *name,

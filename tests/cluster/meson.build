@@ -18,6 +18,7 @@ cluster_tests = [
     'scan/overflow',
     'rpc/reach',
     'rpc/refusal',
+    'replicated/table_copy',
     'restart',
     'dictionary/schema',
     'dictionary/store',

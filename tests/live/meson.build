@@ -90,6 +90,7 @@ live_tests = {
     'sql/index_lookups': [],
     'sql/manual': [],
     'sql/plan_cost': [],
+    'sql/replicated_tables': [],
     'sql/routing': [],
     'sql/spatial': [],
     'transactions/bank': ['extended'],
