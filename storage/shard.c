@@ -19,9 +19,11 @@
 #include "storage/system/system_shard.h"
 #include "storage/txn/backup_read.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/bucket_use.h"
 #include "storage/txn/carry.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
+#include "storage/txn/inherited_range.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_list.h"
@@ -77,6 +79,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->retirement = retirement_open(shard);
     shard->hand_over = hand_over_open(shard);
     shard->carried = carried_open(shard);
+    shard->inheritances = inherited_range_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
     shard_service_open(shard);
     return shard;
@@ -95,6 +98,8 @@ void shard_close(struct shard *shard) {
     leader_check_close(shard->leader_check);
     backup_reads_close(shard->backup_reads);
     replication_close(shard);
+    inherited_range_forget(shard);
+    bucket_use_abandon(shard);
     participants_close(shard->participants);
     chains_close(shard->chains);
     shard_close_rows(shard);
@@ -106,6 +111,8 @@ void shard_forget(struct shard *shard) {
     participant_forget(shard);
     chains_forget(shard->chains);
     carried_forget(shard);
+    inherited_range_forget(shard);
+    memset(&shard->ownership, 0, sizeof shard->ownership);
     /* Reopen with the same number of transaction slots, because the report of lock waits
      * (wait_report.c) may still refer to any of them. */
     uint32_t slot_count = shard->writers->slot_count;
@@ -273,6 +280,8 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_INQUIRED:
         if (shard_leads(shard)) orphan_resolver_on_inquired(shard, message, out);
         return;
+    case MESSAGE_QUERY_RANGE_OWNERS: inherited_range_on_query(shard, message, out); return;
+    case MESSAGE_RANGE_OWNERS_ENDED: inherited_range_on_ended(shard, message, out); return;
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
     case MESSAGE_HORIZON: shard_on_horizon(shard, message); return;
     case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;

@@ -8,6 +8,7 @@
 #include "storage/system/system_shard.h"
 #include "storage/txn/carry.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 #include "wire/meta.h"
 
@@ -111,6 +112,9 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
     case RECORD_NAMED_LOCK:
         return system_apply_named_lock(shard, record->named_lock.name,
                                        record->named_lock.incarnation, record->named_lock.owner);
+    case RECORD_RANGES_RELEASED:
+        inherited_range_apply_release(shard, record->ranges_released.ownership_version);
+        return STATUS_OK;
     case RECORD_DURABILITY:
         redo_set_durability(shard->store->redo, shard->id,
                             (enum durability)record->durability.durability);

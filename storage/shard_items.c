@@ -27,6 +27,7 @@
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 
 #define ITEMS_BATCH_ROWS 64
@@ -151,6 +152,7 @@ static void items_take_head(struct shard_items *scan) {
     while ((daemon = outcome_daemon_next(&shard->outcomes, &cursor)) != NULL)
         items_append_daemon(items, daemon);
     system_items(shard, items);
+    inherited_range_items(shard, items);
     items_take_open(scan);
     scan->head = buffer_slice(&head);
     scan->stage = ITEMS_HEAD;
@@ -381,6 +383,7 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_TERM:
         shard_log_begin_term(shard, item->term.term, item->term.first_position);
         return STATUS_OK;
+    case ITEM_INHERITED_RANGES: return inherited_range_apply_item(shard, &item->inherited_ranges);
     case ITEM_COUNTER:
         system_apply_counter(shard, item->counter.reserved_below, item->counter.fence_count);
         return STATUS_OK;

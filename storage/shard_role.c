@@ -22,6 +22,7 @@
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/carry.h"
+#include "storage/txn/inherited_range.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
@@ -184,6 +185,7 @@ void shard_on_term_confirmed(struct shard *shard, struct effects *out) {
 static void shard_serve(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_FENCING);
     machine_move(&shard->role, SHARD_PRIMARY);
+    inherited_range_serve(shard);
     /* A dead SQL daemon's carried transactions must end before its requests can run (V5). */
     shard_end_incarnations(shard, shard->store->configuration, out);
     struct request_queue *requests = &shard->participants->requests;

@@ -326,7 +326,12 @@ void shard_work(struct shard *shard, struct effects *out) {
  * versions, so it is exact only while no transaction has written to the table (V10). */
 static void answer_exact_rows(struct shard *shard, const struct message *message,
                               const struct shard_table *table, struct effects *out) {
-    if (table->use_count > 0) {
+    bool is_movable = schema_find(&shard->schema, table->table_id)->layout->is_movable;
+    if (is_movable && message->header.map_version != shard->ownership.version) {
+        shard_refuse_old_map(shard, message, out);
+        return;
+    }
+    if (table->use_count > 0 || (is_movable && !bucket_set_is_empty(&shard->ownership.hidden))) {
         shard_refuse(shard, message, STATUS_BUSY, out);
         return;
     }

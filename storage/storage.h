@@ -67,14 +67,18 @@ enum planted_fault {
     FAULT_SKIP_CHANGES, /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     /* In the `replicated` mode, a dictionary change counts as stored before its sync (V7). */
     FAULT_UNSYNCED_DICTIONARY,
-    FAULT_KEEP_DROPPED,       /* a backup never frees the values of dropped columns (V8) */
-    FAULT_IGNORE_PINS,        /* a schema change does not wait for statements with old plans (V3) */
-    FAULT_SKIP_LAST_RUN,      /* a range is not sent to the shard of its last run of ids (K1) */
-    FAULT_SKIP_MIRROR,        /* a pushed-down write is not mirrored in an online rebuild (V10) */
-    FAULT_SKIP_ROW_COUNTS,    /* an online rebuild ends without comparing the row counts (V10) */
-    FAULT_ABANDON_JOB,        /* a statement leaves its job if the controller stays away (V11) */
-    FAULT_HIDE_VIOLATIONS,    /* a write does not report that it violates a new constraint (V12) */
-    FAULT_OMIT_OWN_SHARDS,    /* a lookup skips the shards with its transaction's rows (K3) */
+    FAULT_KEEP_DROPPED,    /* a backup never frees the values of dropped columns (V8) */
+    FAULT_IGNORE_PINS,     /* a schema change does not wait for statements with old plans (V3) */
+    FAULT_SHOW_HIDDEN,     /* a scan returns rows that are being imported, or are ceded (E3) */
+    FAULT_SERVE_CEDED,     /* a source goes on serving the keys of buckets that it has ceded (E3) */
+    FAULT_CEDE_LOCKED,     /* a bucket moves while a transaction has a row lock in it (E5) */
+    FAULT_DROP_RANGES,     /* range locks do not follow their buckets (E6) */
+    FAULT_SKIP_LAST_RUN,   /* a range is not sent to the shard of its last run of ids (K1) */
+    FAULT_SKIP_MIRROR,     /* a pushed-down write is not mirrored in an online rebuild (V10) */
+    FAULT_SKIP_ROW_COUNTS, /* an online rebuild ends without comparing the row counts (V10) */
+    FAULT_ABANDON_JOB,     /* a statement leaves its job if the controller stays away (V11) */
+    FAULT_HIDE_VIOLATIONS, /* a write does not report that it violates a new constraint (V12) */
+    FAULT_OMIT_OWN_SHARDS, /* a lookup skips the shards with its transaction's rows (K3) */
     FAULT_TRUST_OLD_SNAPSHOT, /* a lookup reads an index table from before its backfill (K3) */
     FAULT_TRUST_OLD_ENTRY,    /* a lookup without a snapshot overlooks that its key moved (K3) */
     FAULT_IGNORE_UNDECIDED,   /* a copy of a table stays valid despite a prepared change (E9) */

@@ -11,7 +11,8 @@
  * A request for rows names the buckets that it is meant for, in one of two ways:
  *
  *   - header.map_version is the addressed shard's ownership version, and the request is meant for
- *     all buckets of that version. The shard refuses it if it has another version.
+ *     all buckets of that version. The shard refuses it if it has another version, unless it
+ *     names only primary keys or an XID, and the shard still owns their buckets.
  *   - header.map_version is OWNERSHIP_UNSURE, and the request is meant for the set in its field
  *     `buckets`. The shard refuses it unless it owns all of them, and shows no other rows. A WRITE,
  *     and a request for keys that determine their buckets, need no set: the keys name the buckets.

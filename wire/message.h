@@ -72,6 +72,8 @@
     M(47, FENCED, fenced, FENCED_FIELDS)                                                           \
     M(48, AWAIT_REVISION, await_revision, AWAIT_REVISION_FIELDS)                                   \
     M(49, HAS_REVISION, has_revision, HAS_REVISION_FIELDS)                                         \
+    M(180, QUERY_RANGE_OWNERS, query_range_owners, QUERY_RANGE_OWNERS_FIELDS)                      \
+    M(181, RANGE_OWNERS_ENDED, range_owners_ended, RANGE_OWNERS_ENDED_FIELDS)                      \
     M(60, APPEND, append, APPEND_FIELDS)                                                           \
     M(61, CONFIRM, confirm, CONFIRM_FIELDS)                                                        \
     M(64, JOIN, join, JOIN_FIELDS)                                                                 \

@@ -61,6 +61,17 @@
 
 MESSAGE_STRUCT(query_undecided, QUERY_UNDECIDED_FIELDS)
 MESSAGE_STRUCT(undecided, UNDECIDED_FIELDS)
+
+/* QUERY_RANGE_OWNERS: the target of a move -> its source. It lists the transactions whose range
+ * locks came with the target's ownership version (E6), each as a u32 incarnation and a u64 number.
+ * The source replies only if some have ended. RANGE_OWNERS_ENDED lists those in the same order, and
+ * its header carries the source's max commit timestamp. */
+#define QUERY_RANGE_OWNERS_FIELDS(F)                                                               \
+    F(u16, from_shard, 3) F(u32, ownership_version, 3) F(bytes, owners, 3)
+#define RANGE_OWNERS_ENDED_FIELDS(F) F(u32, ownership_version, 3) F(bytes, owners, 3)
+
+MESSAGE_STRUCT(query_range_owners, QUERY_RANGE_OWNERS_FIELDS)
+MESSAGE_STRUCT(range_owners_ended, RANGE_OWNERS_ENDED_FIELDS)
 MESSAGE_STRUCT(inquire, INQUIRE_FIELDS)
 MESSAGE_STRUCT(inquired, INQUIRED_FIELDS)
 MESSAGE_STRUCT(edges, EDGES_FIELDS)

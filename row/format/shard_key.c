@@ -34,6 +34,13 @@ uint32_t shard_key_bucket(const struct key_layout *layout, struct slice key) {
     return key_bucket(slice_of(bytes + sizeof bytes - width, width));
 }
 
+uint32_t shard_key_bucket_of_primary(const struct key_layout *layout, struct slice key) {
+    size_t size = MIN((size_t)layout->fixed_bytes, key.size);
+    for (uint32_t i = 0; layout->fixed_bytes == 0 && i < layout->part_count && size < key.size; i++)
+        size += key_part_size(layout, i, slice_part(key, size, key.size));
+    return shard_key_bucket(layout, size == key.size ? key : slice_part(key, 0, size));
+}
+
 bool shard_search_open(struct shard_search *search, const struct key_layout *shard_key,
                        const struct key_layout *index, struct arena *arena) {
     const uint32_t index_part_count = MIN(index->part_count, (uint32_t)INDEX_PART_COUNT_MAX);

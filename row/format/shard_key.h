@@ -17,6 +17,9 @@
 /* Returns the bucket of the rows with this shard key. `layout` comes from key_layout_of_partition.
  * The result is part of the stored format, so it must never change. */
 uint32_t shard_key_bucket(const struct key_layout *layout, struct slice key);
+/* Like shard_key_bucket, for bytes that begin with the shard key, such as a primary key. Bytes that
+ * end earlier get an arbitrary bucket. */
+uint32_t shard_key_bucket_of_primary(const struct key_layout *layout, struct slice key);
 
 /* Finds the shard key in the keys of one index. */
 struct shard_search {

@@ -68,6 +68,10 @@ struct json_builder;
 #define ITEM_COUNTER_FIELDS(F)    F(u64, reserved_below) F(u64, fence_count)
 #define ITEM_SEQUENCE_FIELDS(F)   F(u32, table_id) F(u64, next_value)
 #define ITEM_NAMED_LOCK_FIELDS(F) F(u32, incarnation) F(u64, owner) F(bytes, name)
+/* INHERITED_RANGES holds the range locks that came from the shard `source` with some buckets, and
+ * are not released yet (storage/txn/inherited_range.h). */
+#define ITEM_INHERITED_RANGES_FIELDS(F)                                                            \
+    F(u32, ownership_version) F(u16, source) F(bytes, buckets) F(bytes, ranges)
 /* A REVISION item records the revision of the cluster configuration that the node serves, like the
  * REVISION log record. It belongs to the store and not to a shard, so it stands outside every pair
  * of SHARD and SHARD_END items. */
@@ -94,6 +98,7 @@ struct json_builder;
     I(14, REVISION, revision, ITEM_REVISION_FIELDS)                                                \
     I(15, FLOOR, floor, ITEM_FLOOR_FIELDS)                                                         \
     I(16, PART, part, ITEM_PART_FIELDS)                                                            \
+    I(30, INHERITED_RANGES, inherited_ranges, ITEM_INHERITED_RANGES_FIELDS)                        \
     I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)                                          \
     I(20, IDENTITY, identity, ITEM_IDENTITY_FIELDS)
 
@@ -107,6 +112,7 @@ MESSAGE_STRUCT(item_shard_end, ITEM_SHARD_END_FIELDS)
 MESSAGE_STRUCT(item_table, ITEM_TABLE_FIELDS)
 MESSAGE_STRUCT(item_row, ITEM_ROW_FIELDS)
 MESSAGE_STRUCT(item_prepared, ITEM_PREPARED_FIELDS)
+MESSAGE_STRUCT(item_inherited_ranges, ITEM_INHERITED_RANGES_FIELDS)
 MESSAGE_STRUCT(item_outcome, ITEM_OUTCOME_FIELDS)
 MESSAGE_STRUCT(item_low_watermark, ITEM_LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(item_ended, ITEM_ENDED_FIELDS)

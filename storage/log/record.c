@@ -137,6 +137,7 @@ static bool record_is_sound(const struct record *record) {
     case RECORD_COUNTER:
     case RECORD_SEQUENCE:
     case RECORD_NAMED_LOCK:
+    case RECORD_RANGES_RELEASED:
     case RECORD_DURABILITY:
     case RECORD_REVISION:
     case RECORD_IDENTITY:

@@ -108,6 +108,9 @@ enum part_state {
  * PART_VOID has no other contents, and cancels the hand-over (E2). */
 #define RECORD_HAND_OVER_FIELDS(F)                                                                 \
     F(u16, node) F(u32, incarnation) F(u8, state) F(u64, offset) F(bytes, part)
+/* RANGES_RELEASED ends the range locks that the shard has inherited with this ownership version
+ * (E6). */
+#define RECORD_RANGES_RELEASED_FIELDS(F) F(u32, ownership_version)
 /* A RESET record voids all earlier records and rows of its shard, because a full copy from the
  * primary replaces them. RESET records are numbered within one redo log, so that a checkpoint can
  * name the last one that it includes. */
@@ -141,6 +144,7 @@ enum part_state {
     R(16, NAMED_LOCK, named_lock, RECORD_NAMED_LOCK_FIELDS)                                        \
     R(20, IDENTITY, identity, RECORD_IDENTITY_FIELDS)                                              \
     R(24, HAND_OVER, hand_over, RECORD_HAND_OVER_FIELDS)                                           \
+    R(30, RANGES_RELEASED, ranges_released, RECORD_RANGES_RELEASED_FIELDS)                         \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -164,6 +168,7 @@ MESSAGE_STRUCT(record_named_lock, RECORD_NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(record_durability, RECORD_DURABILITY_FIELDS)
 MESSAGE_STRUCT(record_revision, RECORD_REVISION_FIELDS)
 MESSAGE_STRUCT(record_identity, RECORD_IDENTITY_FIELDS)
+MESSAGE_STRUCT(record_ranges_released, RECORD_RANGES_RELEASED_FIELDS)
 MESSAGE_STRUCT(record_empty, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_part, RECORD_PART_FIELDS)
 MESSAGE_STRUCT(record_hand_over, RECORD_HAND_OVER_FIELDS)

@@ -78,7 +78,9 @@ static void leader_check_want(struct shard *shard) {
 void leader_check_refuse(struct shard *shard, const struct message_header *answer,
                          enum status status, struct effects *out) {
     /* The other shard will repeat its question. */
-    if (answer->kind == MESSAGE_INQUIRED || answer->kind == MESSAGE_UNDECIDED) return;
+    if (answer->kind == MESSAGE_INQUIRED || answer->kind == MESSAGE_UNDECIDED ||
+        answer->kind == MESSAGE_RANGE_OWNERS_ENDED)
+        return;
     struct message request = {.header = *answer};
     request.header.from_node = answer->to_node;
     request.header.to_node = answer->from_node;

@@ -97,7 +97,13 @@ struct fragment_schema {
     const struct key_layout *const *entries; /* like `parts`, followed by the primary key */
     /* Whether the table has earlier row versions, whose dropped columns may be freed (V8). */
     bool may_reclaim;
+    /* Whether the rows follow their buckets to other shards (E3). */
+    bool is_movable;
+    const struct key_layout *shard_key; /* the prefix of the primary key that selects the bucket */
 };
+/* Returns the bucket of the row with this primary key. The key of a long value's part has the
+ * bucket of its row. The bytes need not be a valid key. */
+uint32_t fragment_bucket_of(const struct fragment_schema *schema, struct slice key);
 /* Computes the layouts in `arena`. The result borrows `definition`, which must live as long. */
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
                                              struct arena *arena);

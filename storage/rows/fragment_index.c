@@ -23,6 +23,7 @@
  *     maintains.
  */
 #include "base/hash.h"
+#include "row/format/shard_key.h"
 #include "storage/rows/fragment_private.h"
 
 /* The most versions whose VERSION_SAME_KEYS flags row_keys_are_same examines. For a row with more
@@ -49,8 +50,14 @@ struct fragment_schema *fragment_schema_make(const struct table_definition *defi
     schema->parts = parts;
     schema->entries = entries;
     schema->may_reclaim = table_row_version(definition) > 0 && !definition->slots->is_provisional;
+    schema->is_movable = !table_is_in_system_shard(definition);
+    schema->shard_key = key_layout_of_partition(definition, schema->row, arena);
     CHECK(schema->primary != NULL);
     return schema;
+}
+
+uint32_t fragment_bucket_of(const struct fragment_schema *schema, struct slice key) {
+    return shard_key_bucket_of_primary(schema->shard_key, key);
 }
 
 /* Stores the version's entry key for an index in `key`. Returns false for a tombstone, which has no

@@ -324,15 +324,30 @@ static bool range_bars(const struct range *range, const struct range_entry *entr
     return range->owner != entry->owner && (range->covers_rows || !entry->is_existing);
 }
 
-bool range_blocks_entry(const struct lock_table *table, const struct range_entry *entry,
-                        struct lock_name *gate_out) {
+bool range_blocker_next(const struct lock_table *table, const struct range_entry *entry,
+                        uint32_t *cursor, uint32_t *owner_out) {
     uint32_t set = set_find(table, entry->place);
     if (set == MEMORY_NONE) return false;
-    uint32_t at = range_tree_first(table->memory, set_at(table, set)->root, entry->key);
+    uint32_t at = *cursor == MEMORY_NONE
+                      ? range_tree_first(table->memory, set_at(table, set)->root, entry->key)
+                      : range_tree_next(table->memory, *cursor, entry->key);
     while (at != MEMORY_NONE && !range_bars(range_at(table->memory, at), entry))
         at = range_tree_next(table->memory, at, entry->key);
     if (at == MEMORY_NONE) return false;
-    *gate_out = gate_name(owner_at(table, range_at(table->memory, at)->owner)->gate);
+    *cursor = at;
+    *owner_out = range_at(table->memory, at)->owner;
+    return true;
+}
+
+struct lock_name range_gate_of(const struct lock_table *table, uint32_t owner) {
+    return gate_name(owner_at(table, owner)->gate);
+}
+
+bool range_blocks_entry(const struct lock_table *table, const struct range_entry *entry,
+                        struct lock_name *gate_out) {
+    uint32_t cursor = MEMORY_NONE, owner;
+    if (!range_blocker_next(table, entry, &cursor, &owner)) return false;
+    *gate_out = range_gate_of(table, owner);
     return true;
 }
 

@@ -61,6 +61,12 @@ struct range_entry {
 };
 bool range_blocks_entry(const struct lock_table *table, const struct range_entry *entry,
                         struct lock_name *gate_out);
+/* Iterates over the owners of all ranges that block the entry, and returns false at the end.
+ * *cursor starts at 0 and is valid until the table changes. */
+bool range_blocker_next(const struct lock_table *table, const struct range_entry *entry,
+                        uint32_t *cursor, uint32_t *owner_out);
+/* Returns the name of the gate of an owner that has ranges. */
+struct lock_name range_gate_of(const struct lock_table *table, uint32_t owner);
 static inline bool lock_is_gate(const struct lock_name *name) { return name->table_id == 0; }
 
 /* A range that an owner holds. range_held_next iterates over them like lock_held_next, so that a

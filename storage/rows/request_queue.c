@@ -35,7 +35,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
     request->writer_slot = WRITER_NONE;
     request->queued_slot = WRITER_NONE;
     request->is_last_try = request->is_counted = false;
-    request->since_us = 0;
+    request->since_us = request->held_us = 0;
     request->wait = REQUEST_RUNNING;
     list_push_last(&queue->all, &request->all_link);
     return request;
@@ -58,7 +58,7 @@ void request_wait_in(struct list *list, struct request *request, enum request_wa
 }
 
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us) {
-    CHECK(list_holds(&request->link) && request->wait == REQUEST_OUTCOME);
+    CHECK(request->wait == REQUEST_OUTCOME || request->wait == REQUEST_BUCKET);
     deadline_arm(&queue->timeout, &request->timeout, at_us);
 }
 
@@ -66,7 +66,7 @@ struct request *request_expire_next(struct request_queue *queue, uint64_t now_us
     struct deadline *timeout = deadline_pop(&queue->timeout, now_us);
     if (timeout == NULL) return NULL;
     struct request *request = CONTAINER_OF(timeout, struct request, timeout);
-    CHECK(request->wait == REQUEST_OUTCOME);
+    CHECK(list_holds(&request->link));
     return request;
 }
 

@@ -24,6 +24,7 @@ enum request_wait {
     REQUEST_OUTCOME,     /* waits for the outcome of a prepared transaction (T7, T8) */
     REQUEST_TRANSACTION, /* waits for an earlier request of its own transaction */
     REQUEST_MEMORY,      /* waits for memory that is being freed */
+    REQUEST_BUCKET,      /* is held while a bucket changes its owner (E3, E5) */
     REQUEST_ROLE,        /* waits for a failover to finish (X6) */
     /* The request is a read on a backup. It waits until the backup has applied the log up to the
      * position that the primary has named, the read index (T11). */
@@ -45,7 +46,8 @@ struct request {
     /* Whether a later ROLL_BACK has already counted this queued UNLOCK (X2). */
     bool is_counted;
     uint64_t since_us;       /* when it first waited for memory */
-    struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME */
+    uint64_t held_us;        /* when it was first held for a bucket, or 0 */
+    struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME or REQUEST_BUCKET */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),
      * or WRITER_NONE. */
     uint32_t queued_slot;
@@ -56,7 +58,7 @@ struct request_queue {
     struct pool pool;
     struct list ready;            /* requests that can run again, in order (REQUEST-QUEUE-2) */
     struct list all;              /* all requests, oldest first */
-    struct deadline_heap timeout; /* deadlines of the requests that wait for an outcome */
+    struct deadline_heap timeout; /* deadlines of the requests that have a timeout */
     uint64_t next_id;
 };
 
@@ -71,7 +73,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
 void request_give(struct request_queue *queue, struct request *request);
 /* Moves a request to the end of `list`, and records why it waits. */
 void request_wait_in(struct list *list, struct request *request, enum request_wait wait);
-/* Sets the deadline of a request that waits for an outcome. request_expire_next returns the request
+/* Sets the deadline of a request that waits for an outcome or a bucket. request_expire_next returns the request
  * at that time, unless it became ready or was freed before. */
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us);
 /* Returns the next request whose deadline has passed, or NULL. The request stays in its queue. */

@@ -52,6 +52,18 @@ void shard_refuse(struct shard *shard, const struct message *request, enum statu
     if (kind != 0) shard_refuse_kind(shard, request, kind, status, out);
 }
 
+void shard_refuse_old_map(struct shard *shard, const struct message *request, struct effects *out) {
+    const uint8_t usual = refusal_kind_of(request);
+    const bool has_owners = usual == MESSAGE_ROWS || usual == MESSAGE_WRITTEN;
+    struct message *answer =
+        shard_answer(shard, request, has_owners ? (enum message_kind)usual : MESSAGE_DONE, out);
+    struct slice *owners = usual == MESSAGE_ROWS      ? &answer->rows.owners
+                           : usual == MESSAGE_WRITTEN ? &answer->written.owners
+                                                      : &answer->done.owners;
+    refusal_set(answer, STATUS_OLD_MAP);
+    *owners = ownership_encode_owners(shard, out->arena);
+}
+
 void shard_answer_open(const struct shard *shard, const struct message *request,
                        enum message_kind kind, struct message *answer_out) {
     CHECK(kind != 0);

@@ -20,6 +20,8 @@ void shard_answer_open(const struct shard *shard, const struct message *request,
  * expects none. */
 void shard_refuse(struct shard *shard, const struct message *request, enum status status,
                   struct effects *out);
+/* Refuses a request for rows with OLD_MAP, and says which buckets the shard owns (E3). */
+void shard_refuse_old_map(struct shard *shard, const struct message *request, struct effects *out);
 /* Refuses a request with a reply of the given kind. */
 void shard_refuse_kind(struct shard *shard, const struct message *request,
                        enum message_kind answer_kind, enum status status, struct effects *out);

@@ -25,6 +25,7 @@
 #include "storage/rows/version.h"
 #include "storage/state/common.h"
 #include "storage/state/log.h"
+#include "storage/state/ownership.h"
 #include "storage/state/times.h"
 #include "wire/configuration.h"
 
@@ -43,6 +44,7 @@ struct comparison;
 struct carried;
 struct retirement;
 struct hand_over_attempt;
+struct inheritances;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
  * SHARD_EQUALISING on belong to a primary. */
@@ -95,7 +97,9 @@ struct shard {
         *carried; /* the open transactions that the primary has logged for this replica */
     /* On a backup, the log position at which the primary wants rows compared, or 0 (R11). */
     uint64_t compare_position;
-    struct system_shard *system; /* NULL unless this is the system shard */
+    struct system_shard *system;       /* NULL unless this is the system shard */
+    struct inheritances *inheritances; /* the range locks that have followed buckets here (E6) */
+    struct shard_ownership ownership;
 };
 
 static inline bool shard_is_primary(const struct shard *shard) {

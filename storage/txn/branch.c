@@ -57,6 +57,8 @@ struct run_end branch_on_enter(struct run *run) {
     enum status status = is_sound ? txn_enter(run, &request) : STATUS_INVALID;
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
     if (status == STATUS_OK) {
+        struct run_end end;
+        if (scope_is_in_doubt(run) && !scope_admit_branch(run, &end)) return end;
         const struct txn_lock lock = {.name = {BRANCH_TABLE, hash_bytes(branch->name)},
                                       .mode = LOCK_EXCLUSIVE,
                                       .wait_policy = WAIT_NOWAIT};

@@ -10,6 +10,7 @@
  */
 #include "storage/replica/durable.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/bucket_use.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_report.h"
@@ -422,6 +423,14 @@ static void txn_break_deadlocks(struct shard *shard, const struct shard_txn *txn
     }
 }
 
+static void run_hold(const struct run *run, struct request *request) {
+    struct participants *participants = run->shard->participants;
+    request->held_us = MAX(run_held_since_us(run), (uint64_t)1);
+    request_wait_in(&participants->held, request, REQUEST_BUCKET);
+    if (run->held_until_us != UINT64_MAX)
+        request_wait_until(&participants->requests, request, run->held_until_us);
+}
+
 /* Copies the request and puts it into the queue of the event that it waits for (REQUEST-QUEUE-1).
  */
 static void run_suspend(struct run *run, const struct run_end *end) {
@@ -468,6 +477,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         fragments_free_retired(run->shard->fragments);
         participants->memory_used_bytes = run->shard->store->memory.used_bytes;
         return;
+    case RUN_WAIT_BUCKET: run_hold(run, request); return;
     case RUN_AGAIN: request_make_ready(&participants->requests, request); return;
     case RUN_DONE: break;
     }
@@ -557,6 +567,8 @@ void participant_run(struct shard *shard, struct effects *out) {
         store_want_turn_end(shard->store);
         return;
     }
+    if (shard->ownership.is_changed) bucket_use_wake(shard);
+    shard->ownership.is_changed = false;
     run_stamping(shard);
     participant_take_grants(shard);
     /* One request may use a whole step's budget, so none starts once half of it is spent. */

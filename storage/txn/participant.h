@@ -38,6 +38,8 @@
 
 struct orphan;
 struct chain;
+struct bucket_use;
+struct inheritance;
 
 /* The order matters: a state from TXN_COMMITTING on can no longer be aborted by this shard alone.
  * docs/internals/life-of-a-commit.md describes each wait, its bound, and how to observe it. */
@@ -139,6 +141,11 @@ struct shard_txn {
     struct orphan *orphan;
     /* the state of the controller's change of the data dictionary (dictionary.c), or NULL */
     struct dictionary_txn *dictionary;
+    /* The buckets in which it has locked rows. It is NULL unless a move watches (bucket_use.h). */
+    struct bucket_set *buckets;
+    /* Set only in a stand-in, which holds the range locks of a transaction of another shard. Only
+     * its slot leads to a stand-in (inherited_range.h). */
+    struct inheritance *inheritance;
     struct arena transaction_arena;
 };
 
@@ -180,6 +187,8 @@ struct participants {
     struct list memory_waiting; /* requests that wait for memory which is being freed */
     /* The requests in memory_waiting are retried when the used memory falls below this. */
     uint64_t memory_used_bytes;
+    struct list held;              /* requests that wait for buckets to arrive or to be opened */
+    struct bucket_use *bucket_use; /* NULL unless a move watches the transactions (E5) */
     struct request_queue requests;
     struct deadline_heap finish_deadlines;
     /* After this replica has stepped down as primary, the list of transaction slots whose row

@@ -13,6 +13,7 @@
  */
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
+#include "storage/txn/inherited_range.h"
 #include "storage/txn/participant_scan.h"
 
 /* ---- scans ---- */
@@ -40,9 +41,10 @@ static uint32_t index_id_of(const struct table_definition *definition, uint32_t 
 enum status position_scan_lock_range(struct position_scan *scan, const struct pack_range *range,
                                      enum scan_stop stop) {
     CHECK(scan->lock_mode != LOCK_NONE && scan->run->txn != NULL);
-    /* Lock no range if the scan waits for a row lock or has failed, because the request will run
+    /* Lock no range if the scan waits for a row lock or a bucket, or has failed, because the request will run
      * again from its start, or be refused. */
-    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_FAILED) return STATUS_OK;
+    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_BUCKET || stop == SCAN_STOP_FAILED)
+        return STATUS_OK;
     bool is_done = stop == SCAN_STOP_NONE;
     if (!is_done && scan->entry.size == 0) return STATUS_OK;
     bool is_descending = (scan->flags & READ_DESCENDING) != 0;
@@ -92,6 +94,22 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     return outcome;
 }
 
+/* Like range_blocks_entry, but it passes the inherited ranges that do not concern this write (E6). */
+static bool entry_is_blocked(const struct run *run, const struct txn_arrival *arrival,
+                             const struct range_entry *entry, struct lock_name *gate_out) {
+    struct shard *shard = run->shard;
+    for (uint32_t cursor = 0, slot; range_blocker_next(shard->locks, entry, &cursor, &slot);) {
+        const struct shard_txn *owner = shard->participants->by_slot[slot];
+        if (owner->inheritance != NULL &&
+            !inherited_range_blocks(shard, owner, run->txn,
+                                    fragment_bucket_of(arrival->table->layout, arrival->key)))
+            continue;
+        *gate_out = range_gate_of(shard->locks, slot);
+        return true;
+    }
+    return false;
+}
+
 /* Returns whether the write creates an entry of this index inside another transaction's locked
  * range. */
 static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *arrival,
@@ -109,7 +127,7 @@ static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *
     if (!range_is_in(run->shard->locks, entry.place)) return false;
     while (fragment_entries_next(&entries, &key)) {
         entry.key = buffer_slice(&key);
-        bool is_new = range_blocks_entry(run->shard->locks, &entry, gate_out) &&
+        bool is_new = entry_is_blocked(run, arrival, &entry, gate_out) &&
                       !(has_old && fragment_entry_matches(fragment, ordinal, arrival->old_row,
                                                           entry.key, run->out->arena));
         if (is_new) return true;

@@ -344,6 +344,7 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
     switch (stop) {
     case SCAN_STOP_FAILED: return read_failed(run, scan->status, scan->error_detail);
     case SCAN_STOP_LOCK: return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
+    case SCAN_STOP_BUCKET: return run_held();
     case SCAN_STOP_OUTCOME:
         /* A read without a snapshot must not wait for a prepared XA branch, which may stay
          * undecided for days. TOO_LARGE makes the SQL daemon repeat the read with a snapshot, which
@@ -422,6 +423,9 @@ struct run_end participant_read(struct run *run) {
     if (status == STATUS_OK) status = position_scan_program(&scan, read->program, read->parameters);
     if (status == STATUS_OK) status = position_scan_open(&scan, read->resume, read->until);
     if (status != STATUS_OK) return read_failed(run, status, 0);
+    struct run_end end;
+    if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))
+        return end;
     if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
     rows.is_collected = scan.program != NULL && program_is_collected(scan.program);
     /* An aggregating or top-n program applies the row limit to its own output, so the scan has

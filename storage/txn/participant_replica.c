@@ -19,7 +19,9 @@
 #include "storage/log/checkpoint.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/bucket_use.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/inherited_range.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
@@ -190,6 +192,8 @@ void participant_step_down(struct shard *shard, struct effects *out) {
     }
     LIST_EACH(link, &participants->transactions)
     txn_step_down(shard, CONTAINER_OF(link, struct shard_txn, link));
+    bucket_use_unwatch(shard);
+    inherited_range_step_down(shard);
     participants->floor_requested_us = participants->dictionary_created_at = 0;
     participants->report.at_us = UINT64_MAX;
     outcome_forget_ended(&shard->outcomes);
@@ -455,7 +459,10 @@ static void participant_expire_outcomes(struct shard *shard, struct effects *out
     struct request *request;
     while ((request = request_expire_next(requests, shard->store->now_us)) != NULL) {
         store_want_turn_end(shard->store); /* the transaction's queued requests can now run */
-        participant_time_out(shard, request, out);
+        if (request->wait == REQUEST_BUCKET)
+            request_make_ready(requests, request);
+        else
+            participant_time_out(shard, request, out);
     }
 }
 
@@ -472,6 +479,7 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     if (participants->is_frozen) return;
     participant_expire_locks(shard, out);
     participant_expire_outcomes(shard, out);
+    inherited_range_on_deadline(shard, out);
     while (memory_deadline(participants) <= now_us) {
         struct request *request =
             CONTAINER_OF(list_first(&participants->memory_waiting), struct request, link);
@@ -500,6 +508,7 @@ uint64_t participant_deadline(const struct shard *shard) {
     uint64_t earliest = deadline_min(lock_deadline_next(shard->locks),
                                      deadline_earliest_us(&participants->finish_deadlines));
     earliest = deadline_min(earliest, memory_deadline(participants));
+    earliest = deadline_min(earliest, inherited_range_deadline(shard));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
     if (participants->floor_requested_us != 0)
         earliest = deadline_min(earliest, participants->floor_requested_us + FLOOR_RETRY_US);

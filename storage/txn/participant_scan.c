@@ -22,6 +22,7 @@
 #include "base/work_budget.h"
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
+#include "storage/txn/bucket_use.h"
 
 #define SCAN_BATCH_ROWS 64
 #define POINTS_AHEAD    16
@@ -290,11 +291,19 @@ static bool scan_trusts_entry(struct position_scan *scan, const struct fragment_
     return true;
 }
 
+/* Returns whether a locking scan must wait before this row, because its bucket is moving (E5). */
+static bool scan_is_held(const struct position_scan *scan, struct slice key) {
+    return scan->run->scope != NULL && !scan_is_probe(scan) &&
+           !bucket_use_enter(scan->run, fragment_bucket_of(scan->table->layout, key));
+}
+
 /* Locks and reads one row, and filters it if it still has the index entry `entry`. For a primary
  * key lookup, `entry` is empty. */
 static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice key_bytes,
                                       struct slice entry) {
     CHECK(key_bytes.size > 0);
+    if (scan_is_held(scan, key_bytes))
+        return scan->has_progress ? SCAN_STOP_FULL : SCAN_STOP_BUCKET;
     struct fragment_key key = fragment_key_of(key_bytes);
     struct lock_name name = {scan->table->table_id, key.hash};
     bool skip = false;
@@ -337,6 +346,9 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
 
 static enum scan_stop scan_point(struct position_scan *scan, struct slice key_bytes) {
     CHECK(scan->ordinal == 0);
+    const struct bucket_set *scope = scan->run->scope;
+    if (scope != NULL && !bucket_set_has(scope, fragment_bucket_of(scan->table->layout, key_bytes)))
+        return SCAN_STOP_NONE;
     if (scan->lock_mode != LOCK_NONE) return scan_locked_key(scan, key_bytes, SLICE_EMPTY);
     struct fragment_key key = fragment_key_of(key_bytes);
     struct version_read read;
@@ -471,6 +483,7 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
     CHECK(batch.row_count <= batch.row_capacity);
     *left -= MIN(*left, batch.examined + batch.chain_work);
     scan->examined += batch.examined;
+    if (scan->run->scope != NULL) scope_filter_batch(scan->run, scan->table, &batch);
     enum scan_stop stop =
         scan->only_counts ? scan_count_rows(scan, &batch) : scan_batch_rows(scan, &batch);
     if (stop != SCAN_STOP_NONE) return stop;

@@ -21,6 +21,7 @@ enum scan_stop {
     SCAN_STOP_LOCK,    /* the next row is locked, and the lock request is queued */
     SCAN_STOP_LOCKED,  /* the last visited row is locked, and the scan only reports that */
     SCAN_STOP_OUTCOME, /* the next row is prepared by the transaction in `waits_for` */
+    SCAN_STOP_BUCKET,  /* the first row lies in a bucket that a move holds (E5) */
     SCAN_STOP_FAILED,  /* the error is in `status` */
 };
 

@@ -310,6 +310,8 @@ struct run_end participant_write(struct run *run) {
     if (status != STATUS_OK) return write_failed(run, status, 0);
     status = write_use_table(run, write->table_id, &table);
     if (status != STATUS_OK) return write_failed(run, status, 0);
+    struct run_end end;
+    if (scope_is_in_doubt(run) && !scope_admit_write(run, table, &end)) return end;
     uint32_t *left = &run->shard->participants->work_left;
     *left -= MIN(*left, write->op_count);
     if (!write_lock_ops(run, table, &status, &at))
@@ -439,6 +441,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
         txn_undo_request(run->shard, run->txn, number);
         if (stop == SCAN_STOP_LOCK) return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
         return (struct run_end){RUN_WAIT_OUTCOME, scan->waits_for};
+    case SCAN_STOP_BUCKET: return run_held();
     case SCAN_STOP_FULL: has_more = true; break;
     case SCAN_STOP_LOCKED: UNREACHABLE(); /* Only a READ stops at a locked row to report it. */
     case SCAN_STOP_NONE:
@@ -499,6 +502,9 @@ struct run_end participant_change(struct run *run) {
     if (status != STATUS_OK) return write_failed(run, status, 0);
     status = change_open(run, &scan);
     if (status != STATUS_OK) return write_failed(run, status, 0);
+    struct run_end end;
+    if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))
+        return end;
     scan.is_semi_consistent = change_is_semi_consistent(change, scan.ordinal);
     scan.view = version_view_newest();
     scan.view.writer = run->txn->slot;

@@ -27,6 +27,9 @@ struct run {
     /* Whether the operations that this WRITE has locked so far include a DELETE. A later insert in
      * the request may then find its key free. */
     bool has_tombstone;
+    /* The buckets whose rows a scan may see. It is NULL if the scan need not look at buckets. */
+    const struct bucket_set *scope;
+    uint64_t held_until_us; /* for RUN_WAIT_BUCKET, when the request runs again at the latest */
 };
 
 /* The result of a request handler: either the handler is done with the request, or the request must
@@ -37,6 +40,7 @@ enum run_result {
     RUN_WAIT_OUTCOME,     /* a row is prepared by the transaction in `waits_for` */
     RUN_WAIT_TRANSACTION, /* an earlier request of the transaction must finish (PARTICIPANT-2) */
     RUN_WAIT_MEMORY,      /* memory is lacking, but some is being freed */
+    RUN_WAIT_BUCKET,      /* a bucket is about to change its owner (E3, E5) */
     RUN_AGAIN,            /* the work budget is spent, and the request continues in a later step */
 };
 struct run_end {
@@ -44,6 +48,14 @@ struct run_end {
     uint32_t waits_for; /* the writer slot of the awaited transaction */
 };
 static inline struct run_end run_done(void) { return (struct run_end){RUN_DONE, WRITER_NONE}; }
+static inline struct run_end run_held(void) {
+    return (struct run_end){RUN_WAIT_BUCKET, WRITER_NONE};
+}
+/* Returns when the request was first held for a bucket, or the present time if it never was. */
+static inline uint64_t run_held_since_us(const struct run *run) {
+    bool was_held = run->request != NULL && run->request->held_us != 0;
+    return was_held ? run->request->held_us : run->shard->store->now_us;
+}
 
 /* Returns this shard's proposal for the commit timestamp (T3). The caller must append the record in
  * the same step (T7). */
@@ -91,6 +103,8 @@ bool txn_may_wait_for_memory(const struct run *run);
 /* Creates a transaction that cannot write or lock rows yet, because it has no slot (txn_give_slot).
  * Returns NULL if there are too many transactions. */
 struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
+/* Opens a zeroed struct as the stand-in for a transaction of another shard. It has no slot yet. */
+void txn_open_stand_in(struct shard_txn *txn, struct writer_id id, struct inheritance *inheritance);
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);
 /* Returns the size of the longest row change that fits into a log record. */
 size_t txn_op_bytes_max(const struct shard *shard);
@@ -133,6 +147,22 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock);
  * WRITER_NONE. */
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
                                  const struct txn_lock *lock);
+
+/* participant_scope.c (E3) */
+
+/* Returns whether the request must pass one of the three functions below (OWNERSHIP-3). */
+static inline bool scope_is_in_doubt(const struct run *run) {
+    return run->message->header.map_version != run->shard->ownership.quiet_version;
+}
+/* These return whether the request may run. Otherwise they have refused it or want it held, and the
+ * handler returns *end_out. A locking request must have entered its transaction. */
+bool scope_admit_write(struct run *run, const struct shard_table *table, struct run_end *end_out);
+bool scope_admit_branch(struct run *run, struct run_end *end_out);
+bool scope_admit_scan(struct run *run, const struct shard_table *table, uint32_t ordinal,
+                      struct run_end *end_out);
+/* Removes the rows outside run->scope from the batch. */
+void scope_filter_batch(const struct run *run, const struct shard_table *table,
+                        struct fragment_batch *batch_io);
 
 /* participant_key.c */
 

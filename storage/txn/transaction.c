@@ -8,6 +8,7 @@
  * participant.c runs the requests of a transaction, and participant_commit.c and participant_end.c
  * end it.
  */
+#include "storage/txn/bucket_use.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -55,6 +56,7 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     list_open(&participants->awaiting_log);
     list_open(&participants->stamping);
     list_open(&participants->memory_waiting);
+    list_open(&participants->held);
     participants->leaving_first = WRITER_NONE;
     request_queue_open(&participants->requests, source, 2 * transaction_count_max);
     deadline_open(&participants->finish_deadlines, source);
@@ -108,6 +110,14 @@ struct shard_txn *txn_new(struct shard *shard, struct writer_id id) {
     return txn;
 }
 
+void txn_open_stand_in(struct shard_txn *txn, struct writer_id id,
+                       struct inheritance *inheritance) {
+    machine_open(&txn->machine, states, TXN_ACTIVE);
+    txn->id = id;
+    txn->slot = WRITER_NONE;
+    txn->inheritance = inheritance;
+}
+
 static void txn_unhash(struct participants *participants, struct shard_txn *txn) {
     uint64_t hash = txn_hash(txn->id);
     struct shard_txn *at = map_find(&participants->by_hash, hash);
@@ -157,6 +167,7 @@ void txn_free(struct shard *shard, struct shard_txn *txn) {
         struct shard_table *table = schema_peek(&shard->schema, txn->tables[i]);
         if (table != NULL && table->use_count > 0) table->use_count--;
     }
+    if (txn->buckets != NULL) bucket_use_leave(shard, txn);
     orphan_resolver_forget(shard, txn);
     chain_free(txn->chain);
     deadline_disarm(&participants->finish_deadlines, &txn->finish_deadline);

@@ -132,13 +132,25 @@ static struct shard_txn *find_active(const struct shard *shard, struct writer_id
     return txn != NULL && txn->machine.state == TXN_ACTIVE ? txn : NULL;
 }
 
+/* Returns whether the transaction waits for the range locks that `holder` took in another shard
+ * (E6). One stand-in holds the gate of such ranges. */
+static bool waits_for_stand_in(const struct shard *shard, const struct shard_txn *waiter,
+                               struct writer_id holder) {
+    uint32_t cursor = 0, slot;
+    if (!lock_holder_next(shard->locks, waiter->slot, &cursor, &slot)) return false;
+    const struct shard_txn *txn = shard->participants->by_slot[slot];
+    return txn->inheritance != NULL && txn->id.incarnation == holder.incarnation &&
+           txn->id.txn_number == holder.txn_number;
+}
+
 static bool edge_exists(const struct shard *shard, const struct cycle_edge *edge) {
     const struct shard_txn *waiter = find_active(shard, edge->waiter);
     const struct shard_txn *holder = find_active(shard, edge->holder);
     struct lock_waiting wait;
-    return waiter != NULL && holder != NULL && lock_wait_of(shard->locks, waiter->slot, &wait) &&
-           wait.wait_id == edge->wait_id &&
-           lock_waits_for(shard->locks, waiter->slot, holder->slot);
+    if (waiter == NULL || !lock_wait_of(shard->locks, waiter->slot, &wait)) return false;
+    return wait.wait_id == edge->wait_id &&
+           ((holder != NULL && lock_waits_for(shard->locks, waiter->slot, holder->slot)) ||
+            waits_for_stand_in(shard, waiter, edge->holder));
 }
 
 void wait_report_on_victim(struct shard *shard, const struct message *message,

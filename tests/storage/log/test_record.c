@@ -35,12 +35,27 @@ static uint32_t add_ops(struct random *random, struct buffer *ops) {
     return count;
 }
 
-static const uint8_t kinds[] = {
-    RECORD_COMMIT,  RECORD_PREPARE,       RECORD_COMPLETE,   RECORD_ABORT_MARKER,
-    RECORD_SCHEMA,  RECORD_LOW_WATERMARK, RECORD_ENDED,      RECORD_TERM,
-    RECORD_COUNTER, RECORD_SEQUENCE,      RECORD_DURABILITY, RECORD_REVISION,
-    RECORD_EMPTY,   RECORD_CONFIRMED,     RECORD_CUT,        RECORD_RESET,
-    RECORD_OPENED,  RECORD_NAMED_LOCK,    RECORD_IDENTITY,   RECORD_HAND_OVER};
+static const uint8_t kinds[] = {RECORD_RANGES_RELEASED,
+                                RECORD_COMMIT,
+                                RECORD_PREPARE,
+                                RECORD_COMPLETE,
+                                RECORD_ABORT_MARKER,
+                                RECORD_SCHEMA,
+                                RECORD_LOW_WATERMARK,
+                                RECORD_ENDED,
+                                RECORD_TERM,
+                                RECORD_COUNTER,
+                                RECORD_SEQUENCE,
+                                RECORD_DURABILITY,
+                                RECORD_REVISION,
+                                RECORD_EMPTY,
+                                RECORD_CONFIRMED,
+                                RECORD_CUT,
+                                RECORD_RESET,
+                                RECORD_OPENED,
+                                RECORD_NAMED_LOCK,
+                                RECORD_IDENTITY,
+                                RECORD_HAND_OVER};
 
 static struct record random_record(struct random *random, uint8_t kind) {
     static const uint8_t shards[] = {1, 0, 2, 0, 9, 0},

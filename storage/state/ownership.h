@@ -1,0 +1,67 @@
+/* storage/state/ownership.h: the buckets that a shard owns, and those whose rows it must hide (E3).
+ *
+ *                 import             READY               OWN
+ *     target:  -----------> hidden --------> arriving --------> owned
+ *     source:     owned -----------> hidden ----------> (rows deleted)
+ *                           CEDE
+ *
+ * storage/move/ changes this state on every replica when it applies a log record or a checkpoint
+ * item. storage/txn/participant_scope.c checks each request against it.
+ *
+ *   (OWNERSHIP-1) Every stored row of a movable table is in an owned or in a hidden bucket, and no
+ *       bucket is both.
+ *   (OWNERSHIP-2) Until its log names a set, a shard owns the buckets that the configuration's map
+ *       assigns to it at version 0. A backup that lags behind the map thus owns nothing.
+ *   (OWNERSHIP-3) A request whose map_version equals quiet_version needs no further check. That is
+ *       one comparison for every request to a shard that takes part in no move.
+ */
+#ifndef STORAGE_STATE_OWNERSHIP_H
+#define STORAGE_STATE_OWNERSHIP_H
+
+#include "wire/bucket_set.h"
+
+struct shard;
+
+/* The most new owners that a refusal names. Older moves have long reached the bucket map. */
+#define OWNERSHIP_HINTS_MAX 8
+
+struct ownership_hint {
+    uint16_t shard;
+    struct bucket_set buckets;
+};
+
+/* A zeroed struct describes a shard that has never taken part in a move. */
+struct shard_ownership {
+    uint64_t quiet_version; /* `version`, or UINT64_MAX while buckets move (OWNERSHIP-3) */
+    uint32_t version;
+    bool is_logged;  /* whether `owned` is valid (OWNERSHIP-2) */
+    bool is_watched; /* whether the primary notes the buckets of each transaction (E5) */
+    bool is_changed; /* whether the requests that are held for buckets must be checked again */
+    struct bucket_set owned;
+    struct bucket_set hidden;   /* Rows of these buckets may be stored, but are never shown. */
+    struct bucket_set arriving; /* The primary holds requests for these instead of refusing them. */
+    /* The primary holds locking requests for these owned buckets, because it has found no memory
+     * for their inherited range locks yet (E6). */
+    struct bucket_set unguarded;
+    uint32_t hint_count;
+    struct ownership_hint hints[OWNERSHIP_HINTS_MAX]; /* The most recent comes last. */
+};
+
+struct bucket_set ownership_owned(const struct shard *shard);
+/* Sets the owned buckets and their version. It removes them from the hidden ones, and hides those
+ * that the shard has lost (OWNERSHIP-1) if its log has named a set before. */
+void ownership_set(struct shard *shard, const struct bucket_set *owned, uint32_t version);
+/* Replaces the set of buckets that are being imported, or are ceded and not yet deleted. */
+void ownership_set_hidden(struct shard *shard, const struct bucket_set *hidden);
+/* Replaces the set of buckets that this shard expects to serve within milliseconds. They may be
+ * hidden or owned. */
+void ownership_set_arriving(struct shard *shard, const struct bucket_set *arriving);
+void ownership_set_unguarded(struct shard *shard, const struct bucket_set *unguarded);
+void ownership_begin_watch(struct shard *shard);
+void ownership_end_watch(struct shard *shard);
+/* Remembers the new owner of ceded buckets, as a hint for refusals. Hints need not be stored. */
+void ownership_note_ceded(struct shard *shard, const struct bucket_set *buckets, uint16_t target);
+/* Returns the field `owners` of a refusal (wire/bucket_move.h), in `arena`. */
+struct slice ownership_encode_owners(const struct shard *shard, struct arena *arena);
+
+#endif

@@ -1,0 +1,76 @@
+/* storage/txn/bucket_use.h: the buckets in which the transactions of a move's source have row locks
+ * or writes, and the holding of requests during a cut-over (E5).
+ *
+ * A lock is named by a hash, which does not tell its bucket. So the primary notes the buckets of
+ * each transaction as it locks rows, but only while it watches. A bucket goes through these stages:
+ *
+ *     watched --drain--> draining --close--> closed --seal--> sealed       open: back to watched
+ *        '------------------close--------------^
+ *
+ *     draining  Newcomers are held for at most BUCKET_DRAIN_US. A transaction that already uses a
+ *               draining bucket is no newcomer to any of them, because the move waits for its end.
+ *     closed    The bucket is free, and every request that would lock a row in it is held.
+ *     sealed    Requests that lock ranges are held too, because CEDE has listed the ranges (E6).
+ *
+ *   (BUCKET-USE-1) A transaction uses a bucket from before it requests a row lock there until it is
+ *       freed. Its versions are then stamped or removed, and its locks are released.
+ *   (BUCKET-USE-2) A transaction that had a row lock when the watch began uses all buckets. That
+ *       includes those that a new primary has restored (X6, E2), because a step down ends a watch.
+ *   (BUCKET-USE-3) A held request waits for no lock, so it is in no deadlock, and its wait policy
+ *       and lock wait timeout do not apply. It runs again from its start.
+ *   (BUCKET-USE-4) Reads without locks are never held. The rows of a closed bucket cannot change,
+ *       and the target serves only after the source has applied CEDE.
+ *
+ * All functions are for the primary only.
+ */
+#ifndef STORAGE_TXN_BUCKET_USE_H
+#define STORAGE_TXN_BUCKET_USE_H
+
+#include "storage/state/state.h"
+
+struct run;
+struct shard_txn;
+
+#define BUCKET_DRAIN_US 30000
+
+/* ---- for storage/move/ ---- */
+
+/* Begins to note the buckets of transactions, unless the shard does so already. A watch should last
+ * across the portions of a move, because each new one waits for all open transactions. */
+void bucket_use_watch(struct shard *shard);
+/* Opens all buckets and ends the watch, if there is one. A step down does this too. */
+void bucket_use_unwatch(struct shard *shard);
+/* Returns those of `wanted` that no transaction uses, and that have no inherited range lock. */
+struct bucket_set bucket_use_free(const struct shard *shard, const struct bucket_set *wanted);
+/* Holds newcomers to these buckets for the next BUCKET_DRAIN_US, in place of the earlier set. The
+ * shard asks for the end of the turn whenever a transaction ends meanwhile. */
+void bucket_use_drain(struct shard *shard, const struct bucket_set *buckets);
+/* Keeps these buckets free until bucket_use_open, in place of the earlier set. bucket_use_free must
+ * have returned them in this step, unless they are closed already. */
+void bucket_use_close(struct shard *shard, const struct bucket_set *buckets);
+/* Seals the closed buckets, and lists the range locks of all open transactions in `arena`. Call it
+ * in the step that appends CEDE, and pass the list to the target's inherited_range_add. Returns
+ * TOO_LARGE, and seals nothing, if the list would be longer than bytes_max or INHERITED_BYTES_MAX.
+ */
+MUST_USE enum status bucket_use_seal(struct shard *shard, size_t bytes_max, struct arena *arena,
+                                     struct slice *ranges_out);
+/* Ends all draining, closing and sealing. The held requests run again. After a seal, call it only
+ * when CEDE has been applied. */
+void bucket_use_open(struct shard *shard);
+
+/* ---- for storage/txn/ ---- */
+
+/* These note that run->txn uses the buckets. They return false if the request must be held instead,
+ * and set run->held_until_us. */
+bool bucket_use_enter(struct run *run, uint32_t bucket);
+bool bucket_use_enter_all(struct run *run, const struct bucket_set *buckets);
+/* Like bucket_use_enter_all, for a request that will lock ranges. It notes nothing. */
+bool bucket_use_enter_ranges(struct run *run, const struct bucket_set *buckets);
+/* Forgets the buckets of a transaction that is being freed. */
+void bucket_use_leave(struct shard *shard, struct shard_txn *txn);
+/* Lets all held requests run again. */
+void bucket_use_wake(struct shard *shard);
+/* Frees the memory of a watch when the shard is closed. */
+void bucket_use_abandon(struct shard *shard);
+
+#endif
