@@ -264,6 +264,7 @@ static void on_answer(struct cluster *cluster, const struct message *message) {
         return;
     }
     read_balancer_note_load(&cluster->read_balancer, &message->header, cluster->now_us);
+    route_on_reply(&cluster->route, message);
     struct rpc *rpc = rpc_on_answer(cluster, message);
     if (rpc != NULL) cluster_on_rpc_done(cluster, rpc);
 }

@@ -86,6 +86,9 @@ struct cluster_options {
      * detect (K3). The first skips the shards with the transaction's own rows, the second reads at
      * a snapshot that is older than the index, and the third overlooks that a key has moved. */
     uint8_t omits_own_shards, trusts_old_snapshots, trusts_old_entries;
+    /* Enables a deliberate bug that the simulator must detect: the pieces of a refused scan do not
+     * name their own buckets, and read all that their shards have (E3). */
+    uint8_t forgets_buckets;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,

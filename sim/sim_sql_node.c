@@ -219,6 +219,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node);
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
+    options.forgets_buckets = node->sim_cluster->options.fault == FAULT_FORGET_BUCKETS;
     options.skips_last_run = node->sim_cluster->options.fault == FAULT_SKIP_LAST_RUN;
     options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
     options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;

@@ -71,6 +71,7 @@ enum planted_fault {
     FAULT_IGNORE_PINS,     /* a schema change does not wait for statements with old plans (V3) */
     FAULT_SHOW_HIDDEN,     /* a scan returns rows that are being imported, or are ceded (E3) */
     FAULT_SERVE_CEDED,     /* a source goes on serving the keys of buckets that it has ceded (E3) */
+    FAULT_FORGET_BUCKETS,  /* a scan resumes in other shards without its set of buckets (E3) */
     FAULT_CEDE_LOCKED,     /* a bucket moves while a transaction has a row lock in it (E5) */
     FAULT_DROP_RANGES,     /* range locks do not follow their buckets (E6) */
     FAULT_SKIP_LAST_RUN,   /* a range is not sent to the shard of its last run of ids (K1) */

@@ -66,7 +66,7 @@ static const struct key_layout *key_of_all_columns(const struct row_layout *layo
  * that cannot have rows, and those may still have entries. */
 static struct scan_targets targets_everywhere(const struct index_check *check) {
     const struct table *table = check->all.table;
-    const struct route_map *map = route_map_of(&check->txn->cluster->route, table);
+    struct route_map *map = route_map_of(&check->txn->cluster->route, table);
     const struct partitioning *partitioning = table->definition->partitioning;
     const uint32_t count = map->shard_count * (partitioning == NULL ? 1u : partitioning->count);
     struct scan_split *splits = arena_array(check->arena, struct scan_split, count);
@@ -76,7 +76,7 @@ static struct scan_targets targets_everywhere(const struct index_check *check) {
             .partition = (uint16_t)(partitioning == NULL ? 0 : i / map->shard_count + 1),
             .positions = check->all.positions,
             .position_count = 1};
-    return (struct scan_targets){.splits = splits, .count = count};
+    return (struct scan_targets){.splits = splits, .count = count, .map = map};
 }
 
 enum status txn_check_index_table(struct txn *txn, const struct table *table, uint32_t index,
@@ -101,6 +101,7 @@ enum status txn_check_index_table(struct txn *txn, const struct table *table, ui
     struct entry_sums rows = {0}, entries = {0};
     status = sums_read(&check, table, &targets, &rows);
     if (status != STATUS_OK) return status;
+    targets = targets_everywhere(&check); /* The bucket map may have been replaced meanwhile. */
     struct entry_table entry_table;
     entry_table_open(&entry_table, table, index);
     targets.entries_of = &check.all;

@@ -2,6 +2,9 @@
  *
  * Every fragment counts its rows, so the cost depends on the number of shards and partitions, and
  * not on the number of rows.
+ *
+ * Each request names the shard's ownership version in one bucket map. The counts that the shards
+ * accept therefore cover each bucket once, and the caller repeats a count that meets a move (E3).
  */
 #include "cluster/cluster_private.h"
 
@@ -35,16 +38,28 @@ static void count_request(struct row_count *count, const struct route_map *map, 
     for (uint32_t i = 0; i < map->shard_count; i++) {
         struct rpc *rpc = &count->rpcs[count->rpc_count++];
         *rpc = (struct rpc){.owner = RPC_OF_FIBER, .waiter = count->waiter};
-        rpc_to_shard(count->cluster, rpc, MESSAGE_STATISTICS, map->shards[i])->statistics =
+        struct message *message =
+            rpc_to_shard(count->cluster, rpc, MESSAGE_STATISTICS, map->shards[i]);
+        message->header.map_version = map->versions[i];
+        message->statistics =
             (struct statistics){.table_id = (uint32_t)table_id, .wants_exact_rows = 1};
     }
+}
+
+static bool map_has_all_versions(const struct route_map *map) {
+    for (uint32_t i = 0; i < map->shard_count; i++)
+        if (map->versions[i] == OWNERSHIP_UNSURE) return false;
+    return true;
 }
 
 enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
                                const struct table *table, uint64_t *count_out) {
     if (cluster->route.configuration == NULL) return STATUS_BUSY;
+    struct route_map *map = route_map_of(&cluster->route, table);
+    if (!map_has_all_versions(map)) return STATUS_BUSY;
+    route_map_hold(map);
     struct call_arena *call = call_arena_take(cluster);
-    uint32_t capacity = REQUESTS_AT_ONCE + route_map_of(&cluster->route, table)->shard_count;
+    uint32_t capacity = REQUESTS_AT_ONCE + map->shard_count;
     struct row_count count = {.cluster = cluster,
                               .waiter = waiter,
                               .rpcs = arena_array(&call->arena, struct rpc, capacity)};
@@ -52,11 +67,12 @@ enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
     enum status status = STATUS_OK;
     while (status == STATUS_OK && table_next_stored(table->definition, &stored)) {
         if (stored.index != 0) continue;
-        count_request(&count, route_map_of(&cluster->route, table), stored.id);
+        count_request(&count, map, stored.id);
         if (count.rpc_count >= REQUESTS_AT_ONCE) status = count_collect(&count);
     }
     if (status == STATUS_OK) status = count_collect(&count);
     call_arena_give(cluster, call);
+    route_map_release(map);
     *count_out = count.rows;
     return status;
 }

@@ -25,7 +25,8 @@ static uint16_t probe_shards(struct cluster *cluster, struct waiter *waiter, uin
     (void)!rpc_wait_all(rpcs, count, waiter, timeout_ms); /* A cancelled wait leaves RPCs open. */
     for (uint32_t i = count; i-- > 0;) {
         bool serves = rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_NOT_FOUND;
-        if (!serves || reach_is_blocked(cluster, shards[i])) failed = shards[i];
+        bool has_failed = !serves || reach_is_blocked(cluster, shards[i]);
+        if (has_failed && route_needs_shard(&cluster->route, shards[i])) failed = shards[i];
         rpc_forget(cluster, &rpcs[i]);
     }
     call_arena_give(cluster, call);

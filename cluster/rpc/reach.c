@@ -103,6 +103,7 @@ bool cluster_reaches_all_data(const struct cluster *cluster, struct cluster_reas
     const struct cluster_configuration *configuration = cluster->route.configuration;
     for (uint32_t i = 0; configuration != NULL && i < configuration->shard_count; i++) {
         if (!shard_is_blocked(cluster, &cluster->route.shards[i])) continue;
+        if (!route_needs_shard(&cluster->route, cluster->route.shards[i].shard)) continue;
         reason_add_blocked(reason_out, cluster, &cluster->route.shards[i]);
         return false;
     }

@@ -9,8 +9,8 @@ enum refusal refusal_of(enum status status) {
     case STATUS_BUSY: return REFUSAL_RETRY;
     case STATUS_WRONG_PRIMARY:
     case STATUS_OLD_TERM:
-    case STATUS_OLD_MAP:
     case STATUS_UNAVAILABLE: return REFUSAL_REROUTE;
+    case STATUS_OLD_MAP: return REFUSAL_MOVED;
     case STATUS_OLD_SCHEMA: return REFUSAL_PLAN_AGAIN;
     case STATUS_DEADLOCK:
     case STATUS_ABORTED:

@@ -17,6 +17,8 @@ enum refusal {
     REFUSAL_RETRY,
     /* The request reached a stale primary or was lost, so it needs a new route (X1). */
     REFUSAL_REROUTE,
+    /* The shard does not own the request's buckets, and has not executed it (txn/reroute.h). */
+    REFUSAL_MOVED,
     /* The shard has rolled the transaction back, so all other shards must do the same. */
     REFUSAL_OF_TXN,
 };
@@ -27,12 +29,13 @@ enum refusal refusal_of(enum status status);
  * may hold locks for it. */
 static inline bool refusal_is_taken(enum status status) {
     enum refusal refusal = refusal_of(status);
-    return refusal != REFUSAL_RETRY && refusal != REFUSAL_REROUTE;
+    return refusal != REFUSAL_RETRY && refusal != REFUSAL_REROUTE && refusal != REFUSAL_MOVED;
 }
 /* Returns whether the refusal may affect the whole transaction and not only the statement. */
 static inline bool refusal_is_beyond_statement(enum status status) {
     enum refusal refusal = refusal_of(status);
-    return refusal != REFUSAL_OF_REQUEST && refusal != REFUSAL_PLAN_AGAIN;
+    return refusal != REFUSAL_OF_REQUEST && refusal != REFUSAL_PLAN_AGAIN &&
+           refusal != REFUSAL_MOVED;
 }
 /* Returns whether a refused request that included the commit may have committed anyway. The shard
  * may have logged the commit before it refused (X7). */

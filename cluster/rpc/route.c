@@ -10,12 +10,14 @@ void route_open(struct route *route, struct chunk_source *source) {
     arena_open(&route->arenas[0], source, 0);
     arena_open(&route->arenas[1], source, 0);
     map_open(&route->open, source);
+    route_maps_open(&route->all_maps, source);
 }
 
 void route_close(struct route *route) {
     arena_close(&route->arenas[0]);
     arena_close(&route->arenas[1]);
     map_close(&route->open);
+    route_maps_close(&route->all_maps);
 }
 
 static bool node_is_reachable(const struct route *route, uint16_t node) {
@@ -44,24 +46,39 @@ static void route_fill_shards(struct route *route) {
         route->shards[i] = route_shard_of(route, &route->configuration->shards[i]);
 }
 
-static void route_fill_map(struct route_map *out, const struct configuration_map *map,
-                           struct arena *arena) {
-    uint16_t *place_of_shard = arena_array(arena, uint16_t, SHARDS_TOTAL_MAX + 1);
-    uint16_t *places = arena_array(arena, uint16_t, BUCKET_COUNT);
-    uint16_t *shards = arena_array(arena, uint16_t, BUCKET_COUNT);
-    uint16_t count = 0;
-    memset(place_of_shard, 0, (SHARDS_TOTAL_MAX + 1) * sizeof *place_of_shard);
-    for (uint32_t i = 0; i < BUCKET_COUNT; i++)
-        if (map->shard_of_bucket[i] <= SHARDS_TOTAL_MAX)
-            place_of_shard[map->shard_of_bucket[i]] = 1;
-    for (uint16_t shard = 0; shard <= SHARDS_TOTAL_MAX; shard++) {
-        if (place_of_shard[shard] == 0) continue;
-        place_of_shard[shard] = count;
-        shards[count++] = shard;
+/* Puts a map that the caller holds into a slot, and releases the slot's previous map. */
+static void map_replace(struct route_map **slot, struct route_map *map) {
+    if (*slot != NULL) route_map_release(*slot);
+    *slot = map;
+}
+
+void route_forget_hints(struct route *route) {
+    map_replace(&route->maps[MAP_DEFAULT], route_map_hold(route->configured_map));
+}
+
+/* Installs a map of the configuration in a slot. Returns false if the slot has an equal one. */
+static bool route_update_map(struct route *route, struct route_map **slot, uint32_t number) {
+    struct route_map *map =
+        route_map_of_configuration(&route->all_maps, route->configuration, number);
+    if (*slot != NULL && route_map_equals(*slot, map)) {
+        route_map_release(map);
+        return false;
     }
-    for (uint32_t i = 0; i < BUCKET_COUNT; i++)
-        places[i] = place_of_shard[MIN(map->shard_of_bucket[i], SHARDS_TOTAL_MAX)];
-    *out = (struct route_map){map->map_version, count, shards, places};
+    map_replace(slot, map);
+    return true;
+}
+
+static bool route_knows_all_shards(const struct route *route, const struct route_map *map) {
+    for (uint32_t i = 0; i < map->shard_count; i++)
+        if (route_shard_find(route, map->shards[i]) == NULL) return false;
+    return true;
+}
+
+static void route_fill_maps(struct route *route) {
+    (void)route_update_map(route, &route->maps[MAP_SYSTEM], MAP_SYSTEM);
+    if (route_update_map(route, &route->configured_map, MAP_DEFAULT) ||
+        !route_knows_all_shards(route, route->maps[MAP_DEFAULT]))
+        route_forget_hints(route);
 }
 
 static bool configuration_is_usable(const struct cluster_configuration *configuration) {
@@ -88,10 +105,28 @@ enum status route_take(struct route *route, struct slice bytes, uint64_t revisio
     route->configuration = configuration;
     route->shards = arena_array(arena, struct route_shard, configuration->shard_count);
     route_fill_shards(route);
-    route->maps = arena_array(arena, struct route_map, configuration->map_count);
-    for (uint32_t i = 0; i < configuration->map_count; i++)
-        route_fill_map(&route->maps[i], &configuration->maps[i], arena);
+    route_fill_maps(route);
     return STATUS_OK;
+}
+
+static struct slice reply_owners(const struct message *reply) {
+    switch (reply->header.kind) {
+    case MESSAGE_ROWS: return reply->rows.owners;
+    case MESSAGE_WRITTEN: return reply->written.owners;
+    case MESSAGE_DONE: return reply->done.owners;
+    }
+    return SLICE_EMPTY;
+}
+
+void route_on_reply(struct route *route, const struct message *reply) {
+    const struct route_hint hint = {reply->header.shard, reply_owners(reply)};
+    if (hint.owners.size == 0) return;
+    /* A backup's knowledge may lag behind that of its primary. */
+    const struct route_shard *shard = route_shard_find(route, hint.shard);
+    if (shard == NULL || shard->node != reply->header.from_node) return;
+    struct route_map *map = route_map_with_hint(&route->all_maps, route->maps[MAP_DEFAULT],
+                                                route->configuration, &hint);
+    if (map != NULL) map_replace(&route->maps[MAP_DEFAULT], map);
 }
 
 void route_on_peer(struct route *route, uint16_t node, enum peer_state state) {
@@ -107,25 +142,31 @@ const struct route_shard *route_shard_find(const struct route *route, uint16_t s
     uint32_t count = route->configuration->shard_count;
     if (shard >= 1 && shard <= count && route->shards[shard - 1].shard == shard)
         return &route->shards[shard - 1];
-    for (uint32_t i = 0; i < count; i++)
-        if (route->shards[i].shard == shard) return &route->shards[i];
-    return NULL;
+    /* Retired shards have left gaps among the ids. */
+    const struct configuration_shard *found = configuration_shard_find(route->configuration, shard);
+    return found == NULL ? NULL : &route->shards[found - route->configuration->shards];
+}
+
+bool route_needs_shard(const struct route *route, uint16_t shard) {
+    return shard == SHARD_SYSTEM || route_map_has_shard(route->maps[MAP_DEFAULT], shard);
 }
 
 bool route_is_complete(const struct route *route) {
     if (route->configuration == NULL || route->configuration->shard_count == 0) return false;
     for (uint32_t i = 0; i < route->configuration->shard_count; i++)
-        if (route->shards[i].node == 0) return false;
+        if (route->shards[i].node == 0 && route_needs_shard(route, route->shards[i].shard))
+            return false;
     return true;
 }
 
 bool route_reaches_all(const struct route *route) {
     for (uint32_t i = 0; i < route->configuration->shard_count; i++)
-        if (!route->shards[i].is_reachable) return false;
+        if (!route->shards[i].is_reachable && route_needs_shard(route, route->shards[i].shard))
+            return false;
     return true;
 }
 
-const struct route_map *route_map_of(const struct route *route, const struct table *table) {
-    CHECK(route->configuration != NULL && table->map_number < route->configuration->map_count);
-    return &route->maps[table->map_number];
+struct route_map *route_map_of(const struct route *route, const struct table *table) {
+    CHECK(route->configuration != NULL && table->map_number < ARRAY_COUNT(route->maps));
+    return route->maps[table->map_number];
 }

@@ -3,14 +3,16 @@
  *   (ROUTE-1) A configuration replaces the previous one as a whole, and only if its revision is
  *       higher.
  *   (ROUTE-2) A fiber must not keep a pointer into the routing table across a wait, because the
- *       next step may replace the table.
+ *       next step may replace the table. It may hold a bucket map, though (ROUTE-MAP-3).
+ *   (ROUTE-3) The hints in refusals correct the bucket map until a configuration with another map
+ *       arrives (E3). Either may be outdated, which costs a round trip but is never wrong.
  */
 #ifndef CLUSTER_RPC_ROUTE_H
 #define CLUSTER_RPC_ROUTE_H
 
 #include "base/map.h"
 #include "cluster/cluster.h"
-#include "row/format/shard_key.h"
+#include "cluster/rpc/route_map.h"
 
 struct route_shard {
     uint16_t shard;
@@ -23,23 +25,15 @@ struct route_shard {
     const struct configuration_shard *configured;
 };
 
-/* The assignment of hash buckets to shards, prepared for grouping keys by shard. A "place" is an
- * index into `shards`. */
-struct route_map {
-    uint32_t version;
-    uint32_t shard_count;
-    const uint16_t *shards; /* The distinct shards of the map, in ascending order. */
-    /* For each of the BUCKET_COUNT buckets, the index of its shard in `shards`. */
-    const uint16_t *place_of_bucket;
-};
-
 struct route {
     /* NULL until the first configuration has arrived. */
     struct cluster_configuration *configuration;
     struct arena arenas[2]; /* Successive configurations use these two arenas alternately. */
     uint32_t arena_used;
     struct route_shard *shards; /* Parallel to configuration->shards. */
-    struct route_map *maps;
+    struct route_maps all_maps;
+    struct route_map *maps[MAP_SYSTEM + 1]; /* The maps by which new requests are routed. */
+    struct route_map *configured_map;       /* MAP_DEFAULT without any hints (ROUTE-3). */
     /* The set of nodes with an open connection. A message to any other node would be lost. */
     struct map open;
 };
@@ -50,6 +44,10 @@ void route_close(struct route *route);
 /* Decodes and installs a configuration. Returns OLD_MAP if it is not newer than the current one,
  * and CORRUPT if it is invalid. */
 MUST_USE enum status route_take(struct route *route, struct slice bytes, uint64_t revision);
+/* Corrects the bucket map by a refusal of a shard's primary (ROUTE-3). It ignores other replies. */
+void route_on_reply(struct route *route, const struct message *reply);
+/* Returns to the bucket map of the configuration. */
+void route_forget_hints(struct route *route);
 void route_on_peer(struct route *route, uint16_t node, enum peer_state state);
 /* Returns whether the connection to `node` is open. */
 static inline bool route_is_open(const struct route *route, uint16_t node) {
@@ -66,16 +64,21 @@ static inline struct route_shard route_to_replica(const struct route_shard *shar
     replica.incarnation = shard->configured->replicas[place].incarnation;
     return replica;
 }
-/* Returns whether every shard has a primary. */
+/* Returns whether statements need the shard. They do not need a new or retiring one without buckets.
+ */
+bool route_needs_shard(const struct route *route, uint16_t shard);
+/* Returns whether every needed shard has a primary. */
 bool route_is_complete(const struct route *route);
-/* Returns whether the primary of every shard is reachable. There must be a configuration. */
+/* Returns whether the primary of every needed shard is reachable. There must be a configuration. */
 bool route_reaches_all(const struct route *route);
-const struct route_map *route_map_of(const struct route *route, const struct table *table);
-/* Returns the index in map->shards of the shard that stores the rows with this shard key. `layout`
- * is the table's partition_key. */
-static inline uint32_t route_place(const struct route_map *map, const struct key_layout *layout,
-                                   struct slice key) {
-    return map->shard_count == 1 ? 0 : map->place_of_bucket[shard_key_bucket(layout, key)];
+/* Returns the newest bucket map for the table. There must be a configuration. */
+struct route_map *route_map_of(const struct route *route, const struct table *table);
+/* Returns whether a request that was routed by an older map need not be sent, because the shard has
+ * no bucket of the table any more. */
+static inline bool route_bypasses(const struct route *route, const struct table *table,
+                                  uint16_t shard) {
+    const struct route_map *map = route->maps[table->map_number];
+    return map->has_moved && !route_map_has_shard(map, shard);
 }
 
 #endif

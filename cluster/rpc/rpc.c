@@ -176,10 +176,12 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
     case MESSAGE_ROWS:
         rpc->answer.rows.rows = arena == NULL ? none : arena_copy(arena, message->rows.rows);
         rpc->answer.rows.resume = arena == NULL ? none : arena_copy(arena, message->rows.resume);
+        rpc->answer.rows.owners = none;
         return;
     case MESSAGE_WRITTEN:
         rpc->answer.written.resume =
             arena == NULL ? none : arena_copy(arena, message->written.resume);
+        rpc->answer.written.owners = none;
         return;
     case MESSAGE_STATISTICS_REPLY:
         rpc->answer.statistics_reply.distinct =
@@ -212,6 +214,7 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
         rpc->answer.peer_answer.text =
             arena == NULL ? none : arena_copy(arena, message->peer_answer.text);
         return;
+    case MESSAGE_DONE: rpc->answer.done.owners = none; return;
     case MESSAGE_OUTCOME: rpc->answer.outcome.participants = none; return;
     }
 }

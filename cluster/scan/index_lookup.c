@@ -25,6 +25,9 @@
  *   (INDEX-LOOKUP-6) A lookup keeps at most VISITS_MAX pairs of a key and a shard in memory. If it
  *       needs more, it asks all shards. So does a lookup in a GLOBAL index whose keys have so many
  *       matches that nearly every shard has one, and it reads no further entries.
+ *   (INDEX-LOOKUP-7) Both reads are routed by one bucket map, and follow moved buckets as any scan
+ *       does. Only that same map is sure to give the transaction's own rows to the shards that it
+ *       has written to. So a transaction that has written under another map asks all shards.
  */
 #include "cluster/scan/index_lookup.h"
 
@@ -59,6 +62,7 @@ struct lookup {
     struct txn *txn;
     struct split_spec spec;
     struct arena *arena;
+    struct route_map *map; /* The caller of lookup_open must hold it. */
     const struct index_table *index_table;
     struct lookup_key *keys;
     struct partition_set partitions; /* It has no places if the table is not partitioned. */
@@ -94,6 +98,7 @@ static bool lookup_open(struct lookup *lookup, struct txn *txn, const struct spl
                         struct arena *arena) {
     const struct table *table = spec->table;
     *lookup = (struct lookup){.txn = txn, .spec = *spec, .arena = arena, .partitions.count = 1};
+    lookup->map = route_map_of(&txn->cluster->route, table);
     if (spec->position_count == 0 || spec->position_count > VISITS_MAX) return false;
     lookup->index_table = &schema_table_of(table)->index_tables[spec->index];
     lookup->keys = arena_array(arena, struct lookup_key, spec->position_count);
@@ -132,14 +137,14 @@ static bool lookup_is_one_unique_key(const struct lookup *lookup) {
 }
 
 static uint16_t shard_of_key(const struct lookup *lookup, uint32_t ordinal) {
-    const struct route_map *map = route_map_of(&lookup->txn->cluster->route, lookup->spec.table);
+    const struct route_map *map = lookup->map;
     return map
         ->shards[route_place(map, lookup->index_table->partition, lookup->keys[ordinal].entry)];
 }
 
 /* Returns the shard of the row to which an entry of the index table belongs. */
 static uint16_t shard_of_row(const struct lookup *lookup, struct slice entry) {
-    const struct route_map *map = route_map_of(&lookup->txn->cluster->route, lookup->spec.table);
+    const struct route_map *map = lookup->map;
     const struct arena_mark mark = arena_mark(lookup->arena);
     struct buffer key = buffer_of(lookup->arena);
     key_of_row(lookup->index_table->row_partition, entry, &key);
@@ -214,7 +219,7 @@ static struct scan_targets targets_of_visits(struct lookup *lookup, enum lookup_
         splits[split_count++] = split_of_visits(lookup, visits + first, end - first, side);
     }
     lookup->visit_count = 0;
-    return (struct scan_targets){.splits = splits, .count = split_count};
+    return (struct scan_targets){.splits = splits, .count = split_count, .map = lookup->map};
 }
 
 /* ---- reading entries at a snapshot ---- */
@@ -232,6 +237,7 @@ static bool visit_entries(struct lookup *lookup) {
 /* Returns whether the transaction may have written rows of the table in this shard. */
 static bool has_own_rows(const struct lookup *lookup, const struct txn_shard *shard) {
     return (shard->written_tables & txn_table_bit(lookup->spec.table)) != 0 &&
+           route_map_has_shard(lookup->map, shard->shard) &&
            !lookup->txn->cluster->options.omits_own_shards;
 }
 
@@ -253,16 +259,18 @@ static bool visit_own_rows(struct lookup *lookup) {
  * the transaction's own rows, or if so many keys times partitions make it too large. */
 static bool lookup_is_worthwhile(const struct lookup *lookup) {
     const struct txn *txn = lookup->txn;
+    if (txn->written_map_serial != 0 && txn->written_map_serial != lookup->map->serial)
+        return false; /* INDEX-LOOKUP-7 */
     uint32_t own_count = 0;
     for (uint32_t i = 0; i < txn->shard_count; i++)
         own_count += has_own_rows(lookup, &txn->shards[i]);
-    return own_count + 2 < route_map_of(&txn->cluster->route, lookup->spec.table)->shard_count &&
+    return own_count + 2 < lookup->map->shard_count &&
            (uint64_t)lookup->spec.position_count * lookup->partitions.count <= VISITS_MAX;
 }
 
 /* Returns the number of entries at which the lookup gives up, or 0 for none (INDEX-LOOKUP-6). */
 static uint32_t lookup_entry_limit(const struct lookup *lookup) {
-    const uint64_t shard_count = cluster_shard_count(lookup->txn->cluster, lookup->spec.table);
+    const uint64_t shard_count = lookup->map->shard_count;
     const uint64_t limit = MATCHES_PER_SHARD_MAX * shard_count * lookup->spec.position_count *
                            lookup->partitions.count;
     return lookup_is_global(lookup) ? (uint32_t)MIN(limit, (uint64_t)VISITS_MAX) : 0;
@@ -277,7 +285,7 @@ static enum status visit_rows(struct lookup *lookup, struct scan *scan) {
         for (uint32_t i = 0; i < batch.count; i++) {
             const struct scan_row *entry = &batch.rows[i];
             if (entry->ordinal >= lookup->spec.position_count) return STATUS_CORRUPT;
-            const struct visit visit = {scan->parts[entry->part]->partition,
+            const struct visit visit = {scan_part_of_row(scan, entry)->partition,
                                         shard_of_row(lookup, entry->bytes), entry->ordinal};
             if (!visit_add(lookup, visit) || lookup->visit_count == scan->spec.row_limit)
                 return STATUS_TOO_LARGE;
@@ -336,6 +344,7 @@ static enum status entry_read_newest(const struct lookup *lookup, enum entry_vie
     pack_point(&point, lookup->keys[0].entry);
     struct message *message = rpc_to_shard(cluster, &rpc, MESSAGE_READ, shard_of_key(lookup, 0));
     leader_checks_begin(cluster, &rpc, message);
+    message->header.map_version = route_map_version(lookup->map, rpc.shard);
     message->header.schema_version = (uint32_t)lookup->spec.table->definition->schema_version;
     message->read.incarnation = txn->incarnation;
     message->read.is_dirty = view == VIEW_DIRTY;
@@ -366,7 +375,8 @@ static enum status lookup_newest(const struct lookup *lookup, const struct scan_
     enum status status = entry_read_newest(lookup, VIEW_COMMITTED, &split.shard);
     if (status == STATUS_UNAVAILABLE) return STATUS_END;
     if (status == STATUS_CANCELLED) return status;
-    const struct scan_targets targets = {.splits = &split, .count = status == STATUS_OK};
+    const struct scan_targets targets = {
+        .splits = &split, .count = status == STATUS_OK, .map = lookup->map};
     status = scan_open_targets(lookup->txn, spec, &targets, lookup->arena, scan_out);
     if (status != STATUS_OK || targets.count == 0) return status;
     status = scan_await_parts(*scan_out);
@@ -403,6 +413,8 @@ enum status index_lookup_guess(struct txn *txn, const struct split_spec *spec, s
         !lookup_open(&lookup, txn, spec, arena) || !lookup_is_one_unique_key(&lookup))
         return STATUS_NOT_FOUND;
     /* A dirty read also finds the rows that this transaction has inserted. */
+    route_map_hold(lookup.map);
     enum status status = entry_read_newest(&lookup, VIEW_DIRTY, shard_out);
+    route_map_release(lookup.map);
     return status == STATUS_UNAVAILABLE ? STATUS_NOT_FOUND : status;
 }

@@ -54,16 +54,7 @@ static struct scan_cursor cursor_keep(struct scan_cursor cursor, struct buffer *
 /* Returns how many of the keys or ranges that were sent to this part's shard come before number
  * `position` in the whole scan's list. */
 static uint32_t part_positions_before(const struct scan_part *part, uint32_t position) {
-    if (part->ordinals == NULL) return MIN(position, part->position_count);
-    uint32_t low = 0, high = part->position_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (part->ordinals[middle] < position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return scan_positions_before(part->ordinals, part->position_count, position);
 }
 
 /* Returns whether the cursor lies inside a key or range that was sent to this part's shard. */
@@ -81,21 +72,14 @@ static struct scan_cursor part_cursor_after(const struct scan_part *part, uint32
     return (struct scan_cursor){part->ordinals[count - 1] + 1, SLICE_EMPTY};
 }
 
-/* Encodes a scan cursor for the part's shard, which numbers only the points or ranges that it was
- * sent (wire/request.h). */
-static struct slice part_pack_cursor(const struct scan_part *part, struct scan_cursor cursor) {
-    struct buffer packed = buffer_of(part->scan->txn->cluster->out->arena);
-    pack_u32(&packed, part_positions_before(part, cursor.position));
-    if (part_has_entry(part, cursor)) buffer_append(&packed, cursor.entry);
-    return buffer_slice(&packed);
-}
-
 /* ---- one round ---- */
 
 void lock_scan_fill_read(const struct scan_part *part, struct read *read) {
     const struct lock_scan *locking = &part->scan->locking;
-    read->resume = part_pack_cursor(part, locking->from);
-    read->until = part_pack_cursor(part, locking->until);
+    const struct scan_split split = scan_split_of_part(part);
+    struct arena *arena = part->scan->txn->cluster->out->arena;
+    read->resume = scan_split_resume(&split, locking->from, arena);
+    read->until = scan_split_resume(&split, locking->until, arena);
     read->row_limit = locking->row_limit;
     if (locking->round == ROUND_PROBE) read->lock_flags |= READ_PROBE;
     if (locking->round == ROUND_WAIT) read->lock_flags |= READ_ONLY_LAST;
@@ -108,14 +92,18 @@ void lock_scan_fill_read(const struct scan_part *part, struct read *read) {
     if (locking->is_long) read->byte_limit *= 2;
 }
 
-/* Returns whether this part's shard has a key or range to read in the index interval that is now
- * being locked, which runs from `from` to `until`. */
-static bool part_is_in_round(const struct scan_part *part) {
+bool lock_scan_covers(const struct scan_part *part) {
     const struct lock_scan *locking = &part->scan->locking;
-    if (locking->round == ROUND_WAIT) return part == locking->blocked;
     uint32_t end = part_positions_before(part, locking->until.position);
     return part_positions_before(part, locking->from.position) <
            end + part_has_entry(part, locking->until);
+}
+
+/* Returns whether this part's shard gets a request in the round that locks the index interval from
+ * `from` to `until`. */
+static bool part_is_in_round(const struct scan_part *part) {
+    const struct lock_scan *locking = &part->scan->locking;
+    return locking->round == ROUND_WAIT ? part == locking->blocked : lock_scan_covers(part);
 }
 
 static uint32_t round_count_parts(const struct scan *scan) {
@@ -206,6 +194,11 @@ void lock_scan_open(struct scan *scan) {
                                        .from_entry = buffer_of(&scan->scan_arena),
                                        .until_entry = buffer_of(&scan->scan_arena)};
     for (uint32_t i = 0; i < scan->part_count; i++) scan->parts[i]->state = PART_DONE;
+}
+
+void lock_scan_open_at(struct scan *scan, struct scan_cursor from) {
+    lock_scan_open(scan);
+    scan->locking.from = cursor_keep(from, &scan->locking.from_entry);
 }
 
 /* Returns how many rows the next round of requests to the shards may lock, or 0 for no limit. */

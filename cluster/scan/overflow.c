@@ -12,6 +12,8 @@
  *       fetches only the values that the program reads.
  *   (OVERFLOW-3) If the program's parameters are too long for a message, the shards return all rows
  *       unprocessed, and the SQL daemon runs the program.
+ *   (OVERFLOW-4) The parts are in the bucket of their stub, which may move while they are read. So
+ *       each request goes to the shard that the newest map names (E3).
  */
 #include "cluster/scan/overflow.h"
 
@@ -26,6 +28,7 @@ struct overflow {
     struct arena *arena; /* It is reset before the next row. */
     struct stub stub;
     struct slice key, row;
+    uint32_t bucket;
 };
 
 /* ---- parts ---- */
@@ -34,8 +37,11 @@ static void part_request(const struct overflow *overflow, struct slice points, s
     const struct scan_part *part = overflow->part;
     const struct scan_spec *spec = &part->scan->spec;
     struct txn *txn = overflow->txn;
-    const struct txn_shard *entry = txn_shard_find(txn, part->shard);
-    struct message *message = rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, part->shard);
+    const struct route_map *map = route_map_of(&txn->cluster->route, spec->table);
+    const uint32_t place = map->place_of_bucket[overflow->bucket]; /* OVERFLOW-4 */
+    const struct txn_shard *entry = txn_shard_find_used(txn, map->shards[place]);
+    struct message *message = rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, map->shards[place]);
+    message->header.map_version = map->versions[place];
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->header.fence = txn->fence;
     message->read = (struct read){
@@ -61,13 +67,15 @@ static void part_request(const struct overflow *overflow, struct slice points, s
 static enum status part_await(const struct overflow *overflow, struct slice points,
                               struct rpc *rpc) {
     uint64_t since_us = 0;
+    struct reroute reroute = {0};
     for (;;) {
         part_request(overflow, points, rpc);
         enum status status = rpc_wait(overflow->txn->cluster, rpc);
-        if (status == STATUS_OK) status = rpc_status(rpc);
+        if (status != STATUS_CANCELLED) status = txn_request_status(overflow->txn, rpc);
         if (status == STATUS_OK) return STATUS_OK;
         const struct txn_refusal refusal = {rpc, status, false};
-        status = txn_on_refusal(overflow->txn, &refusal, &since_us);
+        status = status == STATUS_OLD_MAP ? txn_await_route(overflow->txn, &reroute)
+                                          : txn_on_refusal(overflow->txn, &refusal, &since_us);
         if (status != STATUS_OK) return status;
     }
 }
@@ -107,12 +115,14 @@ static enum status overflow_check_room(const struct overflow *overflow) {
 static enum status overflow_fetch(struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
     const struct table *table = scan->spec.table;
-    struct buffer key = buffer_of(overflow->arena);
+    struct buffer key = buffer_of(overflow->arena), shard_key = key;
     overflow->stub = stub_open(overflow->row);
     enum status status = overflow_check_room(overflow);
     if (status != STATUS_OK) return status;
     key_of_row(table->index_keys[0], overflow->row, &key);
     overflow->key = buffer_slice(&key);
+    key_of_row(table->partition_key, overflow->row, &shard_key);
+    overflow->bucket = shard_key_bucket(table->partition_key, buffer_slice(&shard_key));
     overflow->row =
         stub_expand(&overflow->stub, table->layout, scan->own_program.program, overflow->arena);
     struct stub_part part = {0};

@@ -37,6 +37,8 @@
  *   (SCAN-12) A scan for one unique key waits for a row only while it holds no other lock for that
  *       key. The key may move between rows, and a writer locks the row before the key's entry.
  *       Waiting while holding the entry or the key's former row would therefore deadlock.
+ *   (SCAN-13) The parts of a partition have disjoint sets of buckets, and each request names those
+ *       of its part. A part whose buckets have moved is divided (scan_divide.c).
  */
 #include "cluster/scan/scan.h"
 
@@ -86,7 +88,7 @@ enum status scan_program_open(struct scan *scan) {
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
-static struct scan_part *part_take(struct scan *scan, const struct scan_split *split) {
+struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *split) {
     struct cluster *cluster = scan->txn->cluster;
     struct list_link *link = list_pop_first(&cluster->free_parts);
     struct scan_part *part;
@@ -104,6 +106,8 @@ static struct scan_part *part_take(struct scan *scan, const struct scan_split *s
     part->positions = split->positions;
     part->position_count = split->position_count;
     part->ordinals = split->ordinals;
+    part->buckets = split->buckets;
+    part->reroute.refusal_count = 0;
     part->has_more = part->has_head = part->is_prefetching = false;
     part->rejected = buffer_of(&scan->scan_arena);
     part->resume = SLICE_EMPTY;
@@ -218,6 +222,8 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
         SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
     read->positions = arena_copy(arena, part->positions);
     read->resume = arena_copy(arena, part->resume);
+    if (part->buckets != NULL || scan->map->has_moved)
+        read->buckets = route_map_name_buckets(scan->map, part->buckets, &message->header, arena);
     if (scan->keeps_program) {
         read->flags &= (uint8_t) ~(READ_KEYS_ONLY | READ_ONE_OF_EACH);
         return;
@@ -254,6 +260,13 @@ static enum status part_request(struct scan_part *part) {
     struct scan *scan = part->scan;
     struct txn *txn = scan->txn;
     struct txn_shard *entry;
+    if (route_bypasses(&txn->cluster->route, scan->spec.table, part->shard)) {
+        /* The part is divided as after a refusal (txn_request_status). */
+        part->rpc.state = RPC_IDLE;
+        part->replica_flag = 0;
+        part->state = PART_REQUESTED;
+        return STATUS_OK;
+    }
     if (scan_is_counted(scan)) {
         enum status status = STATUS_OK;
         if (txn->has_unlocked && scan_may_wait(scan))
@@ -262,7 +275,7 @@ static enum status part_request(struct scan_part *part) {
         if (status != STATUS_OK) return scan_fail(scan, status);
         entry->lock_round = part_lock_round(part);
     } else {
-        entry = scan->entries_of != NULL ? NULL : txn_shard_find(txn, part->shard);
+        entry = scan->entries_of != NULL ? NULL : txn_shard_find_used(txn, part->shard);
     }
     struct message *message = part_address(part, entry);
     part->requests_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
@@ -304,7 +317,7 @@ static struct absent_key scan_absent_key(const struct scan_spec *spec) {
                                spec->positions, spec->position_count, spec->wait_policy};
 }
 
-static enum scan_merge scan_merge_of(const struct scan *scan) {
+enum scan_merge scan_merge_of(const struct scan *scan) {
     const struct scan_spec *spec = &scan->spec;
     if (scan->part_count == 1 || spec->is_collected) return MERGE_NOT;
     if (index_has_key_list(&spec->table->definition->indexes[spec->index])) return MERGE_NOT;
@@ -320,7 +333,7 @@ static void scan_choose_order(struct scan *scan) {
     scan->locking.round = ROUND_NONE;
     scan->locking.lock_round = 0;
     scan->lock_flags = 0;
-    scan->locks_absent_key = scan->locks_unique_key = false;
+    scan->locks_absent_key = scan->locks_unique_key = scan->orders_locks = false;
     scan->merge = scan_merge_of(scan);
     scan->part_first = scan->turn = 0;
     scan_merge_begin_group(scan);
@@ -368,7 +381,8 @@ static void scan_choose_locks(struct scan *scan) {
     scan->locks_unique_key = spec->index != 0 && absent_is_one_key(&key) && !spec->is_collected &&
                              spec->wait_policy == WAIT_TIMEOUT &&
                              scan->part_end == scan->part_count;
-    if (has_rounds && scan->part_count > 0 && !absent_is_one_key(&key)) lock_scan_open(scan);
+    scan->orders_locks = !absent_is_one_key(&key);
+    if (has_rounds && scan->part_count > 0 && scan->orders_locks) lock_scan_open(scan);
 }
 
 /* Makes sure that the transaction has a snapshot. Returns OLD_SNAPSHOT if the table was created,
@@ -390,6 +404,7 @@ static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec
     scan->txn = txn;
     scan->spec = *spec;
     scan->arena = arena;
+    scan->map = NULL;
     scan->part_count = scan->rows_given = 0;
     scan->lock_flags = 0;
     list_push_last(&txn->cluster->open_scans, &scan->link);
@@ -413,7 +428,8 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     scan->spec.lock_mode = scan_lock_mode(txn, spec);
     scan->arena = arena;
     scan->entries_of = targets->entries_of;
-    scan->part_count = split_count;
+    scan->map = route_map_hold(targets->map);
+    scan->part_count = scan->part_capacity = split_count;
     scan->rows_given = scan->rows_in_use = 0;
     scan->statement = spec->sees_statement ? txn_next_batch(txn) : txn->statement_first;
     scan->keeps_program = spec->parameters.size > cluster->options.row_bytes_max;
@@ -424,7 +440,10 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     scan->parts = split_count <= ARRAY_COUNT(scan->parts_inline)
                       ? scan->parts_inline
                       : arena_array(&scan->scan_arena, struct scan_part *, split_count);
-    for (uint32_t i = 0; i < split_count; i++) scan->parts[i] = part_take(scan, &splits[i]);
+    for (uint32_t i = 0; i < split_count; i++) {
+        scan->parts[i] = scan_take_part(scan, &splits[i]);
+        scan->parts[i]->number = i;
+    }
     scan_choose_order(scan);
     if (scan_is_locking(scan)) scan_choose_locks(scan);
     scan->is_newest =
@@ -460,16 +479,18 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     }
     const struct split_spec split_spec = scan_split_spec(spec);
     struct scan_split one;
-    struct scan_targets all = {0};
+    struct scan_targets all = {.map = route_map_of(&cluster->route, spec->table)};
     all.splits = scan_split(cluster, &split_spec, arena, &one, &all.count);
     bool has_lookup = spec->index != 0 && all.count > 1 && scan_lock_mode(txn, spec) == LOCK_NONE &&
                       cluster_uses_index_table(cluster, spec->table, spec->index);
-    return has_lookup ? index_lookup_open(txn, spec, &all, arena, scan_out)
-                      : scan_open_targets(txn, spec, &all, arena, scan_out);
+    if (!has_lookup) return scan_open_targets(txn, spec, &all, arena, scan_out);
+    route_map_hold(all.map);
+    enum status status = index_lookup_open(txn, spec, &all, arena, scan_out);
+    route_map_release(all.map);
+    return status;
 }
 
-/* Sends UNLOCK for the row locks that scan_reject has collected. */
-static void scan_unlock_rejected(struct scan *scan) {
+void scan_unlock_rejected(struct scan *scan) {
     if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
     for (uint32_t i = 0; i < scan->part_count; i++) {
         struct scan_part *part = scan->parts[i];
@@ -507,6 +528,7 @@ void scan_close(struct scan *scan) {
         if (part->is_charged) part_move_arenas(part, cluster->options.source);
         list_push_first(&cluster->free_parts, &part->link);
     }
+    if (scan->map != NULL) route_map_release(scan->map);
     arena_reset(&scan->scan_arena);
     if (scan->row_arena.used_bytes > 0) arena_close(&scan->row_arena);
     list_remove(&scan->link);
@@ -527,6 +549,19 @@ static enum status scan_repeat_at_snapshot(struct scan *scan) {
     return status == STATUS_OK ? STATUS_OK : scan_fail(scan, status);
 }
 
+/* Continues a part in the shards that now have its buckets (SCAN-13). */
+static enum status part_moved(struct scan_part *part) {
+    struct scan *scan = part->scan;
+    if (scan_is_counted(scan)) txn_note_moved(scan->txn, &part->rpc);
+    enum status status = txn_await_route(scan->txn, &part->reroute);
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    scan_divide_part(part);
+    if (!scan->is_newest || scan->part_count == 1) return STATUS_OK;
+    scan->is_newest = false; /* SCAN-1 */
+    status = txn_need_snapshot(scan->txn);
+    return status == STATUS_OK ? STATUS_OK : scan_fail(scan, status);
+}
+
 static enum status part_refused(struct scan_part *part, enum status status) {
     struct scan *scan = part->scan;
     /* The backup has refused the read, so send it to the primary instead (SCAN-9). */
@@ -535,6 +570,7 @@ static enum status part_refused(struct scan_part *part, enum status status) {
         part->state = PART_IDLE;
         return STATUS_OK;
     }
+    if (status == STATUS_OLD_MAP) return part_moved(part);
     struct txn_refusal refusal = {&part->rpc, status, scan_is_counted(scan)};
     struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
     if (refusal.is_counted && entry != NULL && refusal_is_taken(status)) entry->is_answered = true;
@@ -588,8 +624,7 @@ static enum status part_absorb(struct scan_part *part) {
     struct scan *scan = part->scan;
     CHECK(part->state == PART_REQUESTED && part->rpc.state != RPC_SENT);
     bool is_rows = part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_ROWS;
-    enum status status =
-        part->rpc.state == RPC_ANSWERED ? rpc_status(&part->rpc) : STATUS_UNAVAILABLE;
+    enum status status = txn_request_status(scan->txn, &part->rpc);
     if (scan->is_newest && status == STATUS_TOO_LARGE) return scan_repeat_at_snapshot(scan);
     if (status != STATUS_OK) return part_refused(part, status);
     if (!is_rows) return scan_fail(scan, STATUS_CORRUPT);
@@ -616,6 +651,7 @@ static enum status part_absorb(struct scan_part *part) {
     part->has_head = false;
     part->state = PART_FULL;
     part->since_us = 0;
+    part->reroute.refusal_count = 0;
     part_decide_merge(part, rows->more);
     return part_prefetch(part);
 }
@@ -685,9 +721,9 @@ enum status scan_await_parts(struct scan *scan) {
 /* Returns whether `row` is the last committed version of the locked row that blocks the scan. */
 static bool scan_row_is_preview(const struct scan *scan, const struct scan_row *row) {
     const struct scan_part *blocked = scan->locking.blocked;
-    return scan->locking.round != ROUND_NONE && scan->locking.has_preview &&
-           blocked == scan->parts[row->part] && reader_left(&blocked->rows) == 0 &&
-           !blocked->has_head && row->lock_hash == blocked->head.lock_hash;
+    return scan->locking.round != ROUND_NONE && scan->locking.has_preview && blocked != NULL &&
+           blocked->number == row->part && reader_left(&blocked->rows) == 0 && !blocked->has_head &&
+           row->lock_hash == blocked->head.lock_hash;
 }
 
 void scan_reject(struct scan *scan, const struct scan_row *row) {
@@ -695,7 +731,7 @@ void scan_reject(struct scan *scan, const struct scan_row *row) {
     if (scan_row_is_preview(scan, row))
         scan->locking.blocked = NULL;
     else
-        pack_u64(&scan->parts[row->part]->rejected, row->lock_hash);
+        pack_u64(&scan_part_of_row(scan, row)->rejected, row->lock_hash);
 }
 
 void scan_set_demand(struct scan *scan, uint32_t row_count) {
@@ -803,11 +839,12 @@ static enum status scan_lock_unique_key(struct scan *scan) {
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* The fast path of scan_await_batch, for a non-locking scan of one shard. */
+/* The fast path of scan_await_batch, for a non-locking scan of one shard. It also returns OK when
+ * the part has been divided. */
 static enum status scan_await_only_part(struct scan *scan) {
     struct scan_part *part = scan->parts[0];
     enum status status = STATUS_OK;
-    while (status == STATUS_OK) {
+    while (status == STATUS_OK && scan->part_count == 1) {
         switch (part->state) {
         case PART_IDLE: status = part_request(part); break;
         case PART_REQUESTED:
@@ -825,7 +862,10 @@ static enum status scan_await_only_part(struct scan *scan) {
 
 /* Waits until the next batch can be built. Returns END when the scan has no more rows. */
 static enum status scan_await_batch(struct scan *scan) {
-    if (scan->part_count == 1 && !scan_is_locking(scan)) return scan_await_only_part(scan);
+    if (scan->part_count == 1 && !scan_is_locking(scan)) {
+        enum status status = scan_await_only_part(scan);
+        if (status != STATUS_OK || scan->part_count == 1) return status;
+    }
     for (;;) {
         bool is_pending;
         enum status status = scan_request_idle(scan);

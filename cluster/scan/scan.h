@@ -1,12 +1,13 @@
 /* cluster/scan/scan.h: the state of a scatter-gather scan over several shards.
  *
- * A scan has one "part" for each shard of each partition that it reads. Three files share this
- * state. scan.c sends the requests, scan_merge.c orders the rows, and lock_scan.c orders the locks.
+ * A scan has one "part" for each shard of each partition that it reads. Four files share this
+ * state. scan.c sends the requests, scan_merge.c orders the rows, lock_scan.c orders the locks, and
+ * scan_divide.c divides a part whose buckets have moved.
  */
 #ifndef CLUSTER_SCAN_SCAN_H
 #define CLUSTER_SCAN_SCAN_H
 
-#include "cluster/txn/txn.h"
+#include "cluster/txn/reroute.h"
 
 enum scan_part_state {
     PART_IDLE,      /* A READ request to this shard is due, and the scan's next call sends it. */
@@ -30,6 +31,12 @@ struct scan_part {
     enum scan_part_state state;
     uint16_t shard;
     uint16_t partition; /* The partition, counted from 1, or 0 for an unpartitioned table. */
+    /* Identifies the part in scan_row.part. It is the part's index in scan->parts, until the
+     * division of an earlier part shifts that. */
+    uint32_t number;
+    /* The buckets that the part reads, or NULL for all that scan->map gives its shard. */
+    const struct bucket_set *buckets;
+    struct reroute reroute;
     bool has_more;
     /* The next READ was sent before the current rows were consumed (SCAN-11). */
     bool is_prefetching;
@@ -132,17 +139,21 @@ struct scan {
     struct arena *arena; /* The statement's arena. */
     /* The lookup for which this scan reads an index table, or NULL (struct scan_targets). */
     const struct split_spec *entries_of;
+    /* The bucket map by which the scan was split. The scan holds it until it is closed. */
+    struct route_map *map;
     enum scan_merge merge;
     bool is_newest; /* The scan reads the newest committed versions, without a snapshot (T8). */
     /* If the scan finds no row, it locks the missing key of a unique index (absent.h). */
     bool locks_absent_key;
     /* The scan has yet to lock the row with its single unique key (SCAN-12). */
     bool locks_unique_key;
+    /* The scan must lock in index order, and so needs rounds once it has several parts (SCAN-7). */
+    bool orders_locks;
     uint8_t lock_flags; /* enum read_lock_flags */
     struct lock_scan locking;
     struct scan_part **parts;
     struct scan_part *parts_inline[4];
-    uint32_t part_count;
+    uint32_t part_count, part_capacity;
     /* The range of `parts` whose rows are currently being returned. There is one part for each
      * shard of each partition, and a scan with many parts reads only some at a time (SCAN-8). */
     uint32_t part_first, part_end;
@@ -194,6 +205,22 @@ static inline void scan_part_drained(struct scan_part *part) {
  * suspends the fiber until all have answered. */
 MUST_USE enum status scan_await_parts(struct scan *scan);
 
+struct scan_split;
+/* Takes an idle part for `split` from the pool. The caller must enter it into scan->parts. */
+struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *split);
+/* Returns the method by which the scan's present parts must be merged. */
+enum scan_merge scan_merge_of(const struct scan *scan);
+/* Sends UNLOCK for the row locks that scan_reject has collected. */
+void scan_unlock_rejected(struct scan *scan);
+
+/* ---- scan_divide.c ---- */
+
+/* Replaces a part whose request was refused as OLD_MAP by one part for each shard that has some of
+ * its buckets now. `part` becomes one of them. */
+void scan_divide_part(struct scan_part *part);
+/* Returns the part from which a row of the scan has come. */
+struct scan_part *scan_part_of_row(const struct scan *scan, const struct scan_row *row);
+
 /* ---- scan_merge.c ---- */
 
 /* Moves part_first and part_end on to the next group of shards and partitions to read, after the
@@ -214,6 +241,10 @@ bool scan_merge_find_row(struct scan *scan, uint32_t row_count, struct scan_curs
 /* ---- lock_scan.c ---- */
 
 void lock_scan_open(struct scan *scan);
+/* Lets a scan that has had a single part continue in rounds from the cursor `from`. */
+void lock_scan_open_at(struct scan *scan, struct scan_cursor from);
+/* Returns whether the part has a key or range in the interval of the current round. */
+bool lock_scan_covers(const struct scan_part *part);
 /* Sets the fields of a READ that a scan needs to lock in index order, such as the interval to lock,
  * the row limit, and whether the shard may wait. */
 void lock_scan_fill_read(const struct scan_part *part, struct read *read);
@@ -245,7 +276,22 @@ struct scan_split {
     struct slice positions;
     uint32_t position_count;
     const uint32_t *ordinals;
+    /* The buckets to read, or NULL for all that the map of the split gives the shard. */
+    const struct bucket_set *buckets;
 };
+/* Returns how many of the `count` keys or ranges with these ordinals, which may be NULL as in struct
+ * scan_part, come before number `position` in the whole scan's list. */
+uint32_t scan_positions_before(const uint32_t *ordinals, uint32_t count, uint32_t position);
+/* Converts the cursor in a reply for `split`, which may be empty, to one of the whole scan. */
+struct scan_cursor scan_split_cursor(const struct scan_split *split, struct slice resume);
+/* Encodes a cursor of the whole scan for the shard of `split`, which numbers only the keys or ranges
+ * that it is sent (wire/request.h). */
+struct slice scan_split_resume(const struct scan_split *split, struct scan_cursor cursor,
+                               struct arena *arena);
+static inline struct scan_split scan_split_of_part(const struct scan_part *part) {
+    return (struct scan_split){part->shard,          part->partition, part->positions,
+                               part->position_count, part->ordinals,  part->buckets};
+}
 /* The input of scan_split, which is a list of keys or ranges in one index of a table. */
 struct split_spec {
     const struct table *table;
@@ -263,6 +309,12 @@ const struct scan_split *scan_split(struct cluster *cluster, const struct split_
                                     struct arena *arena, struct scan_split *one,
                                     uint32_t *count_out);
 
+/* Divides a refused split, which must have its `buckets`, by the newest map. Returns at least one
+ * piece in `arena`, each with its own set of buckets. It ignores the positions of `spec`. */
+const struct scan_split *scan_split_again(struct cluster *cluster, const struct split_spec *spec,
+                                          const struct scan_split *refused, struct arena *arena,
+                                          uint32_t *count_out);
+
 static inline struct split_spec scan_split_spec(const struct scan_spec *spec) {
     return (struct split_spec){spec->table,     spec->index,          spec->position_kind,
                                spec->positions, spec->position_count, spec->partitions};
@@ -279,6 +331,7 @@ static inline uint32_t scan_entry_table_id(const struct split_spec *spec, uint32
 struct scan_targets {
     const struct scan_split *splits; /* They are sorted by partition. */
     uint32_t count;
+    struct route_map *map; /* The map by which they were chosen (ROUTE-MAP-3). */
     /* If this is not NULL, the scan reads the index table for that lookup. It then does not see the
      * transaction's own writes (INDEX-LOOKUP-3). */
     const struct split_spec *entries_of;

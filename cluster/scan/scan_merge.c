@@ -75,7 +75,7 @@ static inline bool part_next_row(const struct scan *scan, uint32_t place,
     struct pack_row row;
     if (!unpack_row(&part->rows, &row)) return false;
     row_out->bytes = row.bytes;
-    row_out->part = place;
+    row_out->part = part->number;
     row_out->lock_hash = 0;
     row_out->ordinal = part->ordinals != NULL && row.ordinal < part->position_count
                            ? part->ordinals[row.ordinal]

@@ -8,6 +8,8 @@
  *
  * Each partition of a PARTITION BY table is a separate table that is spread over the same shards.
  * The split is therefore repeated for each partition that may have rows.
+ *
+ * When buckets have moved, the keys or ranges that a shard has refused are split again (E3).
  */
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
@@ -174,24 +176,31 @@ static bool search_open(struct shard_search *search, const struct table *table, 
            shard_search_open(search, table->partition_key, table->index_keys[index], arena);
 }
 
+/* Returns false if no key or range of the index can be routed. */
+static bool router_open(struct router *router, const struct cluster *cluster,
+                        const struct split_spec *spec, struct arena *arena) {
+    if (!search_open(&router->search, spec->table, spec->index, arena)) return false;
+    router->map = route_map_of(&cluster->route, spec->table);
+    router->spec = spec;
+    router->arena = arena;
+    router->reader = reader_of(spec->positions);
+    router->skips_last_run = cluster->options.skips_last_run;
+    router->place_capacity = spec->position_kind == POSITION_POINTS
+                                 ? 1
+                                 : BUCKETS_PER_SHARD_MAX * router->map->shard_count;
+    router->places = arena_alloc(arena, router->place_capacity * sizeof *router->places);
+    return true;
+}
+
 static const struct scan_split *split_shards(struct cluster *cluster, const struct split_spec *spec,
                                              struct arena *arena, struct scan_split *one,
                                              uint32_t *count_out) {
     const struct route_map *map = route_map_of(&cluster->route, spec->table);
     const struct scan_split *splits = NULL;
     struct router router;
-    if (map->shard_count > 1 && search_open(&router.search, spec->table, spec->index, arena)) {
-        router.map = map;
-        router.spec = spec;
-        router.arena = arena;
-        router.reader = reader_of(spec->positions);
-        router.skips_last_run = cluster->options.skips_last_run;
-        router.place_capacity =
-            spec->position_kind == POSITION_POINTS ? 1 : BUCKETS_PER_SHARD_MAX * map->shard_count;
-        router.places = arena_alloc(arena, router.place_capacity * sizeof *router.places);
+    if (map->shard_count > 1 && router_open(&router, cluster, spec, arena))
         splits = spec->position_count == 1 ? split_one(&router, one, count_out)
                                            : split_many(&router, count_out);
-    }
     if (splits != NULL) return splits;
     *count_out = map->shard_count;
     return split_everywhere(map, spec, arena, one);
@@ -240,14 +249,13 @@ static struct partition_points *points_by_partition(const struct split_spec *spe
     return points;
 }
 
-/* Returns, for each lookup key that goes to one shard, its index in the whole scan's list of keys.
- * split->ordinals only has its index among the keys of one partition. */
-static const uint32_t *ordinals_in_spec(const struct partition_points *points,
-                                        const struct scan_split *split, struct arena *arena) {
-    if (split->ordinals == NULL) return points->ordinals;
+/* Returns, for each key or range that goes to one shard, its index in the whole scan's list. The
+ * split was made of a part of that list, whose own indexes are `outer`. */
+static const uint32_t *ordinals_in_spec(const uint32_t *outer, const struct scan_split *split,
+                                        struct arena *arena) {
+    if (split->ordinals == NULL || outer == NULL) return outer != NULL ? outer : split->ordinals;
     uint32_t *ordinals = arena_array(arena, uint32_t, split->position_count);
-    for (uint32_t i = 0; i < split->position_count; i++)
-        ordinals[i] = points->ordinals[split->ordinals[i]];
+    for (uint32_t i = 0; i < split->position_count; i++) ordinals[i] = outer[split->ordinals[i]];
     return ordinals;
 }
 
@@ -279,12 +287,106 @@ const struct scan_split *scan_split(struct cluster *cluster, const struct split_
             shards = split_shards(cluster, &part, arena, one, &part_count);
         for (uint32_t s = 0; s < part_count; s++) {
             splits[count] = shards[s];
-            if (own != NULL) splits[count].ordinals = ordinals_in_spec(own, &shards[s], arena);
+            if (own != NULL)
+                splits[count].ordinals = ordinals_in_spec(own->ordinals, &shards[s], arena);
             splits[count++].partition = (uint16_t)(set.places[i] + 1);
         }
     }
     *count_out = count;
     return splits;
+}
+
+/* ---- splitting again (E3) ---- */
+
+/* Removes the buckets from the set that can have no row of the spec's keys or ranges. Returns
+ * false, and leaves the set unchanged, if that cannot be told or would remove all. */
+static bool buckets_narrow(const struct cluster *cluster, const struct split_spec *spec,
+                           struct arena *arena, struct bucket_set *set_io) {
+    const struct arena_mark mark = arena_mark(arena);
+    struct bucket_set named = {0};
+    struct router router;
+    bool is_routed = router_open(&router, cluster, spec, arena);
+    for (uint32_t i = 0; is_routed && i < spec->position_count; i++) {
+        const uint32_t count = router_find_buckets(&router);
+        for (uint32_t b = 0; b < count; b++) bucket_set_add(&named, router.places[b]);
+        is_routed = count > 0;
+    }
+    arena_release(arena, &mark);
+    if (!is_routed || !bucket_set_overlaps(set_io, &named)) return false;
+    bucket_set_intersect(set_io, &named);
+    return true;
+}
+
+const struct scan_split *scan_split_again(struct cluster *cluster, const struct split_spec *spec,
+                                          const struct scan_split *refused, struct arena *arena,
+                                          uint32_t *count_out) {
+    struct route_map *map = route_map_of(&cluster->route, spec->table);
+    struct split_spec own = *spec;
+    own.positions = refused->positions;
+    own.position_count = refused->position_count;
+    struct bucket_set *needed = arena_new(arena, struct bucket_set);
+    *needed = *refused->buckets;
+    const bool is_routed = buckets_narrow(cluster, &own, arena, needed);
+    struct scan_split *one = arena_new(arena, struct scan_split);
+    *one = *refused;
+    one->shard = map->shards[map->place_of_bucket[bucket_set_next(needed, 0)]];
+    one->buckets = needed;
+    *count_out = 1;
+    /* A request that is refused again and again thus does not copy its keys each time. */
+    if (bucket_set_contains(route_map_buckets(map, one->shard), needed)) return one;
+    uint32_t shard_count = map->shard_count;
+    const struct scan_split *shards = is_routed
+                                          ? split_shards(cluster, &own, arena, one, &shard_count)
+                                          : split_everywhere(map, &own, arena, one);
+    struct scan_split *pieces = arena_array(arena, struct scan_split, shard_count);
+    *count_out = 0;
+    for (uint32_t i = 0; i < shard_count; i++) {
+        if (!bucket_set_overlaps(route_map_buckets(map, shards[i].shard), needed)) continue;
+        struct bucket_set *buckets = arena_new(arena, struct bucket_set);
+        *buckets = *needed;
+        bucket_set_intersect(buckets, route_map_buckets(map, shards[i].shard));
+        struct scan_split *piece = &pieces[(*count_out)++];
+        *piece = shards[i];
+        piece->partition = refused->partition;
+        piece->ordinals = ordinals_in_spec(refused->ordinals, &shards[i], arena);
+        piece->buckets = buckets;
+    }
+    return pieces;
+}
+
+/* ---- cursors ---- */
+
+uint32_t scan_positions_before(const uint32_t *ordinals, uint32_t count, uint32_t position) {
+    if (ordinals == NULL) return MIN(position, count);
+    uint32_t low = 0, high = count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (ordinals[middle] < position)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+struct scan_cursor scan_split_cursor(const struct scan_split *split, struct slice resume) {
+    if (resume.size < sizeof(uint32_t)) return (struct scan_cursor){0, SLICE_EMPTY};
+    const uint32_t at = load_le32(resume.data);
+    if (at >= split->position_count) return (struct scan_cursor){UINT32_MAX, SLICE_EMPTY};
+    return (struct scan_cursor){split->ordinals == NULL ? at : split->ordinals[at],
+                                slice_part(resume, sizeof at, resume.size)};
+}
+
+struct slice scan_split_resume(const struct scan_split *split, struct scan_cursor cursor,
+                               struct arena *arena) {
+    const uint32_t count = split->position_count;
+    const uint32_t at = scan_positions_before(split->ordinals, count, cursor.position);
+    bool has_position =
+        split->ordinals == NULL || (at < count && split->ordinals[at] == cursor.position);
+    struct buffer packed = buffer_of(arena);
+    pack_u32(&packed, at);
+    if (has_position && cursor.entry.size > 0) buffer_append(&packed, cursor.entry);
+    return buffer_slice(&packed);
 }
 
 /* ---- for EXPLAIN ---- */

@@ -6,40 +6,49 @@
  *     XA COMMIT,   cluster_branch_decide  DECIDE to the first shard,
  *     XA ROLLBACK                         then COMPLETE to the other participants
  *
- * A hash of the branch's name selects its first shard, which records the outcome. Two transactions
- * with the same name therefore collide in that shard, and a search by name starts there. Any SQL
- * daemon can decide a branch, even one that has never seen it.
+ * A hash of the branch's name selects a bucket. Its owner is the branch's first shard, which records
+ * the outcome, and the bucket does not move until the branch has ended (E3). Two transactions with
+ * the same name therefore collide in that shard. A search by name starts there and goes on in all
+ * other shards, because older format levels chose the shard by another rule. Any SQL daemon can
+ * decide a branch, even one that has never seen it.
  */
 #include "base/hash.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/txn/committer.h"
+#include "cluster/txn/reroute.h"
 
 #define RETRY_US        20000
 #define TABLES_WAIT_MS  1000
 #define AT_ONCE_WAIT_MS 1000
 
-/* Returns the shard that records the outcome of the XA branch with this name, as an index into the
- * configuration's shards. */
-static uint32_t place_of_name(const struct cluster *cluster, struct slice name) {
-    return (uint32_t)(hash_bytes(name) % cluster->route.configuration->shard_count);
+/* Returns the shard that records the outcome of a new XA branch with this name. */
+static uint16_t shard_of_name(const struct cluster *cluster, struct slice name) {
+    const struct route *route = &cluster->route;
+    if (cluster_format_level(cluster) < FORMAT_LEVEL_ELASTIC)
+        return route->shards[hash_bytes(name) % route->configuration->shard_count].shard;
+    const struct route_map *map = route->maps[MAP_DEFAULT];
+    return map->shards[map->place_of_bucket[key_bucket(name)]];
 }
 
 static enum status enter_once(struct txn *txn, struct rpc *rpc, struct slice name) {
     struct cluster *cluster = txn->cluster;
     struct txn_shard *entry;
     if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
-    txn->branch_shard = cluster->route.shards[place_of_name(cluster, name)].shard;
+    txn->branch_shard = shard_of_name(cluster, name);
+    const uint32_t version = route_map_version(cluster->route.maps[MAP_DEFAULT], txn->branch_shard);
     enum status status = txn_shard_touch(txn, txn->branch_shard, &entry);
     if (status != STATUS_OK) return status;
     struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_BRANCH, txn->branch_shard);
+    message->header.map_version = version;
     message->branch = (struct branch){.incarnation = txn->incarnation,
                                       .txn_number = txn->watermark_entry.number,
                                       .request_number = entry->request_count,
                                       .statement_number = txn->statement_first,
                                       .name = arena_copy(cluster->out->arena, name)};
     status = rpc_wait(cluster, rpc);
-    if (status == STATUS_OK) status = rpc_status(rpc);
+    if (status != STATUS_CANCELLED) status = txn_request_status(txn, rpc);
+    if (status == STATUS_OLD_MAP) txn_note_moved(txn, rpc);
     entry = txn_shard_find(txn, txn->branch_shard);
     if (entry != NULL && (status == STATUS_OK || refusal_is_taken(status)))
         entry->is_answered = true;
@@ -49,6 +58,7 @@ static enum status enter_once(struct txn *txn, struct rpc *rpc, struct slice nam
 enum status txn_enter_branch(struct txn *txn, struct slice name) {
     CHECK(txn->shard_count == 0 && name.size > 0 && name.size <= BRANCH_NAME_BYTES_MAX);
     uint64_t since_us = 0;
+    struct reroute reroute = {0};
     txn_begin_statement(txn);
     for (;;) {
         struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = txn->waiter, .shard = 0};
@@ -56,7 +66,8 @@ enum status txn_enter_branch(struct txn *txn, struct slice name) {
         if (status == STATUS_OK) break;
         if (rpc.shard == 0) return status; /* No request was sent, so there is nothing to retry. */
         const struct txn_refusal refusal = {&rpc, status, true};
-        status = txn_on_refusal(txn, &refusal, &since_us);
+        status = status == STATUS_OLD_MAP ? txn_await_route(txn, &reroute)
+                                          : txn_on_refusal(txn, &refusal, &since_us);
         if (status != STATUS_OK) return status;
     }
     if (txn->branch.size == 0) txn->branch = arena_copy(&txn->txn_arena, name);
@@ -72,12 +83,20 @@ struct branch_question {
     struct arena *arena; /* Receives the replies. */
 };
 
+/* Returns false for a shard that has retired (REROUTE-3), or is so new that it never had a bucket. */
+static bool shard_may_have_branches(const struct cluster *cluster, uint16_t shard) {
+    const struct route_shard *route = route_shard_find(&cluster->route, shard);
+    return route != NULL && !route->configured->is_loading;
+}
+
 /* Fetches one shard's list of prepared branches. It retries for up to REQUEST_TIMEOUT_US. */
 static enum status list_of_shard(const struct branch_question *question, uint16_t shard,
                                  struct slice *list_out) {
     struct cluster *cluster = question->cluster;
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    *list_out = SLICE_EMPTY;
     for (;;) {
+        if (!shard_may_have_branches(cluster, shard)) return STATUS_OK;
         struct rpc rpc = {
             .owner = RPC_OF_FIBER, .waiter = question->waiter, .arena = question->arena};
         struct message *message = rpc_to_shard(cluster, &rpc, MESSAGE_BRANCHES, shard);
@@ -121,12 +140,18 @@ enum status cluster_branches(struct cluster *cluster, struct waiter *waiter, str
     *list_out = (struct prepared_branches){0};
     if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     uint32_t count = cluster->route.configuration->shard_count;
-    uint32_t first = name.size > 0 ? place_of_name(cluster, name) : 0;
+    /* Copy the ids, because shards come and go while the fiber waits. */
+    uint16_t *shards = arena_array(arena, uint16_t, count);
+    const uint16_t likely = name.size > 0 ? shard_of_name(cluster, name) : 0;
+    uint32_t first = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        shards[i] = cluster->route.shards[i].shard;
+        if (shards[i] == likely) first = i;
+    }
     bool is_found = false;
     for (uint32_t i = 0; i < count && !is_found; i++) {
-        if (cluster->route.configuration->shard_count != count) return STATUS_UNAVAILABLE;
         struct slice list;
-        uint16_t shard = cluster->route.shards[(first + i) % count].shard;
+        uint16_t shard = shards[(first + i) % count];
         enum status status = list_of_shard(&question, shard, &list);
         if (status != STATUS_OK) return status;
         branches_add(&branches, shard, list);
@@ -187,7 +212,7 @@ enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter
     for (uint32_t i = 0; i < count; i++) {
         if (rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_OK)
             tables_add(&tables, rpcs[i].answer.branch_list.list);
-        else if (status == STATUS_OK)
+        else if (status == STATUS_OK && shard_may_have_branches(cluster, rpcs[i].shard))
             status = STATUS_BUSY;
         rpc_forget(cluster, &rpcs[i]);
     }

@@ -8,7 +8,11 @@
  * caller then reads the rows in index order (lock_scan.c) and writes them itself. A change with a
  * row limit takes that path from the start, because only index order defines which rows are the
  * first.
+ *
+ * A request whose buckets have moved is divided, and each piece continues from the request's cursor
+ * (E3). A change that had one shard then follows the rules for several.
  */
+#include "base/grow.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/scan/index_lookup.h"
@@ -20,19 +24,22 @@
 #define PARTS_AT_ONCE 256u
 
 struct change_part {
-    uint16_t shard, partition;
-    struct slice positions, resume;
+    struct scan_split split;
+    struct slice resume;
     bool is_done;
+    bool has_moved; /* The last request was refused as OLD_MAP, so the part must be divided. */
     struct rpc rpc;
     uint64_t since_us;
+    struct reroute reroute;
 };
 
 struct table_change {
     struct txn *txn;
     const struct change_spec *spec;
     struct arena *arena;
+    struct route_map *map; /* The bucket map by which the change was split. It holds the map. */
     struct change_part *parts;
-    uint32_t part_count;
+    uint32_t part_count, part_capacity;
     uint32_t statement;
     uint8_t lock_flags; /* enum read_flags */
     /* Identifies locks that are taken without waiting and may be released again (X15). 0 if the
@@ -75,14 +82,20 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     struct txn *txn = change->txn;
     struct txn_shard *entry;
     enum status status = STATUS_OK;
+    if (route_bypasses(&txn->cluster->route, spec->table, part->split.shard)) {
+        part->rpc.state = RPC_IDLE; /* It counts as refused (txn_request_status). */
+        return STATUS_OK;
+    }
     if (txn->has_unlocked && change->lock_round == 0)
-        status = txn_confirm_unlocks(txn, part->shard);
-    if (status == STATUS_OK) status = txn_shard_write(txn, part->shard, change->statement, &entry);
+        status = txn_confirm_unlocks(txn, part->split.shard);
+    if (status == STATUS_OK)
+        status = txn_shard_write(txn, part->split.shard, change->statement, &entry);
     if (status != STATUS_OK) return status;
     entry->lock_round = change->lock_round;
     entry->written_tables |= txn_table_bit(spec->table);
     struct arena *out = txn->cluster->out->arena;
-    struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, part->shard);
+    struct message *message =
+        rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, part->split.shard);
     txn_count_request(txn);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->change = (struct change){
@@ -91,7 +104,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .request_number = entry->request_count,
         .statement_number = change->statement,
         .weight = txn_weight(txn),
-        .table_id = scan_table_id(spec->table, part->partition),
+        .table_id = scan_table_id(spec->table, part->split.partition),
         .index_id = scan_index_id(spec->table, spec->index),
         .change_kind = (uint8_t)spec->kind,
         .wait_policy = (uint8_t)(change->lock_round != 0 ? WAIT_NOWAIT : spec->wait_policy),
@@ -103,9 +116,12 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .lock_round = change->lock_round,
         .program = arena_copy(out, spec->program),
         .parameters = arena_copy(out, spec->parameters),
-        .positions = arena_copy(out, part->positions),
+        .positions = arena_copy(out, part->split.positions),
         .resume = arena_copy(out, part->resume),
     };
+    if (part->split.buckets != NULL || change->map->has_moved)
+        message->change.buckets =
+            route_map_name_buckets(change->map, part->split.buckets, &message->header, out);
     return STATUS_OK;
 }
 
@@ -133,8 +149,13 @@ static enum status part_refused(struct table_change *change, struct change_part 
                                 enum status status) {
     struct txn *txn = change->txn;
     struct change_result rows = {0};
+    if (status == STATUS_OLD_MAP) {
+        txn_note_moved(txn, &part->rpc);
+        part->has_moved = true;
+        return STATUS_OK;
+    }
     if (change->is_commit && part->rpc.node != 0 && refusal_leaves_doubt(status)) {
-        status = txn_resolve_autocommit(txn, part->shard, &rows);
+        status = txn_resolve_autocommit(txn, part->split.shard, &rows);
         change_count_rows(change, rows);
         if (status == STATUS_OK) return STATUS_END;
         if (status != STATUS_ABORTED) return change_fail(change, part, status);
@@ -146,7 +167,7 @@ static enum status part_refused(struct table_change *change, struct change_part 
         return STATUS_OK;
     }
     if (change->is_commit && status == STATUS_CANCELLED) {
-        status = txn_cancel_autocommit(txn, part->shard, &rows);
+        status = txn_cancel_autocommit(txn, part->split.shard, &rows);
         change_count_rows(change, rows);
         return status == STATUS_OK ? STATUS_END : status;
     }
@@ -157,19 +178,83 @@ static enum status part_refused(struct table_change *change, struct change_part 
 
 static enum status part_absorb(struct table_change *change, struct change_part *part) {
     enum status status = rpc_wait(change->txn->cluster, &part->rpc);
-    if (status == STATUS_OK) status = rpc_status(&part->rpc);
+    if (status != STATUS_CANCELLED) status = txn_request_status(change->txn, &part->rpc);
     if (status != STATUS_OK) return part_refused(change, part, status);
     const struct written *written = &part->rpc.answer.written;
     if (part->rpc.answer.header.kind != MESSAGE_WRITTEN)
         return change_fail(change, part, STATUS_CORRUPT);
-    struct txn_shard *entry = txn_shard_find(change->txn, part->shard);
+    struct txn_shard *entry = txn_shard_find(change->txn, part->split.shard);
     if (entry != NULL) entry->is_answered = true;
     change_count_rows(change, (struct change_result){written->matched, written->changed});
     part->resume = written->resume;
+    part->reroute.refusal_count = 0;
     uint32_t limit = change->spec->row_limit;
     bool is_full = limit != 0 && change->result.matched >= limit;
     part->is_done = !written->more || (is_full && !change->is_commit);
     if (part->is_done && change->is_commit) return STATUS_END;
+    return STATUS_OK;
+}
+
+static struct absent_key change_absent_key(const struct change_spec *spec) {
+    return (struct absent_key){.table = spec->table,
+                               .index = spec->index,
+                               .position_kind = spec->position_kind,
+                               .positions = spec->positions,
+                               .position_count = spec->position_count,
+                               .wait_policy = spec->wait_policy};
+}
+
+static struct split_spec change_split_spec(const struct change_spec *spec) {
+    return (struct split_spec){spec->table,     spec->index,          spec->position_kind,
+                               spec->positions, spec->position_count, spec->partitions};
+}
+
+/* Returns whether several shards could change rows whose locks must be taken in index order. */
+static bool change_needs_order(const struct table_change *change) {
+    const struct absent_key key = change_absent_key(change->spec);
+    return change->part_count > 1 && !absent_is_one_key(&key);
+}
+
+static struct change_part part_of_split(const struct table_change *change,
+                                        const struct scan_split *split) {
+    return (struct change_part){.split = *split,
+                                .rpc = {.waiter = change->txn->waiter, .arena = change->arena}};
+}
+
+/* Replaces the part at index `at` by one part for each shard that has some of its buckets now. No
+ * request may be in flight, because the array of parts may move. */
+static void part_divide(struct table_change *change, uint32_t at) {
+    struct scan_split refused = change->parts[at].split;
+    const struct reroute reroute = change->parts[at].reroute;
+    const struct scan_cursor cursor = scan_split_cursor(&refused, change->parts[at].resume);
+    const struct split_spec spec = change_split_spec(change->spec);
+    if (refused.buckets == NULL) refused.buckets = route_map_buckets(change->map, refused.shard);
+    uint32_t count;
+    const struct scan_split *pieces =
+        scan_split_again(change->txn->cluster, &spec, &refused, change->arena, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (i > 0)
+            change->parts = array_grow(change->arena, change->parts, change->part_count,
+                                       &change->part_capacity, sizeof *change->parts);
+        struct change_part *part = &change->parts[i == 0 ? at : change->part_count++];
+        *part = part_of_split(change, &pieces[i]);
+        part->resume = scan_split_resume(&pieces[i], cursor, change->arena);
+        part->reroute = reroute;
+    }
+}
+
+/* Divides the part at index `at`, whose buckets have moved. Returns UNSUPPORTED, after undoing the
+ * change, if it has a row limit and now spans shards. */
+static enum status part_reroute(struct table_change *change, uint32_t at) {
+    enum status status = txn_await_route(change->txn, &change->parts[at].reroute);
+    if (status != STATUS_OK) return change_fail(change, &change->parts[at], status);
+    part_divide(change, at);
+    if (change_needs_order(change) && change->spec->row_limit != 0)
+        return change_fail(change, &change->parts[at], STATUS_UNSUPPORTED);
+    change->is_commit &=
+        change->part_count == 1 && txn_is_only_in(change->txn, change->parts[0].split.shard);
+    if (change->part_count > 1 && change->lock_round == 0)
+        change->lock_round = txn_next_lock_round(change->txn);
     return STATUS_OK;
 }
 
@@ -190,21 +275,14 @@ static enum status change_round(struct table_change *change, uint32_t first, uin
         if (!change->parts[i].is_done) status = part_send(change, &change->parts[i]);
     for (uint32_t i = first; i < first + count && status == STATUS_OK; i++)
         if (!change->parts[i].is_done) status = part_absorb(change, &change->parts[i]);
+    for (uint32_t i = first; i < first + count && status == STATUS_OK; i++)
+        if (change->parts[i].has_moved) status = part_reroute(change, i);
     return status;
 }
 
 static void change_forget(struct table_change *change) {
     for (uint32_t i = 0; i < change->part_count; i++)
         txn_forget_rpc(change->txn, &change->parts[i].rpc);
-}
-
-static struct absent_key change_absent_key(const struct change_spec *spec) {
-    return (struct absent_key){.table = spec->table,
-                               .index = spec->index,
-                               .position_kind = spec->position_kind,
-                               .positions = spec->positions,
-                               .position_count = spec->position_count,
-                               .wait_policy = spec->wait_policy};
 }
 
 /* Returns the lock flags for the isolation level. READ COMMITTED keeps locks only on the rows that
@@ -252,7 +330,7 @@ static enum status change_run_unique(struct table_change *change, const struct s
     enum status status = index_lookup_guess(change->txn, key, change->arena, &shard);
     if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? change_run(change) : status;
     for (uint32_t i = 0; i < change->part_count; i++)
-        change->parts[i].is_done = change->parts[i].shard != shard;
+        change->parts[i].is_done = change->parts[i].split.shard != shard;
     status = change_run(change);
     if (status != STATUS_OK || change->result.matched > 0) return status;
     change_rewind(change);
@@ -286,24 +364,21 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     enum status status = txn_check_writable(spec->table);
     if (status == STATUS_OK) status = change_check(spec, arena);
     if (status != STATUS_OK) return status;
-    struct split_spec split_spec = {spec->table,     spec->index,          spec->position_kind,
-                                    spec->positions, spec->position_count, spec->partitions};
+    const struct split_spec split_spec = change_split_spec(spec);
     struct scan_split one;
     struct table_change change = {.txn = txn, .spec = spec, .arena = arena};
     const struct scan_split *splits =
         scan_split(txn->cluster, &split_spec, arena, &one, &change.part_count);
     const struct absent_key key = change_absent_key(spec);
-    bool needs_order = change.part_count > 1 && !absent_is_one_key(&key);
+    bool needs_order = change_needs_order(&change);
     if (needs_order && spec->row_limit != 0) return STATUS_UNSUPPORTED;
     change.lock_round = needs_order ? txn_next_lock_round(txn) : txn_lock_round(txn);
+    change.map = route_map_hold(route_map_of(&txn->cluster->route, spec->table));
+    txn_note_write_map(txn);
+    change.part_capacity = change.part_count;
     change.parts = arena_array(arena, struct change_part, change.part_count);
-    for (uint32_t i = 0; i < change.part_count; i++) {
-        change.parts[i] = (struct change_part){.shard = splits[i].shard,
-                                               .partition = splits[i].partition,
-                                               .positions = splits[i].positions};
-        change.parts[i].rpc.waiter = txn->waiter;
-        change.parts[i].rpc.arena = arena;
-    }
+    for (uint32_t i = 0; i < change.part_count; i++)
+        change.parts[i] = part_of_split(&change, &splits[i]);
     change.statement = txn_next_batch(txn);
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        change.part_count == 1 && txn->shard_count == 0;
@@ -322,6 +397,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
         if (status == STATUS_END) status = change_run(&change);
     }
     txn_end_attempt(txn);
+    route_map_release(change.map);
     *result_out = change.result;
     return status;
 }

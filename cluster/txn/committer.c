@@ -484,9 +484,51 @@ void committer_on_answer(struct rpc *rpc) {
     UNREACHABLE();
 }
 
+/* Frees a committer whose outcome this daemon will never learn. */
+static void committer_give_up(struct committer *committer) {
+    struct committer_result *result = committer->result;
+    committer->result = NULL;
+    if (result != NULL) result_move(result, RESULT_LOST);
+    committer_free(committer);
+}
+
+/* Counts the retired participants as having acknowledged. Returns whether the shard that records
+ * the outcome is among them. */
+static bool committer_skip_retired(struct committer *committer) {
+    bool has_first = false;
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
+        struct committer_shard *shard = &committer->shards[i];
+        if (route_shard_find(&committer->cluster->route, shard->shard) != NULL) continue;
+        shard->is_acknowledged = true;
+        has_first |= shard->shard == committer->first_shard;
+    }
+    return has_first;
+}
+
+/* Sends the requests that are due. A retired shard answers none, but it would not have retired if
+ * it had committed the transaction of a live daemon (REROUTE-3). */
+static void committer_resume(struct committer *committer) {
+    const enum committer_state state = (enum committer_state)committer->machine.state;
+    if (state == COMMITTER_RESOLVING && committer_skip_retired(committer)) {
+        if (committer->incarnation == committer->cluster->incarnation)
+            committer_aborted(committer);
+        else
+            committer_give_up(committer);
+        return;
+    }
+    if (state == COMMITTER_COMPLETING || state == COMMITTER_ABORTING) {
+        (void)committer_skip_retired(committer);
+        if (COMMITTER_ALL(committer, is_acknowledged)) {
+            committer_free(committer);
+            return;
+        }
+    }
+    committer_send_all(committer);
+}
+
 void committers_on_deadline(struct cluster *cluster) {
     LIST_EACH(link, &cluster->committers)
-    committer_send_all(CONTAINER_OF(link, struct committer, link));
+    committer_resume(CONTAINER_OF(link, struct committer, link));
 }
 
 void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number) {
@@ -503,13 +545,8 @@ void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64
 }
 
 void committers_forget(struct cluster *cluster) {
-    LIST_EACH(link, &cluster->committers) {
-        struct committer *committer = CONTAINER_OF(link, struct committer, link);
-        struct committer_result *result = committer->result;
-        committer->result = NULL;
-        if (result != NULL) result_move(result, RESULT_LOST);
-        committer_free(committer);
-    }
+    LIST_EACH(link, &cluster->committers)
+    committer_give_up(CONTAINER_OF(link, struct committer, link));
 }
 
 /* ---- entry points ---- */

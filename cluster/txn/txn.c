@@ -15,6 +15,7 @@
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/committer.h"
+#include "cluster/txn/reroute.h"
 
 #define REPEAT_US 20000
 /* The client's connection is closed when a commit has been in doubt for this long (X7). */
@@ -135,6 +136,8 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
      * which it began (V5). */
     if (txn->shard_count == 0 && (txn->incarnation == 0 || cluster->options.keeps_old_plans))
         txn->incarnation = cluster->incarnation;
+    if (entry != NULL && entry->term != route->term && txn_shard_is_unused(entry))
+        *entry = (struct txn_shard){.shard = shard, .term = route->term}; /* REROUTE-1 */
     /* A new term means that the shard has had a failover, which loses the transaction's locks there
      * (X1). */
     bool is_lost = entry != NULL && entry->term != route->term;
@@ -146,6 +149,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (entry == NULL) entry = txn_shard_add(txn, shard, route->term);
     if (txn->watermark_entry.number == 0) low_watermark_add(cluster, &txn->watermark_entry);
     entry->request_count++;
+    entry->effective_count++;
     /* The shard executes requests in order, so an earlier UNLOCK takes effect before this request
      * and needs no confirmation. */
     entry->has_unconfirmed_unlock = false;
@@ -160,6 +164,11 @@ enum status txn_shard_write(struct txn *txn, uint16_t shard, uint32_t statement,
     (*out)->has_written = true;
     (*out)->write_statement = statement;
     return STATUS_OK;
+}
+
+void txn_note_write_map(struct txn *txn) {
+    if (txn->written_map_serial == 0)
+        txn->written_map_serial = txn->cluster->route.maps[MAP_DEFAULT]->serial;
 }
 
 void txn_set_error(struct txn *txn, const struct txn_error *error) { txn->error = *error; }
@@ -325,8 +334,13 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
     for (uint32_t count;
          status == STATUS_OK && (count = txn_request_confirms(txn, shard, rpcs)) > 0;) {
         for (uint32_t i = 0; i < count; i++) {
-            if (status == STATUS_OK) status = rpc_wait(txn->cluster, &rpcs[i]);
+            const bool was_ok = status == STATUS_OK;
+            if (was_ok) status = rpc_wait(txn->cluster, &rpcs[i]);
             if (status == STATUS_OK) status = rpc_status(&rpcs[i]);
+            /* A shard that has refused all requests need not know the transaction (REROUTE-1). */
+            if (was_ok && status != STATUS_CANCELLED &&
+                txn_shard_find_used(txn, rpcs[i].shard) == NULL)
+                status = STATUS_OK;
             rpc_forget(txn->cluster, &rpcs[i]);
         }
     }
@@ -513,10 +527,11 @@ enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, u
         txn_abandon(txn);
         return refusal->status == STATUS_DEADLOCK ? STATUS_DEADLOCK : STATUS_ABORTED;
     case REFUSAL_RETRY:
+    case REFUSAL_MOVED: /* The senders of requests for rows handle this case (reroute.h). */
     case REFUSAL_REROUTE: break;
     }
     if (refusal->is_counted) return txn_repeat_counted(txn, shard, since_us);
-    if (txn_shard_find(txn, shard) == NULL) return txn_repeat_later(txn, since_us);
+    if (txn_shard_find_used(txn, shard) == NULL) return txn_repeat_later(txn, since_us);
     txn_abandon(txn);
     return STATUS_ABORTED;
 }
@@ -577,12 +592,15 @@ enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
     return status;
 }
 
-enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard, struct change_result *rows_out) {
+void txn_send_abort(struct txn *txn, uint16_t shard) {
     const struct route_shard *route = route_shard_find(&txn->cluster->route, shard);
-    if (route != NULL && route->is_reachable) {
-        struct message *message = cluster_message_to_shard(txn->cluster, MESSAGE_ABORT, route);
-        message->abort = (struct abort){txn->incarnation, txn->watermark_entry.number};
-    }
+    if (route == NULL || !route->is_reachable) return;
+    struct message *message = cluster_message_to_shard(txn->cluster, MESSAGE_ABORT, route);
+    message->abort = (struct abort){txn->incarnation, txn->watermark_entry.number};
+}
+
+enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard, struct change_result *rows_out) {
+    txn_send_abort(txn, shard);
     enum status status = txn_resolve_autocommit(txn, shard, rows_out);
     if (status != STATUS_ABORTED) return status;
     txn->phase = TXN_PHASE_GONE;
@@ -606,6 +624,7 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
     if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn);
     if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;
     if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
+    if (txn->shard_count > 0) txn_leave_unused_shards(txn);
     if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
         struct committer_result result = {.waiter = txn->waiter};
         uint32_t shard_count = txn->shard_count; /* The committer resets the count. */

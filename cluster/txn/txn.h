@@ -42,6 +42,9 @@ struct txn_shard {
     uint16_t shard;
     uint32_t term;
     uint32_t request_count;
+    /* The number of locking and writing requests, less those that were refused because their
+     * buckets have moved (REROUTE-1). */
+    uint32_t effective_count;
     uint32_t write_statement; /* The internal statement number of the last write to this shard. */
     /* The number that tags the locks of the last locking request to this shard, so that they can be
      * released together after a conflict. It is 0 if that request was allowed to wait (X15). */
@@ -73,6 +76,9 @@ struct txn {
     /* The newest dictionary version at the time when the snapshot was requested. */
     uint32_t snapshot_schema;
     uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
+    /* The serial number of the MAP_DEFAULT that was the newest at the first write, or 0 before that
+     * (INDEX-LOOKUP-7). */
+    uint64_t written_map_serial;
     /* The table and the statement of the last txn_report_violation. */
     uint64_t violated_table_id;
     uint32_t violating_statement;
@@ -120,6 +126,24 @@ struct txn {
 /* Returns the transaction's entry for a shard, or NULL if it has neither locked nor written there.
  */
 struct txn_shard *txn_shard_find(struct txn *txn, uint16_t shard);
+static inline bool txn_shard_is_unused(const struct txn_shard *entry) {
+    return entry->effective_count == 0;
+}
+/* Works like txn_shard_find, but also returns NULL if the shard has refused all requests. A
+ * non-locking read of such a shard needs no transaction (REROUTE-1). */
+static inline struct txn_shard *txn_shard_find_used(struct txn *txn, uint16_t shard) {
+    struct txn_shard *entry = txn_shard_find(txn, shard);
+    return entry == NULL || txn_shard_is_unused(entry) ? NULL : entry;
+}
+/* Returns whether no shard other than this one knows the transaction. */
+static inline bool txn_is_only_in(const struct txn *txn, uint16_t shard) {
+    return txn->shard_count == 0 || (txn->shard_count == 1 && txn->shards[0].shard == shard);
+}
+/* Records the bucket map by which the transaction's first write is routed. Call it before routing
+ * any write. */
+void txn_note_write_map(struct txn *txn);
+/* Sends ABORT to one shard, without expecting a reply. */
+void txn_send_abort(struct txn *txn, uint16_t shard);
 /* Counts a new locking or writing request to a shard, and returns the shard's entry in *out. If the
  * shard's term has changed since the transaction's first request there, it rolls the transaction
  * back and returns ABORTED (X1). */

@@ -33,12 +33,14 @@
  *       for such indexes (V12).
  *   (WRITE-10) The key of an entry in a GLOBAL index contains the row's primary key, so the row's
  *       lock already protects it. It is written by a put, which cannot fail as a duplicate.
+ *   (WRITE-12) If a group is refused because buckets have moved, all groups are undone and built
+ *       again by the newest map (E3). WRITE-3 and WRITE-7 then apply to the new groups.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
-#include "cluster/txn/txn.h"
+#include "cluster/txn/reroute.h"
 #include "row/format/key_list.h"
 #include "row/format/stub.h"
 #include "row/text/collation.h"
@@ -96,7 +98,8 @@ struct write_batch {
     const struct write_spec *spec;
     const struct schema_table *entry;
     struct arena *arena;
-    const struct route_map *map;
+    struct route_map *map; /* The bucket map by which the groups were built. The batch holds it. */
+    struct reroute reroute;
     /* For each partition, the stored tables that its writes go to, or NULL until the batch has a
      * row for it. */
     struct write_targets **partitions;
@@ -399,7 +402,8 @@ static enum status batch_build(struct write_batch *batch) {
     const struct table *table = batch->spec->table;
     const struct partitioning *partitioning = table->definition->partitioning;
     uint32_t partition_count = partitioning == NULL ? 1 : partitioning->count;
-    batch->map = route_map_of(&batch->txn->cluster->route, table);
+    if (batch->map != NULL) route_map_release(batch->map);
+    batch->map = route_map_hold(route_map_of(&batch->txn->cluster->route, table));
     batch->partitions = arena_array(batch->arena, struct write_targets *, partition_count);
     memset(batch->partitions, 0, partition_count * sizeof(struct write_targets *));
     batch->group_count = batch->group_capacity = batch->long_count = batch->long_capacity = 0;
@@ -431,6 +435,8 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     struct message *message = rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard);
     txn_count_request(txn);
     message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
+    if (batch->map->has_moved)
+        message->header.map_version = route_map_version(batch->map, group->shard);
     message->write = (struct write){
         .incarnation = txn->incarnation,
         .txn_number = txn->watermark_entry.number,
@@ -461,7 +467,8 @@ static enum status group_await(struct write_batch *batch, struct write_group *gr
         txn_note_waiting(batch->txn, group->shard);
         return STATUS_CANCELLED;
     }
-    if (group->status == STATUS_OK) group->status = rpc_status(&group->rpc);
+    group->status = txn_request_status(batch->txn, &group->rpc);
+    if (group->status == STATUS_OLD_MAP) txn_note_moved(batch->txn, &group->rpc);
     struct txn_shard *entry = txn_shard_find(batch->txn, group->shard);
     if (entry != NULL && group->status == STATUS_OK) entry->is_answered = true;
     return STATUS_OK;
@@ -510,8 +517,11 @@ static struct write_origin group_origin(const struct write_group *group) {
 
 /* Returns whether the error of the WRITE request `group` takes precedence over that of `other`. The
  * error of the earlier row wins (WRITE-2). But a lock conflict comes before all others, because the
- * blocked request has not tried its earlier rows, one of which may fail too. */
+ * blocked request has not tried its earlier rows, one of which may fail too. A request whose buckets
+ * have moved has tried none of its rows, and comes even before that. */
 static bool group_precedes(const struct write_group *group, const struct write_group *other) {
+    if (other->status == STATUS_OLD_MAP) return false;
+    if (group->status == STATUS_OLD_MAP) return true;
     bool is_locked = group->status == STATUS_LOCK_NOWAIT;
     if (is_locked != (other->status == STATUS_LOCK_NOWAIT)) return is_locked;
     const struct write_origin own = group_origin(group), others = group_origin(other);
@@ -566,6 +576,13 @@ static enum status batch_meet_lock(struct write_batch *batch, const struct write
     batch->checks_entries =
         group->target->index == 0 && group->rpc.answer.written.met_range != MET_RANGE_NONE;
     return batch_take_back(batch);
+}
+
+/* Undoes the writes that were just sent, because the buckets of some have moved (WRITE-12). */
+static enum status batch_meet_move(struct write_batch *batch, const struct write_group *group) {
+    enum status again = batch_take_back(batch);
+    enum status status = txn_await_route(batch->txn, &batch->reroute);
+    return status == STATUS_OK ? again : batch_fail(batch, group, status);
 }
 
 /* Handles a refusal that concerns only the statement. Returns END to try again (WRITE-9). */
@@ -633,10 +650,6 @@ static enum status batch_send_parts(struct write_batch *batch) {
 
 /* ---- the batch ---- */
 
-static bool is_only_shard(const struct txn *txn, uint16_t shard) {
-    return txn->shard_count == 0 || (txn->shard_count == 1 && txn->shards[0].shard == shard);
-}
-
 /* Returns the number that tags the locks of the writes to be sent, or 0 if they may wait for locks.
  * Requests that go out in parallel must not wait, and the tag lets their locks be released together
  * after a conflict (WRITE-7). */
@@ -655,7 +668,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
     batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        is_whole && !batch->checks_entries && batch->group_count == 1 &&
-                       batch->long_count == 0 && is_only_shard(txn, batch->groups[0]->shard);
+                       batch->long_count == 0 && txn_is_only_in(txn, batch->groups[0]->shard);
     batch->is_first_request = txn->shard_count == 0;
     batch->lock_round = batch_lock_round(batch);
     status = batch->lock_round != 0 ? batch_send_at_once(batch) : batch_send_in_order(batch);
@@ -680,6 +693,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
         if (batch->is_commit) txn_committed_with_write(txn);
         return STATUS_OK;
     }
+    if (group->status == STATUS_OLD_MAP) return batch_meet_move(batch, group);
     bool may_be_committed =
         batch->is_commit && group->rpc.node != 0 && refusal_leaves_doubt(group->status);
     if (may_be_committed) return batch_resolve(batch, group);
@@ -700,6 +714,7 @@ static void batch_next_piece(struct write_batch *batch) {
     uint32_t written = batch->write_end - batch->write_first;
     uint32_t count = MAX(2 * written, (uint32_t)PIECE_WRITES_FIRST);
     batch->write_first = batch->write_end;
+    batch->reroute.refusal_count = 0;
     if (batch->locked_at >= batch->write_first)
         count = MAX(1u, MIN(count, batch->locked_at - batch->write_first));
     batch->write_end += MIN(count, batch->spec->count - batch->write_first);
@@ -733,7 +748,9 @@ enum status txn_write(struct txn *txn, const struct write_spec *spec, struct are
                                 .locked_at = UINT32_MAX,
                                 .statement = txn_next_batch(txn)};
     batch.statement_first = batch.statement;
+    txn_note_write_map(txn);
     status = batch_write(&batch);
+    route_map_release(batch.map);
     if (status == STATUS_OK) txn->rows_written += spec->count;
     return status;
 }

@@ -5,7 +5,7 @@
 #include "cluster/rpc/refusal.h"
 
 static const enum status not_taken[] = {STATUS_BUSY, STATUS_WRONG_PRIMARY, STATUS_OLD_TERM,
-                                        STATUS_OLD_MAP, STATUS_UNAVAILABLE};
+                                        STATUS_UNAVAILABLE};
 static const enum status of_statement[] = {STATUS_DUPLICATE, STATUS_LOCK_TIMEOUT, STATUS_NOT_FOUND,
                                            STATUS_FULL, STATUS_OLD_SCHEMA};
 
@@ -35,6 +35,13 @@ Test(refusal, a_commit_may_have_succeeded_whatever_the_reply) {
         cr_assert(refusal_leaves_doubt(not_taken[i]), "%s", status_name(not_taken[i]));
     cr_assert(refusal_leaves_doubt(STATUS_ABORTED) && refusal_leaves_doubt(STATUS_WRONG_ORDER));
     cr_assert_not(refusal_leaves_doubt(STATUS_DEADLOCK));
+}
+
+/* A shard checks that it owns the buckets before it executes or commits anything (E3). */
+Test(refusal, a_request_for_moved_buckets_has_had_no_effect) {
+    cr_assert_not(refusal_is_taken(STATUS_OLD_MAP));
+    cr_assert_not(refusal_is_beyond_statement(STATUS_OLD_MAP));
+    cr_assert_not(refusal_leaves_doubt(STATUS_OLD_MAP));
 }
 
 Test(refusal, unknown_statuses_are_statement_errors) {
