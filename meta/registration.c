@@ -156,7 +156,7 @@ void registration_decide(struct controller *controller, struct decision *decisio
         return;
     if (!upgrade_admit(controller, &decision->proposed, pending_request)) return;
     pending_request->status = STATUS_INVALID;
-    if (is_storage && !verdict_check(controller, &decision->proposed, pending_request)) return;
+    if (is_storage && !verdict_check(controller, decision, pending_request)) return;
     registration_note(controller, &decision->proposed, request);
     pending_request->status = incarnation_decide(decision, request);
     if (pending_request->status == STATUS_OK) upgrade_note_program(controller, request);

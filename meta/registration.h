@@ -75,7 +75,7 @@ bool registration_next_store(struct reader *stores, struct member_store *store_o
 
 /* Returns whether a storage node may get an incarnation. If not, it stores the reply in
  * `pending_request`, or stops the controller because the placement is old. */
-bool verdict_check(struct controller *controller, const struct placement *placement,
+bool verdict_check(struct controller *controller, struct decision *decision,
                    struct pending_request *pending_request);
 /* Returns whether a directory of this cluster has a later history than the placement (R6). */
 bool verdict_is_ahead(const struct placement *placement, const struct register_node *request);

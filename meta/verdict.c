@@ -17,6 +17,9 @@
  *       time if it still runs. A process at the same address is a restart, and does not wait.
  *   (VERDICT-3) Files are set aside only while each of the node's shards has a live primary, and
  *       no in-sync set names the node.
+ *   (VERDICT-4) A directory is refused for being ahead of the placement only after a write of the
+ *       placement has succeeded. A leader that was deposed unnoticed has an old placement, of
+ *       which every healthy directory is ahead.
  */
 #include "meta/controller_private.h"
 
@@ -119,8 +122,9 @@ static bool rival_check(struct controller *controller, const struct meta_node *n
     return controller->now_us >= since_us + RIVAL_US || delay(pending_request, NULL);
 }
 
-bool verdict_check(struct controller *controller, const struct placement *placement,
+bool verdict_check(struct controller *controller, struct decision *decision,
                    struct pending_request *pending_request) {
+    const struct placement *placement = &decision->proposed;
     const struct register_node *request = &pending_request->message->register_node;
     const struct meta_node *node = placement_node(placement, request->node);
     enum controller_fault fault = controller->options.fault;
@@ -139,6 +143,7 @@ bool verdict_check(struct controller *controller, const struct placement *placem
             return placement_refuse(controller, pending_request, "older than the one that");
         /* This controller has already compared the placement with the node's true directory, or the
          * numbers come from an old copy of the first controller's own store. */
+        decision_put_leader(decision); /* VERDICT-4 */
         return refuse(pending_request,
                       "this directory comes from a copy of the cluster that has run on its own. "
                       "Put back this daemon's own directory. " EMPTY_REMEDY);

@@ -147,7 +147,9 @@ Test(verdict, a_directory_from_a_copy_of_the_cluster_is_refused) {
     open_pair(DURABILITY_SYNC);
     struct register_node forked = meta_world_request(&world, A, 201, 5);
     forked.recorded_nonce++;
+    uint64_t change_count = world.store.change_count;
     cr_assert_eq(present(forked), VERDICT_REFUSE);
+    cr_assert_gt(world.store.change_count, change_count); /* VERDICT-4 */
     cr_assert_null(world.stopped);
 }
 
