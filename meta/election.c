@@ -286,6 +286,12 @@ static void standby_on_message(struct controller *controller, const struct messa
     }
 }
 
+/* A notice of death may be about an earlier process of a node whose new one is connected. That
+ * process sends nothing until it hears from this controller. */
+static bool member_may_listen(const struct member *member) {
+    return member->is_connected || member->is_closed_by_notice;
+}
+
 static void standby_poll(struct controller *controller, uint16_t nominee) {
     struct election *election = &controller->election;
     uint64_t now_us = controller->now_us;
@@ -293,7 +299,7 @@ static void standby_poll(struct controller *controller, uint16_t nominee) {
                    now_us < election->missed_since_us + HURRY_UNTIL_US;
     election->tick_us = now_us + (hurries ? HURRY_TICK_US : LEADER_BEAT_US);
     for (uint32_t i = 0; i < controller->member_count; i++)
-        if (controller->members[i].is_connected)
+        if (member_may_listen(&controller->members[i]))
             controller_message(controller, MESSAGE_POLL, controller->members[i].node)->leader_poll =
                 (struct leader_poll){.epoch = election->epoch_seen,
                                      .misses_leader = leader_is_missed(&election->leader, now_us),
@@ -370,7 +376,7 @@ static bool leader_must_rewrite(struct controller *controller) {
 static void leader_beat(struct controller *controller) {
     controller->election.tick_us = (controller->now_us / LEADER_BEAT_US + 1) * LEADER_BEAT_US;
     for (uint32_t i = 0; i < controller->member_count; i++)
-        if (controller->members[i].is_connected)
+        if (member_may_listen(&controller->members[i]))
             controller_message(controller, MESSAGE_BEAT, controller->members[i].node)->beat.answer =
                 1;
 }

@@ -78,9 +78,11 @@ void members_on_message(struct controller *controller, const struct message *mes
     member->heard_us = controller->now_us;
     member->suspect_since_us = NEVER_US;
     member->is_suspected_with_host = false;
-    /* The notice was about an earlier process, and came after its successor had connected. */
+    /* The notice was about an earlier process, and came after its successor had connected. A
+     * process that has not registered yet shows that by its answer to a poll. */
     uint32_t incarnation = message->header.from_incarnation;
-    if (member->is_closed_by_notice && incarnation > member->dead_incarnation)
+    if (member->is_closed_by_notice &&
+        (incarnation > member->dead_incarnation || message->header.kind == MESSAGE_POLLED))
         members_on_peer(controller, &(struct peer){member->node, incarnation, PEER_OPEN});
     const struct meta_node *node = node_of(controller, member->node);
     bool is_same = node != NULL && node->incarnation != 0 &&
@@ -225,6 +227,7 @@ void members_forget_failures(struct controller *controller) {
 void member_keep_connection(struct controller *controller, const struct member *old) {
     struct member *member = member_of(controller, old->node);
     member->is_connected = old->is_connected;
+    member->is_closed_by_notice = old->is_closed_by_notice;
     member->closed_since_us = old->closed_since_us;
     member->dead_incarnation = old->dead_incarnation;
     member->exit_noticed_us = old->exit_noticed_us;

@@ -63,6 +63,15 @@ Test(election, a_deposed_leader_registers_with_its_successor_and_refuses_the_too
     meta_world_close(&world);
 }
 
+Test(election, a_standby_still_polls_a_node_after_a_late_notice_of_its_death) {
+    open_pair();
+    meta_world_send(&world,
+                    &(struct message){.header.kind = MESSAGE_PEER, .peer = {A, 0, PEER_DEAD}});
+    hear_other_leader(100);
+    cr_assert_eq(world.sent_count[MESSAGE_POLL], 2);
+    meta_world_close(&world);
+}
+
 Test(election, a_store_with_an_earlier_epoch_than_a_leader_had_stops_the_controller) {
     open_pair();
     world.options.has_external_store = true;
