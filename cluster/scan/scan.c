@@ -823,6 +823,9 @@ static enum status scan_lock_unique_key(struct scan *scan) {
         bool is_same_part = waited == scan->locking.blocked;
         waited = scan->locking.blocked;
         txn_restart_attempt(txn);
+        /* A row that the filter rejects stays locked. The shard must return that row, or the scan
+         * would take it for deleted and give up its place in the lock's queue. */
+        scan->keeps_program |= (scan->spec.flags & READ_RELEASE_FILTERED) == 0;
         status = unique_key_read(scan, waited, WAIT_TIMEOUT);
         /* The row that the scan waited for was deleted, or the filter has rejected it. Release its
          * lock and try again. After a second wait in the same shard the lock is kept, because scans

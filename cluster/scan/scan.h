@@ -174,7 +174,8 @@ struct scan {
     uint32_t heap_count;
     struct scan_program own_program;
     /* The SQL daemon runs the filter and projection itself instead of pushing them down to the
-     * shards, because their parameters are too long for a message (OVERFLOW-3). */
+     * shards, because their parameters are too long for a message (OVERFLOW-3), or because the
+     * scan must see a rejected row (SCAN-12). */
     bool keeps_program;
     /* If the batch is a single row whose long values overflow.c may have to fetch, this is the
      * part, and so the shard, from which it came. Otherwise it is NULL. */

@@ -33,6 +33,9 @@
  *       for such indexes (V12).
  *   (WRITE-10) The key of an entry in a GLOBAL index contains the row's primary key, so the row's
  *       lock already protects it. It is written by a put, which cannot fail as a duplicate.
+ *   (WRITE-11) While InnoDB waits for a unique key, the new row is not yet in its other secondary
+ *       indexes, so a scan of those does not wait for it. An insert that may wait therefore first
+ *       only locks its primary key, by an insert and a delete, and writes its row last.
  *   (WRITE-12) If a group is refused because buckets have moved, all groups are undone and built
  *       again by the newest map (E3). WRITE-3 and WRITE-7 then apply to the new groups.
  */
@@ -309,10 +312,39 @@ static void batch_add_keys(struct write_batch *batch, uint32_t index,
     }
 }
 
+static void batch_add_entries(struct write_batch *batch, const struct row_write *write) {
+    const struct table_definition *definition = batch->spec->table->definition;
+    for (uint32_t i = 1; i < definition->index_count; i++) {
+        if (!index_has_table(&definition->indexes[i])) continue;
+        if (index_is_multi_valued(&definition->indexes[i]))
+            batch_add_keys(batch, i, write);
+        else
+            batch_add_entry(batch, i, write);
+    }
+}
+
+/* Adds an insert that has met a lock (WRITE-11). */
+static void batch_add_waiting_insert(struct write_batch *batch, const struct row_write *write) {
+    const struct batch_op insert = base_op(batch, WRITE_INSERT, write->row);
+    const struct batch_op removal = base_op(batch, WRITE_DELETE, write->row);
+    batch_add(batch, 0, &insert);
+    batch_add(batch, 0, &removal);
+    batch_add_entries(batch, write);
+    /* The row needs a request of its own, after those of its entries. */
+    memset(batch->at->open, 0, batch->map->shard_count * sizeof *batch->at->open);
+    batch_add(batch, 0, &insert);
+}
+
 /* Adds the operations for a row and its unique keys to the WRITE requests for the current
  * partition. */
 static void batch_add_row(struct write_batch *batch, const struct row_write *write) {
     struct batch_op op;
+    if (batch->write_first == batch->locked_at && write->kind == ROW_INSERT &&
+        batch->entry->has_index_tables &&
+        write->row.size <= batch->txn->cluster->options.row_bytes_max) {
+        batch_add_waiting_insert(batch, write);
+        return;
+    }
     switch (write->kind) {
     case ROW_INSERT:
         op = base_op(batch, WRITE_INSERT, write->row);
@@ -333,15 +365,7 @@ static void batch_add_row(struct write_batch *batch, const struct row_write *wri
         break;
     }
     }
-    if (!batch->entry->has_index_tables) return;
-    const struct table_definition *definition = batch->spec->table->definition;
-    for (uint32_t i = 1; i < definition->index_count; i++) {
-        if (!index_has_table(&definition->indexes[i])) continue;
-        if (index_is_multi_valued(&definition->indexes[i]))
-            batch_add_keys(batch, i, write);
-        else
-            batch_add_entry(batch, i, write);
-    }
+    if (batch->entry->has_index_tables) batch_add_entries(batch, write);
 }
 
 /* ---- partitions ---- */

@@ -194,6 +194,13 @@ def may_have_moved_children(divergence, connection):
                for number in sent)
 
 
+def has_met_duplicate(divergence, number):
+    """Returns whether the step has ended on Tessera with a duplicate key, or has skipped a row because of one."""
+    outcome, statement = divergence.actual.get(number, ""), divergence.case.steps[number].statement
+    inserted = re.fullmatch(r"ok (\d+)", outcome) if statement.startswith("INSERT IGNORE") else None
+    return outcome in ("error 1062", "ok 0") or bool(inserted) and int(inserted[1]) < statement.count("), (") + 1
+
+
 def no_index_locks(divergence):
     """InnoDB locks an entry of a secondary index separately from its row, while Tessera has one lock for each row.
 
@@ -211,7 +218,7 @@ def no_index_locks(divergence):
     if divergence.steps == divergence.late and any(wait.index not in ("PRIMARY", "") and "GAP,INS" not in wait.mode for wait in divergence.waits):
         # A statement waits for an index entry on MySQL. On Tessera it waits for the row, and later statements queue after it.
         return True
-    if any(wait.index == "u" and divergence.actual.get(wait.step) in ("error 1062", "ok 0") for wait in divergence.waits) and any(
+    if any(wait.index == "u" and has_met_duplicate(divergence, wait.step) for wait in divergence.waits) and any(
             re.search(r"INDEX ?\((t `)?u", other.sql) for other in divergence.sent_by_others):
         return True  # A scan has locked the unique entry on MySQL. On Tessera it has locked only the row, so a duplicate fails at once.
     if any(wait.index == "u" and wait.holder_mode[0] == "S" and wait.step in divergence.early and any(
@@ -363,6 +370,11 @@ def first_error(divergence):
             divergence.case.steps[step].statement.startswith("UPDATE t SET id") and divergence.expected[step] == "error 1451"
             and divergence.tessera.outcomes.get(step) in CONSTRAINT_ERRORS for step in divergence.late):
         return True  # MySQL has failed on a child row at once. Tessera has waited for the new key first, and has then failed too.
+    if divergence.steps == divergence.late and all(
+            divergence.case.steps[step].statement.startswith("DELETE") and divergence.expected[step] == "error 1451"
+            and divergence.tessera.outcomes.get(step) == "error 1451" for step in divergence.late) and any(
+            divergence.mysql.outcomes.get(event.step) == "error 1062" for event in divergence.mysql.events[:divergence.at]):
+        return True  # Tessera has first waited for the row's unique key, which a failed duplicate had locked.
     if divergence.late or not all(divergence.actual[step] in CONSTRAINT_ERRORS for step in divergence.steps):
         return False
     has_foreign_key = any("FOREIGN KEY" in sql for sql in divergence.case.schema)
