@@ -55,6 +55,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->schemas.hides_pins = options->hides_pins != 0;
     snapshots_open(&cluster->snapshots, options->source);
     table_copies_open(&cluster->table_copies, options->source);
+    nearest_open(&cluster->nearest, options->source);
     low_watermark_open(&cluster->low_watermark);
     name_requests_open(&cluster->name_requests, options->source);
     struct list *lists[] = {
@@ -83,6 +84,7 @@ void cluster_close(struct cluster *cluster) {
     name_requests_close(&cluster->name_requests);
     map_close(&cluster->sequences.counters);
     schemas_close(&cluster->schemas);
+    nearest_close(&cluster->nearest);
     read_balancer_close(&cluster->read_balancer);
     leader_checks_close(&cluster->leader_checks);
     rpc_table_close(&cluster->rpcs);
@@ -249,6 +251,7 @@ void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
     case RPC_OF_SNAPSHOT: snapshot_on_answer(cluster); return;
     case RPC_OF_REPORT: snapshot_on_reported(cluster); return;
     case RPC_OF_NAMED_LOCK: name_requests_on_answer(cluster, rpc); return;
+    case RPC_OF_COVER: nearest_on_answer(cluster, rpc); return;
     case RPC_OF_RECALL: recall_on_answer(cluster, rpc); return;
     case RPC_OF_STATISTICS: statistics_on_answer(cluster, rpc); return;
     case RPC_OF_SEQUENCE: sequences_on_answer(cluster, rpc); return;
@@ -308,6 +311,7 @@ static void cluster_reregister(struct cluster *cluster) {
     cluster->incarnation = 0;
     cluster->nonce = random_u64(&cluster->random);
     recalls_forget(cluster);
+    nearest_forget(cluster);
     uint32_t cursor = 0;
     const struct cluster_configuration *configuration = cluster->route.configuration;
     uint32_t node_count = configuration == NULL ? 0 : configuration->node_count;
@@ -488,6 +492,7 @@ static void on_deadline(struct cluster *cluster) {
     if (cluster->leader_checks.review_at_us <= cluster->now_us) leader_checks_review(cluster);
     if (reach_due_us(&cluster->reach) <= cluster->now_us) reach_on_deadline(cluster);
     if (!list_is_empty(&cluster->recalls.open)) recalls_on_deadline(cluster);
+    if (cluster->nearest.due_us != UINT64_MAX) nearest_on_step(cluster);
     snapshot_on_deadline(cluster);
     low_watermark_on_deadline(cluster);
 }
@@ -495,7 +500,7 @@ static void on_deadline(struct cluster *cluster) {
 static void cluster_set_deadline(struct cluster *cluster) {
     uint64_t at_us = MIN(cluster->register_at_us, cluster->retry_at_us);
     at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->low_watermark.report_at_us));
-    at_us = MIN(at_us, reach_due_us(&cluster->reach));
+    at_us = MIN(at_us, MIN(reach_due_us(&cluster->reach), cluster->nearest.due_us));
     if (!list_is_empty(&cluster->recalls.open))
         at_us = MIN(at_us, recalls_deadline(&cluster->recalls));
     effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.review_at_us));
@@ -533,6 +538,8 @@ uint8_t cluster_format_level(const struct cluster *cluster) {
     return configuration == NULL ? FORMAT_LEVEL_FIRST : configuration->format_level;
 }
 
+uint64_t cluster_timestamp_seen(const struct cluster *cluster) { return cluster->timestamp_seen; }
+
 uint32_t cluster_incarnation(const struct cluster *cluster) { return cluster->incarnation; }
 
 bool cluster_incarnation_is_over(const struct cluster *cluster, uint32_t incarnation) {
@@ -567,4 +574,6 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "requests", cluster->request_count);
     json_add_number(json, "table_copy_bytes", cluster->table_copies.bytes);
     json_add_number(json, "table_copy_loads", cluster->table_copies.load_count);
+    json_add_number(json, "nearest_snapshots_shared", cluster->nearest.shared_count);
+    json_add_number(json, "nearest_snapshots_missed", cluster->nearest.missed_count);
 }

@@ -40,6 +40,14 @@ struct cluster;
 
 /* ---- the handle ---- */
 
+/* Deliberate bugs in nearest reads, which the simulator must detect (E8). */
+enum nearest_fault {
+    NEAREST_SOUND,
+    NEAREST_IGNORES_FLOOR,
+    NEAREST_IS_UNREPORTED,
+    NEAREST_NEVER_EXPIRES
+};
+
 struct cluster_options {
     uint16_t node;
     struct slice node_name, node_address, node_host;
@@ -89,6 +97,7 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: the pieces of a refused scan do not
      * name their own buckets, and read all that their shards have (E3). */
     uint8_t forgets_buckets;
+    enum nearest_fault nearest_fault;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -293,6 +302,9 @@ struct txn_options {
     /* The largest timestamp that the session has seen, as returned by its last txn_commit or
      * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */
     uint64_t session_floor;
+    /* If not NULL, this is the oldest snapshot that the session may read at. The transaction raises
+     * it to all that it has read or committed, so it must outlive the transaction (E8). */
+    uint64_t *read_floor;
     /* If not NULL, it receives the fault for cluster_explain. It must outlive the transaction. */
     struct cluster_fault *fault_out;
     /* If not NULL, this counter is raised for each request that reads or writes rows in a shard. It
@@ -488,6 +500,14 @@ enum statement_reads {
     READS_LOCKED_IF_REPEATABLE,
 };
 void txn_set_reads(struct txn *txn, enum statement_reads reads);
+/* A nearest read sees every commit that was acknowledged this long before it began. */
+#define NEAREST_AGE_US_MAX 1000000
+/* Lets the non-locking reads of the current statement use a recent snapshot and the replicas of this
+ * daemon's zone (E8). The transaction must have a read_floor. The call has no effect if the
+ * transaction holds locks or reads uncommitted rows, or below FORMAT_LEVEL_ELASTIC. */
+void txn_read_nearest(struct txn *txn);
+/* Returns a timestamp at or above that of every commit which this daemon has completed. */
+uint64_t cluster_timestamp_seen(const struct cluster *cluster);
 /* Returns whether reads without a locking clause take shared locks now, because of txn_set_reads or
  * because of SERIALIZABLE (SCAN-4). */
 bool txn_reads_lock(const struct txn *txn);

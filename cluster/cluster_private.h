@@ -14,6 +14,7 @@
 #include "cluster/rpc/rpc.h"
 #include "cluster/txn/low_watermark.h"
 #include "cluster/txn/named_lock.h"
+#include "cluster/txn/nearest.h"
 #include "cluster/txn/sequence.h"
 #include "cluster/txn/snapshot.h"
 #include "wire/leader.h"
@@ -53,6 +54,7 @@ struct cluster {
     struct schemas schemas;
     struct snapshots snapshots;
     struct table_copies table_copies;
+    struct nearest nearest;
     struct watermark_tracker low_watermark;
     struct name_requests name_requests;
     struct sequences sequences;

@@ -27,6 +27,7 @@ cluster_sources = files(
     'txn/lock_wait.c',
     'txn/low_watermark.c',
     'txn/named_lock.c',
+    'txn/nearest.c',
     'scan/overflow.c',
     'scan/positions.c',
     'rpc/probe.c',

@@ -216,8 +216,8 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_NAMED_LOCK:
     case MESSAGE_FETCH:
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
-    case MESSAGE_READ_INDEX: backup_read_on_cover(shard, message, out); return;
     case MESSAGE_QUERY_UNDECIDED: retirement_on_query(shard, message, out); return;
+    case MESSAGE_READ_INDEX: backup_read_on_read_index(shard, message, out); return;
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
@@ -288,7 +288,8 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
     case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
-    case MESSAGE_READ_INDEX_REPLY: backup_read_on_covered(shard, message); return;
+    case MESSAGE_READ_INDEX_REPLY: backup_read_on_read_index_reply(shard, message); return;
+    case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
     case MESSAGE_UNDECIDED: retirement_on_undecided(shard, message, out); return;
     case MESSAGE_QUERY_UNDECIDED:

@@ -84,6 +84,12 @@ enum planted_fault {
     FAULT_TRUST_OLD_ENTRY,    /* a lookup without a snapshot overlooks that its key moved (K3) */
     FAULT_IGNORE_UNDECIDED,   /* a copy of a table stays valid despite a prepared change (E9) */
     FAULT_FORGET_CHANGES,     /* a new system primary reports no change from before its term (E9) */
+    FAULT_COVER_AT_ONCE,      /* a backup counts a snapshot as covered without a read index (E8) */
+    FAULT_IGNORE_OWN_COMMIT,  /* a nearest read may be older than the session's last commit (E8) */
+    FAULT_HIDE_NEAREST,       /* the snapshots for nearest reads are not reported as live (E8) */
+    FAULT_KEEP_NEAREST,       /* a daemon that is cut off keeps sharing its last snapshot (E8) */
+    FAULT_IGNORE_ZONES, /* the controller spreads replicas over hosts, but not over zones (E8) */
+    FAULT_KEEP_VOTERS,  /* two controllers stay in one zone although another has none (E8) */
     FAULT_IGNORE_UNREACHED,   /* a primary stays although other hosts cannot reach it (N5) */
     FAULT_BALANCE_UNREACHED,  /* balancing moves a primary back to such a node (N5) */
     FAULT_TRUST_DIRECTORY,    /* the controller ignores the incarnation in a directory (N4a) */

@@ -88,6 +88,7 @@
     M(73, COMPARED, compared, COMPARED_FIELDS)                                                     \
     M(74, DISK_REPORT, disk_report, DISK_REPORT_FIELDS)                                            \
     M(75, DISK_FULL, disk_full, DISK_FULL_FIELDS)                                                  \
+    M(76, COVER, cover, COVER_FIELDS)                                                              \
     M(150, HAND_OVER, hand_over, HAND_OVER_FIELDS)                                                 \
     M(151, CHECK_SUCCESSOR, check_successor, CHECK_SUCCESSOR_FIELDS)                               \
     M(152, SUCCESSOR_CHECKED, successor_checked, SUCCESSOR_CHECKED_FIELDS)                         \

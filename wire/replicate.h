@@ -7,6 +7,7 @@
 #ifndef WIRE_REPLICATE_H
 #define WIRE_REPLICATE_H
 
+#include "base/format_level.h"
 #include "wire/message_field.h"
 
 /* APPEND: primary -> replica. It carries record_count log records, starting at first_position, and
@@ -62,6 +63,10 @@
 #define READ_INDEX_FIELDS(F)       F(u64, snapshot)
 #define READ_INDEX_REPLY_FIELDS(F) F(u8, status) F(u64, position)
 
+/* COVER: SQL daemon -> the nearest in-sync replica, which may be the primary. The reply DONE has the
+ * status OK once the replica can answer reads at `snapshot` without any other node (E8). */
+#define COVER_FIELDS(F) F(u64, snapshot, FORMAT_LEVEL_ELASTIC)
+
 /* COMPARE: primary -> in-sync backup. It carries the checksums of a range of the shard's rows as of
  * the log position `position` (R11). The range begins in the table first_table, after the key
  * `after`, and ends with the key `last` of the table last_table. An empty key stands for the
@@ -114,6 +119,7 @@ MESSAGE_STRUCT(check_leader, CHECK_LEADER_FIELDS)
 MESSAGE_STRUCT(leader_checked, LEADER_CHECKED_FIELDS)
 MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)
 MESSAGE_STRUCT(read_index_reply, READ_INDEX_REPLY_FIELDS)
+MESSAGE_STRUCT(cover, COVER_FIELDS)
 MESSAGE_STRUCT(compare, COMPARE_FIELDS)
 MESSAGE_STRUCT(compared, COMPARED_FIELDS)
 MESSAGE_STRUCT(disk_report, DISK_REPORT_FIELDS)

@@ -96,5 +96,6 @@ bool read_balancer_choose(struct cluster *cluster, uint16_t shard, struct route_
 
 void read_balancer_on_refusal(struct cluster *cluster, uint16_t shard) {
     struct read_split *split = map_find(&cluster->read_balancer.splits, shard);
+    if (split == NULL) return; /* The backup was chosen for a nearest read. */
     *split = (struct read_split){.review_at_us = cluster->now_us + BACKOFF_US};
 }

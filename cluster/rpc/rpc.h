@@ -38,6 +38,7 @@ enum rpc_owner {
     RPC_OF_STATISTICS,
     RPC_OF_NAMED_LOCK,
     RPC_OF_RECALL,
+    RPC_OF_COVER,
     RPC_OF_SEQUENCE
 };
 

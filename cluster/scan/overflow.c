@@ -33,14 +33,24 @@ struct overflow {
 
 /* ---- parts ---- */
 
-static void part_request(const struct overflow *overflow, struct slice points, struct rpc *rpc) {
+enum part_source { FROM_PRIMARY, FROM_NEAREST };
+
+/* Returns FROM_NEAREST if that was wanted, and the request has gone to a backup (E8). */
+static enum part_source part_request(const struct overflow *overflow, struct slice points,
+                                     enum part_source wanted, struct rpc *rpc) {
     const struct scan_part *part = overflow->part;
     const struct scan_spec *spec = &part->scan->spec;
     struct txn *txn = overflow->txn;
     const struct route_map *map = route_map_of(&txn->cluster->route, spec->table);
     const uint32_t place = map->place_of_bucket[overflow->bucket]; /* OVERFLOW-4 */
     const struct txn_shard *entry = txn_shard_find_used(txn, map->shards[place]);
-    struct message *message = rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, map->shards[place]);
+    struct route_shard backup;
+    bool is_at_backup =
+        wanted == FROM_NEAREST && entry == NULL &&
+        nearest_choose_backup(txn->cluster, map->shards[place], txn->snapshot, &backup);
+    struct message *message =
+        is_at_backup ? rpc_to_backup(txn->cluster, rpc, MESSAGE_READ, &backup)
+                     : rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, map->shards[place]);
     message->header.map_version = map->versions[place];
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->header.fence = txn->fence;
@@ -54,25 +64,30 @@ static void part_request(const struct overflow *overflow, struct slice points, s
         .snapshot = spec->lock_mode == LOCK_NONE ? txn->snapshot : 0,
         .table_id = scan_table_id(spec->table, part->partition),
         .lock_wait_ms = txn->options.lock_wait_ms,
-        .flags = READ_PART,
+        .flags = READ_PART | (is_at_backup ? READ_AT_BACKUP : 0),
         .position_kind = POSITION_POINTS,
         .positions = arena_copy(txn->cluster->out->arena, points),
     };
     txn->read_count++;
     txn_count_request(txn);
+    return is_at_backup ? FROM_NEAREST : FROM_PRIMARY;
 }
 
-/* Requests one piece of a long row's separately stored values, and retries until a primary returns
+/* Requests one piece of a long row's separately stored values, and retries until a replica returns
  * it or the request fails. */
 static enum status part_await(const struct overflow *overflow, struct slice points,
                               struct rpc *rpc) {
     uint64_t since_us = 0;
     struct reroute reroute = {0};
-    for (;;) {
-        part_request(overflow, points, rpc);
+    bool is_nearest =
+        overflow->txn->reads_nearest && overflow->part->replica_flag == READ_AT_BACKUP;
+    for (enum part_source source = is_nearest ? FROM_NEAREST : FROM_PRIMARY;;
+         source = FROM_PRIMARY) {
+        source = part_request(overflow, points, source, rpc);
         enum status status = rpc_wait(overflow->txn->cluster, rpc);
         if (status != STATUS_CANCELLED) status = txn_request_status(overflow->txn, rpc);
         if (status == STATUS_OK) return STATUS_OK;
+        if (source == FROM_NEAREST && status != STATUS_CANCELLED) continue;
         const struct txn_refusal refusal = {rpc, status, false};
         status = status == STATUS_OLD_MAP ? txn_await_route(overflow->txn, &reroute)
                                           : txn_on_refusal(overflow->txn, &refusal, &since_us);

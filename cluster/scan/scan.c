@@ -108,7 +108,7 @@ struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *spl
     part->ordinals = split->ordinals;
     part->buckets = split->buckets;
     part->reroute.refusal_count = 0;
-    part->has_more = part->has_head = part->is_prefetching = false;
+    part->has_more = part->has_head = part->is_prefetching = part->avoids_nearest = false;
     part->rejected = buffer_of(&scan->scan_arena);
     part->resume = SLICE_EMPTY;
     part->since_us = 0;
@@ -241,14 +241,20 @@ static void part_forget_rpc(struct scan_part *part) {
         rpc_forget(txn->cluster, &part->rpc);
 }
 
+static bool part_choose_backup(const struct scan_part *part, struct route_shard *backup_out) {
+    const struct txn *txn = part->scan->txn;
+    if (!txn->reads_nearest) return read_balancer_choose(txn->cluster, part->shard, backup_out);
+    return !part->avoids_nearest &&
+           nearest_choose_backup(txn->cluster, part->shard, txn->snapshot, backup_out);
+}
+
 /* Starts the RPC for the next READ of this part's shard. It goes to the primary, or to a backup if
- * the read takes no locks and the primary is overloaded (SCAN-9). */
+ * the read takes no locks and that backup is nearer or less busy (SCAN-9). */
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
     bool is_at_backup = entry == NULL && !scan_is_locking(part->scan) &&
-                        !txn_reads_dirty(part->scan->txn) &&
-                        read_balancer_choose(cluster, part->shard, &backup);
+                        !txn_reads_dirty(part->scan->txn) && part_choose_backup(part, &backup);
     part->replica_flag = is_at_backup ? READ_AT_BACKUP : 0;
     if (is_at_backup) return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
     struct message *message = rpc_to_shard(cluster, &part->rpc, MESSAGE_READ, part->shard);
@@ -566,6 +572,7 @@ static enum status part_refused(struct scan_part *part, enum status status) {
     struct scan *scan = part->scan;
     /* The backup has refused the read, so send it to the primary instead (SCAN-9). */
     if (part->replica_flag == READ_AT_BACKUP) {
+        part->avoids_nearest = true;
         read_balancer_on_refusal(scan->txn->cluster, part->shard);
         part->state = PART_IDLE;
         return STATUS_OK;

@@ -47,6 +47,7 @@ struct scan_part {
     bool is_unfinished;
     /* READ_AT_BACKUP if the last request went to a backup, and otherwise 0. */
     uint8_t replica_flag;
+    bool avoids_nearest; /* A backup has refused a request of this part. */
     struct slice positions;
     uint32_t position_count;
     /* For each key or range that was sent to this shard, its index in scan_spec.positions. NULL if
@@ -345,6 +346,7 @@ MUST_USE enum status scan_open_targets(struct txn *txn, const struct scan_spec *
  * provided that it asks only one shard (SCAN-1). */
 static inline bool scan_spec_may_be_newest(const struct txn *txn, const struct scan_spec *spec) {
     return spec->extent == SCAN_WHOLE_STATEMENT && txn->snapshot == 0 && txn->shard_count == 0 &&
+           !txn->reads_nearest &&
            (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
 }
 

@@ -95,7 +95,15 @@ static void pending_snapshot_grant(struct cluster *cluster,
     txn->snapshot = snapshot_reply->snapshot;
     txn->fence = snapshot_reply->fence;
     list_push_last(&cluster->snapshots.live, &txn->live_link);
-    waiter_wake(txn->waiter);
+    if (txn->waiter != NULL) waiter_wake(txn->waiter); /* NEAREST-1 */
+}
+
+void snapshot_share(struct txn *txn, struct txn *from) {
+    CHECK(txn->snapshot == 0 && from->snapshot != 0);
+    txn->snapshot = from->snapshot;
+    txn->fence = from->fence;
+    txn->snapshot_schema = from->snapshot_schema;
+    list_insert_after(&from->live_link, &txn->live_link); /* The list stays sorted. */
 }
 
 void snapshot_on_answer(struct cluster *cluster) {
@@ -159,6 +167,8 @@ static void snapshot_report(struct cluster *cluster) {
     LIST_EACH(link, &snapshots->live) {
         const struct txn *txn = CONTAINER_OF(link, struct txn, live_link);
         if (txn->snapshot == last) continue;
+        if (txn->waiter == NULL && cluster->options.nearest_fault == NEAREST_IS_UNREPORTED)
+            continue;
         last = txn->snapshot;
         if (count++ == 0) first = last;
         pack_u64(&packed, last);

@@ -67,6 +67,8 @@ void snapshots_close(struct snapshots *snapshots);
 void snapshot_request(struct cluster *cluster, struct pending_snapshot *pending_snapshot);
 void snapshot_cancel(struct pending_snapshot *pending_snapshot);
 void snapshot_on_answer(struct cluster *cluster);
+/* Gives a transaction without a snapshot that of `from`. */
+void snapshot_share(struct txn *txn, struct txn *from);
 /* Releases the transaction's snapshot, if it has one. */
 void snapshot_drop(struct cluster *cluster, struct txn *txn);
 /* Begins a new iteration of the event loop. The last SNAPSHOT request has been sent by now, so no

@@ -57,12 +57,19 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
     return txn;
 }
 
+/* NEAREST-2 */
+static void txn_raise_read_floor(const struct txn *txn, uint64_t timestamp) {
+    uint64_t *floor = txn->options.read_floor;
+    if (floor != NULL) *floor = MAX(*floor, timestamp);
+}
+
 static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     struct cluster *cluster = txn->cluster;
     CHECK(!list_holds(&txn->watermark_entry.link));
     snapshot_cancel(&txn->pending_snapshot);
     snapshot_drop(cluster, txn);
     *session_floor_out = cluster->timestamp_seen;
+    if (txn->has_seen_newest) txn_raise_read_floor(txn, cluster->timestamp_seen);
     list_remove(&txn->link);
     if (txn->shards != txn->shards_inline || txn->branch.size > 0) arena_reset(&txn->txn_arena);
     list_push_first(&cluster->free_txns, &txn->link);
@@ -150,6 +157,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (txn->watermark_entry.number == 0) low_watermark_add(cluster, &txn->watermark_entry);
     entry->request_count++;
     entry->effective_count++;
+    txn->has_seen_newest = true;
     /* The shard executes requests in order, so an earlier UNLOCK takes effect before this request
      * and needs no confirmation. */
     entry->has_unconfirmed_unlock = false;
@@ -179,9 +187,9 @@ uint64_t txn_read_bytes(const struct txn *txn) { return txn->read_bytes; }
 
 /* ---- snapshots ---- */
 
-enum status txn_need_snapshot(struct txn *txn) {
+/* Takes a new snapshot from the system shard. */
+static enum status txn_fetch_snapshot(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
-    if (txn->snapshot != 0) return STATUS_OK;
     txn->snapshot_schema = cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
     snapshot_request(cluster, &txn->pending_snapshot);
     uint64_t deadline_before = txn->waiter->deadline_us;
@@ -199,6 +207,28 @@ enum status txn_need_snapshot(struct txn *txn) {
     return txn->snapshot != 0 ? STATUS_OK : status;
 }
 
+enum status txn_need_snapshot(struct txn *txn) {
+    if (txn->snapshot != 0) return STATUS_OK;
+    /* A read must be at least as new as the rows that its transaction has locked. */
+    if (!txn->reads_nearest || txn->shard_count > 0) return txn_fetch_snapshot(txn);
+    if (!nearest_share(txn)) {
+        uint64_t requested_us = txn->cluster->now_us;
+        enum status status = txn_fetch_snapshot(txn);
+        if (status != STATUS_OK) return status;
+        nearest_keep(txn, requested_us);
+    }
+    txn_raise_read_floor(txn, txn->snapshot);
+    return STATUS_OK;
+}
+
+void txn_read_nearest(struct txn *txn) {
+    CHECK(txn->options.read_floor != NULL);
+    /* Under READ COMMITTED, a statement must not go back before the transaction's earlier ones. */
+    if (txn->has_seen_newest) txn_raise_read_floor(txn, txn->cluster->timestamp_seen);
+    txn->reads_nearest = txn->shard_count == 0 && !txn_reads_dirty(txn) &&
+                         cluster_format_level(txn->cluster) >= FORMAT_LEVEL_ELASTIC;
+}
+
 enum status txn_take_snapshot(struct txn *txn) { return txn_need_snapshot(txn); }
 
 /* ---- statements ---- */
@@ -212,7 +242,7 @@ static uint32_t txn_next_number(struct txn *txn) {
 void txn_begin_statement(struct txn *txn) {
     if (txn->incarnation == 0) txn->incarnation = txn->cluster->incarnation;
     txn->statement_first = txn_next_number(txn);
-    txn->has_batch = txn->reads_lock = false;
+    txn->has_batch = txn->reads_lock = txn->reads_nearest = false;
     txn->error = (struct txn_error){0};
     txn_end_statement(txn);
 }
@@ -576,6 +606,7 @@ static enum status txn_await(struct txn *txn, struct committer_result *result) {
         committers_leave(cluster, result);
         return STATUS_UNKNOWN_OUTCOME;
     }
+    cluster->timestamp_seen = MAX(cluster->timestamp_seen, result->timestamp);
     if (result->timestamp != 0) return STATUS_OK;
     return result->reason != STATUS_OK ? result->reason : STATUS_ABORTED;
 }

@@ -93,7 +93,10 @@ struct txn {
     uint32_t attempt_round;
     /* The savepoint at txn_begin_attempt, to which txn_undo_attempt rolls back. */
     uint32_t attempt_savepoint;
-    bool reads_lock; /* Reads without a locking clause take shared locks (txn_set_reads). */
+    bool reads_lock;    /* Reads without a locking clause take shared locks (txn_set_reads). */
+    bool reads_nearest; /* The current statement may read from this zone (txn_read_nearest). */
+    /* The transaction has sent a request outside such a statement, or has locked or written. */
+    bool has_seen_newest;
     /* The last number that was used for a round of tentative locks. Such locks are requested in
      * parallel without waiting, and are released again if one of them meets a conflict (X15). */
     uint32_t lock_round_last;
@@ -256,8 +259,9 @@ static inline bool txn_is_autocommit(const struct txn *txn) {
     return txn->options.kind == TXN_AUTOCOMMIT;
 }
 
-/* Counts a READ, WRITE or CHANGE request for the session's status variables. */
-static inline void txn_count_request(const struct txn *txn) {
+/* Counts a READ, WRITE or CHANGE request for the session's status variables and read floor. */
+static inline void txn_count_request(struct txn *txn) {
+    txn->has_seen_newest |= !txn->reads_nearest;
     if (txn->options.request_count != NULL) ++*txn->options.request_count;
 }
 

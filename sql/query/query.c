@@ -222,6 +222,14 @@ static enum statement_reads reads_of(const struct session *session, const struct
     return is_plain_update ? READS_LOCKED_IF_REPEATABLE : READS_LOCKED;
 }
 
+/* Returns whether the statement may read a recent snapshot (E8). The server's own statements need
+ * the newest one, and so does a session that has locked tables in order to read them at rest. */
+static bool may_read_nearest(const struct session *session, const struct query *query,
+                             const struct bound_statement *bound) {
+    return session->settings->reads_nearest && bound->kind == BOUND_QUERY && !query->is_own &&
+           session->frame->copy == NULL && !table_lock_is_held(session);
+}
+
 /* Counts the statement for SHOW STATUS and against the account's MAX_UPDATES_PER_HOUR. Retries are
  * not counted, and neither are statements that the server has built. */
 static enum status count_query(struct session *session, const struct query *query,
@@ -288,6 +296,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
     if (status == STATUS_OK) status = transaction_begin_statement(session, use_of(query, bound));
     if (status == STATUS_OK) {
         transaction_set_reads(session, reads_of(session, query, bound));
+        if (may_read_nearest(session, query, bound)) txn_read_nearest(session->transaction->txn);
         if (!query->is_explained) time_limit_begin(session, entry->ast);
         status = attempt_exec_outermost(&attempt, retry);
         status = time_limit_end(session, cause_of(session, status));

@@ -48,6 +48,7 @@ static const uint16_t settable[] = {
     VARIABLE_sql_mode,
     VARIABLE_sql_safe_updates,
     VARIABLE_sql_select_limit,
+    VARIABLE_tessera_read,
     VARIABLE_tessera_switch,
     VARIABLE_time_zone,
     VARIABLE_tmp_table_size,

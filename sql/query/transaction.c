@@ -99,6 +99,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
         .access = is_read_only ? TXN_READ_ONLY : TXN_READ_WRITE,
         .lock_wait_ms = session->settings->lock_wait_ms,
         .session_floor = transaction->floor,
+        .read_floor = &transaction->read_floor,
         .fault_out = &transaction->fault,
         .request_count = &session->counts.shard_requests,
     };
@@ -409,6 +410,7 @@ void transaction_note_sent_rows(struct session *session) {
 void transaction_raise_floor(struct session *session, uint64_t floor) {
     struct transaction *transaction = transaction_of(session);
     transaction->floor = MAX(transaction->floor, floor);
+    transaction->read_floor = MAX(transaction->read_floor, floor);
 }
 
 uint16_t transaction_flags(const struct session *session) {

@@ -30,6 +30,7 @@ struct transaction {
     /* A lower bound for the timestamp of the session's next commit, which orders its next
      * transaction after its last commit. */
     uint64_t floor;
+    uint64_t read_floor; /* The oldest snapshot that a nearest read may use (E8). */
     uint64_t started_us;
     struct cluster_fault fault; /* Why the cluster has ended the last transaction, if it has. */
     /* BEGIN opened the transaction, or autocommit is off and a statement has used a table. */

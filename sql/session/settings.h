@@ -32,6 +32,7 @@ struct settings {
     uint8_t tracks_schema, tracks_state, tracks_transaction;
     uint32_t lock_wait_ms, max_execution_ms, conditions_max;
     uint32_t wait_timeout_s, interactive_timeout_s;
+    uint8_t reads_nearest;      /* tessera_read */
     uint8_t explains_shards;    /* tessera_explain_shards */
     uint32_t shard_run_length;  /* tessera_shard_run_length */
     uint32_t table_lock_wait_s; /* lock_wait_timeout */

@@ -124,6 +124,7 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
     enum branch_decision decision = xa->kind == AST_XA_COMMIT ? BRANCH_COMMIT : BRANCH_ROLL_BACK;
     status =
         cluster_branch_decide(session_cluster(session), session->waiter, &list.items[0], decision);
+    transaction_raise_floor(session, cluster_timestamp_seen(session_cluster(session)));
     if (status == STATUS_NOT_FOUND) return refuse(session, ER_XAER_NOTA);
     if (status == STATUS_ABORTED) return refuse(session, ER_XA_RBROLLBACK);
     if (status == STATUS_UNAVAILABLE) return refuse(session, ER_XAER_RMERR);

@@ -14,6 +14,10 @@
  *       the read is refused with TOO_LARGE, and the SQL daemon repeats it with a snapshot.
  *   (BACKUP-READ-4) A batch does not wait for an XA branch, which may stay prepared for long, or
  *       for a primary that has refused. Its reads are refused, and the SQL daemon asks the primary.
+ *   (BACKUP-READ-5) A COVER waits for a batch like a read, but for longer, because no client waits
+ *       for it. A batch may thus outlast its reads.
+ *   (BACKUP-READ-6) A primary covers a snapshot with the end of its own log as the read index. It has
+ *       made no leader check, so it must not rely on that result once it has become a backup.
  */
 #include "storage/txn/backup_read.h"
 
@@ -21,9 +25,10 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-#define PATIENCE_US 100000 /* the longest wait for a read index or for a prepared transaction */
-#define READS_MAX   4096   /* limit of waiting reads */
-#define STEP_READS  64
+#define PATIENCE_US       100000 /* the longest wait for a read index or for a prepared transaction */
+#define COVER_PATIENCE_US 400000 /* the same for a COVER */
+#define READS_MAX         4096   /* limit of waiting reads */
+#define STEP_READS        64
 
 enum { NONE, ASKED, APPLYING };
 
@@ -36,6 +41,7 @@ static const struct machine_state states[] = {
 struct backup_reads {
     struct request_queue queue;
     struct list arrived, batch;
+    struct list covers;     /* the waiting COVER requests, of this batch and of the next */
     struct machine machine; /* the state of the current batch */
     uint32_t term;          /* the term in which the read index was requested */
     bool is_refused;        /* the primary has given no read index */
@@ -51,6 +57,7 @@ struct backup_reads *backup_reads_open(struct shard *shard) {
     request_queue_open(&reads->queue, shard->store->options.source, READS_MAX);
     list_open(&reads->arrived);
     list_open(&reads->batch);
+    list_open(&reads->covers);
     machine_open(&reads->machine, states, NONE);
     return reads;
 }
@@ -67,12 +74,19 @@ static bool backup_serves(const struct shard *shard, uint32_t term) {
            backup_is_complete(shard) && participant_has_left(shard);
 }
 
+static bool replica_covers(const struct shard *shard, uint32_t term) {
+    return backup_serves(shard, term) || (shard_is_primary(shard) && shard->term == term);
+}
+
 /* Returns the oldest undecided transaction that was prepared at or before `position`, or NULL. */
 static const struct shard_txn *undecided_up_to(const struct shard *shard, uint64_t position) {
     if (store_has_fault(shard->store, FAULT_PASS_PREPARES)) return NULL;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (txn->position <= position) return txn;
+        /* A primary also has transactions that are not prepared, or are already decided. */
+        bool is_undecided = !shard_leads(shard) || (txn->machine.state >= TXN_PREPARING &&
+                                                    txn->machine.state <= TXN_COMPLETING);
+        if (is_undecided && txn->position <= position) return txn;
     }
     return NULL;
 }
@@ -142,6 +156,40 @@ void backup_read_on_request(struct shard *shard, const struct message *message,
     }
 }
 
+/* ---- covers ---- */
+
+void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
+    struct backup_reads *reads = shard->backup_reads;
+    uint64_t snapshot = message->cover.snapshot;
+    if (store_has_fault(shard->store, FAULT_COVER_AT_ONCE))
+        reads->snapshot_covered = MAX(reads->snapshot_covered, snapshot);
+    if (snapshot > TIMESTAMP_MAX) {
+        shard_refuse(shard, message, STATUS_INVALID, out);
+    } else if (!replica_covers(shard, message->header.term)) {
+        shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
+    } else if (snapshot <= reads->snapshot_covered) {
+        shard_answer(shard, message, MESSAGE_DONE, out)->done.status = STATUS_OK;
+    } else {
+        struct request *request = request_take(&reads->queue, message);
+        if (request == NULL)
+            shard_refuse(shard, message, STATUS_BUSY, out);
+        else
+            request_wait_in(&reads->covers, request, REQUEST_COVER);
+        store_want_turn_end(shard->store);
+    }
+}
+
+/* Answers the COVER requests that the finished batch has satisfied. */
+static void covers_answer(struct shard *shard, struct effects *out) {
+    struct backup_reads *reads = shard->backup_reads;
+    LIST_EACH(link, &reads->covers) {
+        struct request *request = CONTAINER_OF(link, struct request, link);
+        if (request->message->cover.snapshot > reads->snapshot) continue;
+        shard_answer(shard, request->message, MESSAGE_DONE, out)->done.status = STATUS_OK;
+        request_give(&reads->queue, request);
+    }
+}
+
 /* ---- the batch ---- */
 
 static void reads_refuse(struct shard *shard, struct list *list, struct effects *out) {
@@ -160,17 +208,29 @@ static void batch_ask(struct shard *shard, struct effects *out) {
         const struct request *request = CONTAINER_OF(link, struct request, link);
         reads->snapshot = MAX(reads->snapshot, request->message->read.snapshot);
     }
+    LIST_EACH(link, &reads->covers) {
+        const struct request *request = CONTAINER_OF(link, struct request, link);
+        reads->snapshot = MAX(reads->snapshot, request->message->cover.snapshot);
+    }
     reads->term = shard->term;
     reads->is_refused = false;
     reads->asked_us = shard->store->now_us;
-    struct message *cover =
+    if (shard_is_primary(shard)) { /* BACKUP-READ-6 */
+        times_raise_max_read(&shard->times, reads->snapshot);
+        reads->position = shard->log.appended;
+        machine_move(&reads->machine, APPLYING);
+        store_want_turn_end(shard->store);
+        return;
+    }
+    struct message *request =
         shard_message(shard, MESSAGE_READ_INDEX, shard->configured.primary, shard->id, out);
-    cover->header.request_id = ++reads->request_id;
-    cover->read_index.snapshot = reads->snapshot;
-    leader_check_confirm_own(shard->store, cover);
+    request->header.request_id = ++reads->request_id;
+    request->read_index.snapshot = reads->snapshot;
+    leader_check_confirm_own(shard->store, request);
 }
 
-void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
+void backup_read_on_read_index(struct shard *shard, const struct message *message,
+                               struct effects *out) {
     struct message answer;
     if (message->read_index.snapshot > TIMESTAMP_MAX) return;
     /* Later commits must stay invisible to the backup's readers (T2). */
@@ -181,7 +241,7 @@ void backup_read_on_cover(struct shard *shard, const struct message *message, st
     leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
-void backup_read_on_covered(struct shard *shard, const struct message *message) {
+void backup_read_on_read_index_reply(struct shard *shard, const struct message *message) {
     struct backup_reads *reads = shard->backup_reads;
     if (reads->machine.state != ASKED || message->header.request_id != reads->request_id) return;
     if (message->read_index_reply.status != STATUS_OK || message->header.term != reads->term) {
@@ -207,28 +267,45 @@ static bool batch_is_covered(const struct shard *shard) {
            undecided_up_to(shard, reads->position) == NULL;
 }
 
-/* BACKUP-READ-4 */
-static bool batch_is_hopeless(const struct shard *shard) {
+/* Returns the oldest transaction for which the batch waits if that is an XA branch, or else NULL. */
+static const struct shard_txn *batch_awaited_branch(const struct shard *shard) {
     const struct backup_reads *reads = shard->backup_reads;
-    if (reads->machine.state != APPLYING) return reads->is_refused;
+    if (reads->machine.state != APPLYING) return NULL;
     const struct shard_txn *oldest = undecided_up_to(shard, reads->position);
-    return oldest != NULL && oldest->branch.size > 0;
+    return oldest != NULL && oldest->branch.size > 0 ? oldest : NULL;
+}
+
+/* Refuses the requests that should not wait any longer (BACKUP-READ-4, BACKUP-READ-5), and ends the
+ * batch if none is left. */
+static void batch_give_up(struct shard *shard, struct effects *out) {
+    struct backup_reads *reads = shard->backup_reads;
+    const struct shard_txn *branch = batch_awaited_branch(shard);
+    uint64_t now_us = shard->store->now_us;
+    bool has_failed = reads->is_refused || !replica_covers(shard, reads->term) ||
+                      now_us >= reads->asked_us + COVER_PATIENCE_US;
+    bool is_branch_idle = branch != NULL && branch->machine.state == TXN_PREPARED &&
+                          now_us >= branch->prepared_us + COVER_PATIENCE_US;
+    if (has_failed || is_branch_idle) reads_refuse(shard, &reads->covers, out);
+    if (has_failed || branch != NULL || now_us >= reads->asked_us + PATIENCE_US) {
+        reads_refuse(shard, &reads->batch, out);
+        reads_refuse(shard, &reads->arrived, out);
+    }
+    if (list_is_empty(&reads->batch) && list_is_empty(&reads->covers))
+        machine_move(&reads->machine, NONE);
 }
 
 static void batch_settle(struct shard *shard, struct effects *out) {
     struct backup_reads *reads = shard->backup_reads;
-    if (!backup_serves(shard, reads->term) || batch_is_hopeless(shard) ||
-        shard->store->now_us >= backup_read_deadline(shard)) {
-        machine_move(&reads->machine, NONE);
-        reads_refuse(shard, &reads->batch, out);
-        reads_refuse(shard, &reads->arrived, out);
-    } else if (batch_is_covered(shard)) {
-        machine_move(&reads->machine, NONE);
-        reads->snapshot_covered = reads->snapshot;
-        LIST_EACH(link, &reads->batch) {
-            request_make_ready(&reads->queue, CONTAINER_OF(link, struct request, link));
-        }
+    if (!replica_covers(shard, reads->term) || !batch_is_covered(shard)) {
+        batch_give_up(shard, out);
+        return;
     }
+    machine_move(&reads->machine, NONE);
+    if (!shard_is_primary(shard)) reads->snapshot_covered = reads->snapshot; /* BACKUP-READ-6 */
+    LIST_EACH(link, &reads->batch) {
+        request_make_ready(&reads->queue, CONTAINER_OF(link, struct request, link));
+    }
+    covers_answer(shard, out);
 }
 
 /* Runs ready reads. As on a primary, no read starts once half of the step's work budget is spent.
@@ -250,11 +327,15 @@ void backup_read_work(struct shard *shard, struct effects *out) {
     if (list_is_empty(&reads->queue.all)) return;
     if (reads->machine.state != NONE) batch_settle(shard, out);
     if (!backup_serves(shard, shard->term)) reads_refuse(shard, &reads->arrived, out);
-    if (reads->machine.state == NONE && !list_is_empty(&reads->arrived)) batch_ask(shard, out);
+    if (!replica_covers(shard, shard->term)) reads_refuse(shard, &reads->covers, out);
+    bool has_waiting = !list_is_empty(&reads->arrived) || !list_is_empty(&reads->covers);
+    if (reads->machine.state == NONE && has_waiting) batch_ask(shard, out);
     reads_run_ready(shard, out);
 }
 
 uint64_t backup_read_deadline(const struct shard *shard) {
     const struct backup_reads *reads = shard->backup_reads;
-    return reads->machine.state == NONE ? UINT64_MAX : reads->asked_us + PATIENCE_US;
+    if (reads->machine.state == NONE) return UINT64_MAX;
+    bool has_reads = !list_is_empty(&reads->batch) || !list_is_empty(&reads->arrived);
+    return reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US);
 }

@@ -25,8 +25,11 @@ void backup_read_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
 /* On the primary, answers a backup's request for a read index, which is the log position that the
  * backup must apply before it may serve its waiting reads. */
+void backup_read_on_read_index(struct shard *shard, const struct message *message,
+                               struct effects *out);
+void backup_read_on_read_index_reply(struct shard *shard, const struct message *message);
+/* Answers a COVER once reads at its snapshot need not wait, on a backup or on the primary (E8). */
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out);
-void backup_read_on_covered(struct shard *shard, const struct message *message);
 /* Schedules the waiting reads for another check, because more of the log is applied. */
 void backup_read_on_applied(struct shard *shard);
 /* Requests a read index for new reads, runs those that are ready, and refuses those that waited too

@@ -1,0 +1,294 @@
+/* nearest.c: renews the snapshots for nearest reads, and hands them out. nearest.h has the design
+ * and the invariants. */
+#include "cluster/txn/nearest.h"
+
+#include "cluster/cluster_private.h"
+#include "cluster/txn/txn.h"
+
+#define RENEW_US  10000
+#define SHARD_US  200 /* NEAREST-6 */
+#define UNUSED_US 10000000
+/* A renewal goes on without the replicas that have not answered within this time. */
+#define COVER_US 400000
+
+enum { IDLE, RESTING, FETCHING, COVERING };
+
+static const struct machine_state states[] = {
+    [IDLE] = {"idle", TO(RESTING)},
+    [RESTING] = {"resting", TO(FETCHING) | TO(IDLE)},
+    [FETCHING] = {"fetching", TO(COVERING) | TO(IDLE)},
+    [COVERING] = {"covering", TO(RESTING) | TO(IDLE)},
+};
+
+/* The replica of one shard that is nearest to this daemon. */
+struct nearest_shard {
+    struct list_link link;
+    struct rpc rpc;
+    struct configuration_replica replica; /* Its node is 0 if the zone has no replica. */
+    uint64_t covered;                     /* The newest snapshot that the replica has covered. */
+    uint64_t revision;                    /* The configuration from which the replica was chosen. */
+};
+
+void nearest_open(struct nearest *nearest, struct chunk_source *source) {
+    *nearest = (struct nearest){.due_us = UINT64_MAX};
+    machine_open(&nearest->machine, states, IDLE);
+    map_open(&nearest->shards, source);
+    list_open(&nearest->all_shards);
+}
+
+void nearest_close(struct nearest *nearest) { map_close(&nearest->shards); }
+
+/* ---- the nearest replica ---- */
+
+enum distance { DISTANCE_HOST, DISTANCE_ZONE, DISTANCE_FAR };
+
+/* Nodes without a host record all count as one host. */
+static enum distance node_distance(const struct cluster_configuration *configuration,
+                                   const struct host_record *own, uint16_t node) {
+    if (own == NULL || host_nodes_have(&own->nodes, node)) return DISTANCE_HOST;
+    const struct host_record *host =
+        host_of_node(configuration->hosts, configuration->host_count, node);
+    return host != NULL && hosts_share_zone(own, host) ? DISTANCE_ZONE : DISTANCE_FAR;
+}
+
+/* Returns the nearest in-sync replica within the zone. The primary wins a tie, because it covers a
+ * snapshot without any message. */
+static struct configuration_replica replica_choose(const struct cluster *cluster,
+                                                   const struct configuration_shard *shard) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    const struct host_record *own =
+        host_of_node(configuration->hosts, configuration->host_count, cluster->options.node);
+    struct configuration_replica best = {0};
+    uint32_t best_cost = 2 * DISTANCE_FAR;
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        uint16_t node = shard->replicas[i].node;
+        uint32_t cost = 2 * node_distance(configuration, own, node) + (node != shard->primary);
+        if (cost >= best_cost) continue;
+        best = shard->replicas[i];
+        best_cost = cost;
+    }
+    return best;
+}
+
+/* Returns the shard's record, with the replica that the present configuration suggests. */
+static struct nearest_shard *shard_refresh(struct cluster *cluster,
+                                           const struct route_shard *route) {
+    struct nearest *nearest = &cluster->nearest;
+    struct nearest_shard *shard = map_find(&nearest->shards, route->shard);
+    if (shard == NULL) {
+        shard = arena_new(&cluster->cluster_arena, struct nearest_shard);
+        shard->rpc.owner = RPC_OF_COVER;
+        map_put(&nearest->shards, route->shard, shard);
+        list_push_last(&nearest->all_shards, &shard->link);
+    }
+    if (shard->revision == cluster->route.configuration->revision) return shard;
+    shard->revision = cluster->route.configuration->revision;
+    struct configuration_replica chosen = replica_choose(cluster, route->configured);
+    if (chosen.node != shard->replica.node || chosen.incarnation != shard->replica.incarnation)
+        shard->covered = 0;
+    shard->replica = chosen;
+    return shard;
+}
+
+static struct route_shard shard_route(const struct cluster *cluster,
+                                      const struct nearest_shard *shard,
+                                      const struct route_shard *primary) {
+    struct route_shard route = *primary;
+    route.node = shard->replica.node;
+    route.incarnation = shard->replica.incarnation;
+    route.is_reachable = route_is_open(&cluster->route, route.node);
+    return route;
+}
+
+bool nearest_choose_backup(const struct cluster *cluster, uint16_t shard_id, uint64_t snapshot,
+                           struct route_shard *backup_out) {
+    const struct nearest_shard *shard = map_find(&cluster->nearest.shards, shard_id);
+    const struct route_shard *primary = route_shard_find(&cluster->route, shard_id);
+    if (shard == NULL || primary == NULL || shard->covered < snapshot) return false; /* NEAREST-5 */
+    const struct configuration_replica *listed =
+        configuration_replica_find(primary->configured, shard->replica.node);
+    if (listed == NULL || listed->incarnation != shard->replica.incarnation) return false;
+    *backup_out = shard_route(cluster, shard, primary);
+    return backup_out->is_reachable && backup_out->node != primary->node;
+}
+
+/* ---- the kept snapshots ---- */
+
+static uint32_t dictionary_version(const struct cluster *cluster) {
+    return cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
+}
+
+static uint64_t slot_expiry_us(const struct cluster *cluster, const struct nearest_snapshot *slot) {
+    if (slot->holder->snapshot == 0 || cluster->options.nearest_fault == NEAREST_NEVER_EXPIRES)
+        return UINT64_MAX;
+    return slot->requested_us + NEAREST_AGE_US_MAX;
+}
+
+/* NEAREST-3 */
+static bool slot_is_usable(const struct cluster *cluster, const struct nearest_snapshot *slot) {
+    return slot->holder->snapshot != 0 && cluster->now_us < slot_expiry_us(cluster, slot) &&
+           slot->holder->snapshot_schema == dictionary_version(cluster);
+}
+
+static void slot_fill(struct cluster *cluster, enum nearest_slot index, struct txn *from,
+                      uint64_t requested_us) {
+    struct nearest_snapshot *slot = &cluster->nearest.slots[index];
+    snapshot_drop(cluster, slot->holder);
+    snapshot_share(slot->holder, from);
+    slot->requested_us = requested_us;
+}
+
+static void nearest_wake(struct cluster *cluster) {
+    struct nearest *nearest = &cluster->nearest;
+    for (uint32_t i = 0; i < NEAREST_SLOT_COUNT && nearest->slots[i].holder == NULL; i++) {
+        struct txn *holder = arena_new(&cluster->cluster_arena, struct txn);
+        holder->cluster = cluster;
+        holder->pending_snapshot.txn = holder;
+        nearest->slots[i].holder = holder;
+    }
+    machine_move(&nearest->machine, RESTING);
+    nearest->due_us = cluster->now_us;
+    effects_deadline(cluster->out, nearest->due_us);
+}
+
+bool nearest_share(struct txn *txn) {
+    struct cluster *cluster = txn->cluster;
+    struct nearest *nearest = &cluster->nearest;
+    nearest->used_us = cluster->now_us;
+    if (nearest->machine.state == IDLE) nearest_wake(cluster);
+    uint64_t floor = *txn->options.read_floor;
+    if (cluster->options.nearest_fault == NEAREST_IGNORES_FLOOR) floor = 0;
+    struct txn *oldest = NULL;
+    for (uint32_t i = 0; i < NEAREST_SLOT_COUNT; i++) {
+        struct txn *holder = nearest->slots[i].holder;
+        if (!slot_is_usable(cluster, &nearest->slots[i]) || holder->snapshot < floor) continue;
+        if (oldest == NULL || holder->snapshot < oldest->snapshot) oldest = holder; /* NEAREST-2 */
+    }
+    if (oldest == NULL) {
+        nearest->missed_count++;
+        return false;
+    }
+    nearest->shared_count++;
+    snapshot_share(txn, oldest);
+    return true;
+}
+
+void nearest_keep(struct txn *txn, uint64_t requested_us) {
+    const struct nearest *nearest = &txn->cluster->nearest;
+    if (nearest->machine.state == IDLE || txn->incarnation != txn->cluster->incarnation) return;
+    if (txn->snapshot > MAX(nearest->slots[NEAREST_DEMANDED].holder->snapshot,
+                            nearest->slots[NEAREST_COVERED].holder->snapshot))
+        slot_fill(txn->cluster, NEAREST_DEMANDED, txn, requested_us);
+}
+
+/* ---- the renewal ---- */
+
+static void renewal_fetch(struct cluster *cluster) {
+    struct nearest *nearest = &cluster->nearest;
+    struct nearest_snapshot *slot = &nearest->slots[NEAREST_RENEWED];
+    machine_move(&nearest->machine, FETCHING);
+    nearest->renewed_us = slot->requested_us = cluster->now_us;
+    slot->holder->snapshot_schema = dictionary_version(cluster);
+    snapshot_request(cluster, &slot->holder->pending_snapshot);
+}
+
+static void shard_on_failure(struct nearest *nearest, const struct nearest_shard *shard) {
+    nearest->has_lost_replica |= shard->covered >= nearest->slots[NEAREST_COVERED].holder->snapshot;
+}
+
+static void renewal_cover(struct cluster *cluster) {
+    struct nearest *nearest = &cluster->nearest;
+    machine_move(&nearest->machine, COVERING);
+    nearest->covering_since_us = cluster->now_us;
+    nearest->has_lost_replica = false;
+    for (uint32_t i = 0; i < cluster->route.configuration->shard_count; i++) {
+        struct nearest_shard *shard = shard_refresh(cluster, &cluster->route.shards[i]);
+        if (shard->replica.node == 0) continue;
+        const struct route_shard route = shard_route(cluster, shard, &cluster->route.shards[i]);
+        rpc_to_backup(cluster, &shard->rpc, MESSAGE_COVER, &route)->cover.snapshot =
+            nearest->slots[NEAREST_RENEWED].holder->snapshot;
+        if (shard->rpc.state == RPC_SENT) nearest->pending_count++;
+    }
+}
+
+void nearest_on_answer(struct cluster *cluster, struct rpc *rpc) {
+    struct nearest *nearest = &cluster->nearest;
+    struct nearest_shard *shard = CONTAINER_OF(rpc, struct nearest_shard, rpc);
+    CHECK(nearest->machine.state == COVERING && nearest->pending_count > 0);
+    nearest->pending_count--;
+    if (rpc->state == RPC_ANSWERED && rpc_status(rpc) == STATUS_OK)
+        shard->covered = nearest->slots[NEAREST_RENEWED].holder->snapshot;
+    else
+        shard_on_failure(nearest, shard);
+}
+
+static void renewal_abandon_covers(struct cluster *cluster) {
+    struct nearest *nearest = &cluster->nearest;
+    if (nearest->pending_count == 0) return;
+    nearest->pending_count = 0;
+    LIST_EACH(link, &nearest->all_shards) {
+        struct nearest_shard *shard = CONTAINER_OF(link, struct nearest_shard, link);
+        if (shard->rpc.state == RPC_SENT) shard_on_failure(nearest, shard);
+        rpc_forget(cluster, &shard->rpc);
+    }
+}
+
+/* Replaces the covered snapshot by the renewed one. If a replica has failed, the old snapshot stays
+ * for up to half of its life, so that reads need not notice a failover in another zone. */
+static void renewal_end(struct cluster *cluster) {
+    struct nearest *nearest = &cluster->nearest;
+    const struct nearest_snapshot *covered = &nearest->slots[NEAREST_COVERED];
+    const struct nearest_snapshot *renewed = &nearest->slots[NEAREST_RENEWED];
+    struct txn *demanded = nearest->slots[NEAREST_DEMANDED].holder;
+    renewal_abandon_covers(cluster);
+    machine_move(&nearest->machine, RESTING);
+    bool keeps_old = nearest->has_lost_replica && slot_is_usable(cluster, covered) &&
+                     cluster->now_us < covered->requested_us + NEAREST_AGE_US_MAX / 2;
+    if (!keeps_old) slot_fill(cluster, NEAREST_COVERED, renewed->holder, renewed->requested_us);
+    if (demanded->snapshot <= covered->holder->snapshot) snapshot_drop(cluster, demanded);
+    snapshot_drop(cluster, renewed->holder);
+}
+
+/* Returns when the present state ends at the latest. */
+static uint64_t renewal_due_us(const struct cluster *cluster) {
+    const struct nearest *nearest = &cluster->nearest;
+    if (nearest->machine.state == FETCHING) return UINT64_MAX;
+    if (nearest->machine.state == COVERING) return nearest->covering_since_us + COVER_US;
+    uint64_t shard_count = cluster->route.configuration->shard_count;
+    return nearest->renewed_us + MAX((uint64_t)RENEW_US, shard_count * SHARD_US);
+}
+
+void nearest_forget(struct cluster *cluster) {
+    struct nearest *nearest = &cluster->nearest;
+    if (nearest->machine.state == IDLE) return;
+    renewal_abandon_covers(cluster);
+    for (uint32_t i = 0; i < NEAREST_SLOT_COUNT; i++) {
+        snapshot_cancel(&nearest->slots[i].holder->pending_snapshot);
+        snapshot_drop(cluster, nearest->slots[i].holder);
+    }
+    machine_move(&nearest->machine, IDLE);
+    nearest->due_us = UINT64_MAX;
+}
+
+void nearest_on_step(struct cluster *cluster) {
+    struct nearest *nearest = &cluster->nearest;
+    if (cluster->now_us >= nearest->used_us + UNUSED_US) {
+        nearest_forget(cluster);
+        return;
+    }
+    if (nearest->machine.state == FETCHING && nearest->slots[NEAREST_RENEWED].holder->snapshot != 0)
+        renewal_cover(cluster);
+    if (nearest->machine.state == COVERING &&
+        (nearest->pending_count == 0 || cluster->now_us >= renewal_due_us(cluster)))
+        renewal_end(cluster);
+    if (nearest->machine.state == RESTING && cluster->now_us >= renewal_due_us(cluster))
+        renewal_fetch(cluster);
+    nearest->due_us = MIN(renewal_due_us(cluster), nearest->used_us + UNUSED_US);
+    /* Expired snapshots must not hold back garbage collection. The renewed one ends by itself. */
+    for (uint32_t i = 0; i < NEAREST_SLOT_COUNT; i++) {
+        const struct nearest_snapshot *slot = &nearest->slots[i];
+        if (i == NEAREST_RENEWED) continue;
+        if (cluster->now_us >= slot_expiry_us(cluster, slot)) snapshot_drop(cluster, slot->holder);
+        nearest->due_us = MIN(nearest->due_us, slot_expiry_us(cluster, slot));
+    }
+}
