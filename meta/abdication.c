@@ -12,7 +12,7 @@
 static bool controller_is_going(const struct controller *controller) {
     const struct meta_node *own =
         placement_node(&controller->state.placement, controller->options.node);
-    return controller->election.abdication.is_stopping ||
+    return controller->election.abdication.is_stopping || controller->zones.must_abdicate ||
            (own != NULL && own->departure >= DEPARTURE_EXITING);
 }
 

@@ -104,8 +104,8 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
     case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;
     case ADMIN_JOIN: hosts_decide_join(controller, decision, pending_request); return;
-    case ADMIN_LABEL_ZONE:
-    case ADMIN_PREFER_ZONE: break;
+    case ADMIN_LABEL_ZONE: zones_decide_label(decision, pending_request); return;
+    case ADMIN_PREFER_ZONE: zones_decide_preference(decision, pending_request); return;
     }
     admin_refuse(pending_request, STATUS_UNSUPPORTED,
                  "the controller does not know this command. Use the tool of its release.");

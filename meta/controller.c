@@ -202,6 +202,11 @@ static void on_loaded(struct controller *controller, const struct config_store_d
         effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
         return;
     }
+    if (hosts_own_vote_has_moved(controller)) {
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "a host in another zone has taken over this controller's vote");
+        return;
+    }
     if (placement_store_follow_mark(controller)) {
         election_on_mark(controller);
         placement_store_read(controller);
@@ -377,6 +382,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
     hosts_decide_voter(controller, decision);
     bucket_map_decide(controller, decision);
+    zones_decide_voters(controller, decision);
     moves_decide(controller, decision);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
@@ -550,7 +556,8 @@ static void on_deadline(struct controller *controller) {
             placement_store_read(controller);
     }
     members_on_deadline(controller);
-    if (placement_deadline(controller) <= controller->now_us) controller->is_decision_wanted = true;
+    if (MIN(placement_deadline(controller), zones_deadline(controller)) <= controller->now_us)
+        controller->is_decision_wanted = true;
     if (log_floors_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
     if (moves_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
 }
@@ -565,7 +572,7 @@ static void controller_set_deadline(struct controller *controller) {
     if (controller->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
         at_us = MIN(at_us, log_floors_deadline(controller));
-        at_us = MIN(at_us, moves_deadline(controller));
+        at_us = MIN(at_us, MIN(moves_deadline(controller), zones_deadline(controller)));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
     if (controller->machine.state != LOADING)
@@ -661,4 +668,5 @@ void controller_describe(const struct controller *controller, struct json_builde
     dictionary_describe(controller, json);
     recover_describe(controller, json);
     moves_describe(controller, json);
+    zones_describe(placement, json);
 }

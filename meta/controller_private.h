@@ -20,6 +20,7 @@
 #include "meta/registration.h"
 #include "meta/state.h"
 #include "meta/upgrade.h"
+#include "meta/zones.h"
 
 struct controller;
 
@@ -355,6 +356,7 @@ struct controller {
     uint32_t balance_place;    /* The index of the shard at which it looks first next time. */
     uint64_t lease_until_us;   /* When the lease on restarts ends, or 0 if that is unknown. */
     struct reachability reachability;
+    struct zones zones;
     struct moves moves;
     struct bucket_map bucket_map;
     struct bucket_orders bucket_orders;

@@ -67,7 +67,8 @@ void hosts_decide_found(struct decision *decision, struct pending_request *pendi
     struct reader reader = reader_of(pending_request->message->admin.payload);
     struct host_record wanted;
     host_read(&reader, &wanted);
-    if (reader.failed || wanted.number != 1 || wanted.serial != 1 || wanted.is_removed) {
+    if (reader.failed || wanted.number != 1 || wanted.serial != 1 || wanted.is_removed ||
+        wanted.zone.size > 0) {
         refuse_malformed(pending_request);
         return;
     }
@@ -75,6 +76,7 @@ void hosts_decide_found(struct decision *decision, struct pending_request *pendi
         host_of_key(proposed->hosts, proposed->host_count, wanted.key_fingerprint);
     /* No other host depends on the address or the key of the only host, so both may change. */
     if (proposed->host_count <= 1) {
+        if (proposed->host_count == 1) wanted.zone = proposed->hosts[0].zone;
         if (known == NULL || !host_is_same(known, &wanted)) decision_put_host(decision, &wanted);
     } else if (known == NULL) {
         admin_refuse(pending_request, STATUS_DENIED,
@@ -291,11 +293,7 @@ static bool host_number(const struct placement *placement, struct pending_reques
     nodes->controller = controller_number_free(placement);
     nodes->storage_first = storage.first;
     nodes->sql_first = sql.first;
-    if (host->is_witness && nodes->controller == 0)
-        admin_refuse(pending_request, STATUS_INVALID,
-                     "the cluster has all the hosts that vote, so a witness would add nothing. "
-                     "Omit --witness.");
-    else if (host->number > HOSTS_MAX)
+    if (host->number > HOSTS_MAX)
         admin_refuse(
             pending_request, STATUS_FULL,
             "the cluster has %d hosts, which is the limit. Remove one with `tessera leave`.",
@@ -316,6 +314,25 @@ static bool host_number(const struct placement *placement, struct pending_reques
                      "the host needs %u consecutive ports. Choose a lower --cluster-port.",
                      host_port_count(nodes));
     return pending_request->status == STATUS_OK;
+}
+
+/* A witness for which no vote is free may take one from a zone that has two (ZONES-1). Returns false
+ * after a refusal. */
+static bool witness_find_vote(const struct controller *controller, struct decision *decision,
+                              struct pending_request *pending_request, struct host_record *host) {
+    if (!host->is_witness || host->nodes.controller != 0) return true;
+    const struct host_record *voter = zones_voter_for(controller, &decision->proposed, host);
+    if (voter != NULL)
+        host->nodes.controller = hosts_take_vote(decision, voter, host->name);
+    else
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the cluster has all the hosts that vote, so a witness would add nothing. "
+                     "Omit --witness.%s",
+                     host->zone.size == 0
+                         ? ""
+                         : " A witness in a new zone can take the vote of a standby controller "
+                           "that shares its zone with another, while all members of etcd work.");
+    return voter != NULL;
 }
 
 static struct slice hosts_encode(const struct placement *placement, struct arena *arena) {
@@ -358,9 +375,15 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     if (!etcd_check(&controller->options.join_access, pending_request, &request)) return;
     const struct host_record *known =
         host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
+    if (!zones_check_label(proposed, pending_request, request.host.zone)) return;
     if (known != NULL && controller->options.fault != CONTROLLER_FORGETS_KEYS) { /* HOSTS-1 */
-        if (known_host_check(decision, pending_request, known, &request.host))
-            join_grant(controller, proposed, pending_request, known, &session);
+        if (!known_host_check(decision, pending_request, known, &request.host)) return;
+        struct host_record host = *known;
+        if (request.host.zone.size > 0 && !slice_equal(host.zone, request.host.zone)) {
+            host.zone = request.host.zone;
+            decision_put_host(decision, &host);
+        }
+        join_grant(controller, proposed, pending_request, &host, &session);
         return;
     }
     if (!host_number(proposed, pending_request, &request.host)) return;
@@ -369,6 +392,7 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
            placement_node(proposed, request.host.nodes.storage_first - 1) == NULL)
         request.host.nodes.storage_first--;
     if (!host_is_distinct(decision, pending_request, &request.host)) return;
+    if (!witness_find_vote(controller, decision, pending_request, &request.host)) return;
     decision_put_host(decision, &request.host);
     struct host_record admitted = request.host;
     if (controller->options.fault == CONTROLLER_KEEPS_REMOVED) admitted.nodes.storage_count = 0;
@@ -385,19 +409,60 @@ static bool host_may_succeed(const struct placement *placement, const struct hos
     return first != NULL && first->is_live && first->departure == DEPARTURE_NONE;
 }
 
-void hosts_decide_voter(const struct controller *controller, struct decision *decision) {
-    const struct placement *proposed = &decision->proposed;
-    uint16_t vacant = controller_number_free(proposed);
-    if (vacant == 0 || controller->options.fault == CONTROLLER_KEEPS_VACANCY) return;
-    for (uint32_t i = 0; i < proposed->host_count; i++) {
-        if (!host_may_succeed(proposed, &proposed->hosts[i])) continue;
-        struct host_record successor = proposed->hosts[i];
-        successor.nodes.controller = vacant;
-        successor.serial = serial_last(proposed) + 1;
-        decision_put_host(decision, &successor);
-        moves_on_host_admitted(decision, &successor);
-        return;
+const struct host_record *hosts_next_voter(const struct placement *placement) {
+    const struct host_record *voters[HOST_CONTROLLERS_MAX], *best = NULL;
+    uint32_t best_count = UINT32_MAX;
+    for (uint16_t i = 0; i < HOST_CONTROLLERS_MAX; i++)
+        voters[i] = host_of_node(placement->hosts, placement->host_count, NODE_META_FIRST + i);
+    for (uint32_t i = 0; i < placement->host_count; i++) {
+        const struct host_record *host = &placement->hosts[i];
+        uint32_t count = 0;
+        for (uint32_t k = 0; k < HOST_CONTROLLERS_MAX; k++)
+            count +=
+                voters[k] != NULL && !voters[k]->is_removed && hosts_share_zone(voters[k], host);
+        if (count >= best_count || !host_may_succeed(placement, host)) continue;
+        best = host;
+        best_count = count;
     }
+    return best;
+}
+
+uint16_t hosts_take_vote(struct decision *decision, const struct host_record *voter,
+                         struct slice successor) {
+    struct host_record demoted = *voter;
+    struct meta_node *node = proposed_node(decision, voter->nodes.controller);
+    demoted.nodes.controller = 0;
+    decision_put_host(decision, &demoted);
+    node->is_live = false;
+    node->host = arena_copy(decision->arena, successor);
+    node->address = SLICE_EMPTY;
+    decision_put_node(decision, node);
+    return node->node;
+}
+
+void hosts_promote(struct decision *decision, struct host_record *host) {
+    host->serial = serial_last(&decision->proposed) + 1;
+    decision_put_host(decision, host);
+    moves_on_host_admitted(decision, host);
+}
+
+void hosts_decide_voter(const struct controller *controller, struct decision *decision) {
+    uint16_t vacant = controller_number_free(&decision->proposed);
+    if (vacant == 0 || controller->options.fault == CONTROLLER_KEEPS_VACANCY) return;
+    const struct host_record *next = hosts_next_voter(&decision->proposed);
+    if (next == NULL) return;
+    struct host_record successor = *next;
+    successor.nodes.controller = vacant;
+    hosts_promote(decision, &successor);
+}
+
+bool hosts_own_vote_has_moved(const struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    const struct host_record *own =
+        host_of_key(placement->hosts, placement->host_count, controller->options.host_key);
+    const struct host_record *owner =
+        host_of_node(placement->hosts, placement->host_count, controller->options.node);
+    return own != NULL && !own->is_removed && owner != NULL && !owner->is_removed && owner != own;
 }
 
 struct slice hosts_list_controllers(struct controller *controller) {

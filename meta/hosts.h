@@ -21,6 +21,16 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
 /* Lets a running host succeed a voter that has left, if there are both. */
 void hosts_decide_voter(const struct controller *controller, struct decision *decision);
 
+/* Returns the running host without a vote whose zone has the fewest voters, or NULL. */
+const struct host_record *hosts_next_voter(const struct placement *placement);
+/* Takes the controller away from a running host, for the host `successor`. Returns its number. */
+uint16_t hosts_take_vote(struct decision *decision, const struct host_record *voter,
+                         struct slice successor);
+/* Stores the record of a host that has got a controller number (HOSTS-8). */
+void hosts_promote(struct decision *decision, struct host_record *host);
+/* Returns whether the placement in memory has given the controller's number to another host. */
+bool hosts_own_vote_has_moved(const struct controller *controller);
+
 /* Returns the list of host_controllers that a standby knows, in the arena of the effects. It may be
  * empty. A joining host finds the leader with it. */
 struct slice hosts_list_controllers(struct controller *controller);

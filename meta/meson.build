@@ -45,6 +45,7 @@ meta_sources = files(
     'upgrade.c',
     'takeover.c',
     'verdict.c',
+    'zones.c',
     'wait_list.c',
 )
 

@@ -27,12 +27,16 @@
  *       there are groups. Later nodes begin as spares, and move.h changes the groups from then on.
  *   (PLACEMENT-7) A live primary is replaced if more hosts can reach another in-sync replica
  *       (reachability.h). The same decision removes the replicas that the new primary cannot reach.
+ *   (PLACEMENT-8) If the operator prefers a zone, its replicas come first in failovers and in
+ *       balancing (E8). The system shard moves there first and alone, because every snapshot and
+ *       most commits wait for it. The others follow ZONE_HAND_OVERS_MAX at a time.
  */
 #include <stdlib.h>
 
 #include "meta/controller_private.h"
 
-#define BALANCE_US 3000000
+#define BALANCE_US          3000000
+#define ZONE_HAND_OVERS_MAX 16
 
 /* ---- helpers ---- */
 
@@ -52,6 +56,13 @@ static uint32_t primary_count(const struct placement *placement, uint16_t node) 
     for (uint32_t i = 0; i < placement->shard_count; i++)
         if (placement->shards[i].primary == node) count++;
     return count;
+}
+
+/* Returns whether primaries prefer a zone, and the node is not in it (PLACEMENT-8). */
+static bool node_is_unpreferred(const struct placement *placement, uint16_t node) {
+    if (placement->primary_zone.size == 0) return false;
+    const struct meta_node *found = placement_node(placement, node);
+    return found == NULL || !slice_equal(found->zone, placement->primary_zone);
 }
 
 static void shard_elect(struct decision *decision, struct configuration_shard *shard, uint16_t node,
@@ -137,11 +148,12 @@ static bool node_is_present(struct controller *controller, uint16_t node) {
     return member != NULL && member->is_registered && member->closed_since_us == UINT64_MAX;
 }
 
-/* Returns how unsuitable a node is as the shard's primary. Reachability counts before load. */
+/* Returns how unsuitable a node is as the shard's primary. Reachability counts first, then
+ * the zone, and then the load. */
 static uint64_t candidate_cost(struct controller *controller, const struct placement *proposed,
                                const struct configuration_shard *shard, uint16_t node) {
     return (uint64_t)reachability_isolation(controller, proposed, shard->shard, node) << 32 |
-           primary_count(proposed, node);
+           (uint64_t)node_is_unpreferred(proposed, node) << 31 | primary_count(proposed, node);
 }
 
 /* Returns the live, connected in-sync replica with the least candidate_cost, or NULL.
@@ -273,7 +285,7 @@ static void shard_decide(struct controller *controller, struct decision *decisio
 }
 
 /* Returns a live in-sync replica whose node leads at least two shards fewer than the primary's
- * node, or NULL (PLACEMENT-5). */
+ * node (PLACEMENT-5), or that is in the preferred zone while the primary is not. Returns NULL if there is none. */
 static const struct configuration_replica *shard_better(const struct decision *decision,
                                                         const struct configuration_shard *shard) {
     const struct placement *proposed = &decision->proposed;
@@ -281,6 +293,11 @@ static const struct configuration_replica *shard_better(const struct decision *d
         const struct configuration_replica *replica = &shard->replicas[i];
         if (replica->node == shard->primary) continue;
         if (!replica_is_live(proposed, replica->node, replica->incarnation)) continue;
+        bool is_unpreferred = node_is_unpreferred(proposed, replica->node);
+        if (is_unpreferred != node_is_unpreferred(proposed, shard->primary)) {
+            if (is_unpreferred) continue;
+            return replica;
+        }
         if (primary_count(proposed, shard->primary) >= primary_count(proposed, replica->node) + 2)
             return replica;
     }
@@ -295,20 +312,45 @@ void hand_over_request(struct controller *controller, const struct configuration
                            primary != NULL && primary->move.is_forced};
 }
 
-/* The search begins after the shard that was asked last, because that one may have to wait. */
+/* Returns the replica that should take over the shard now, or NULL. */
+static const struct configuration_replica *
+shard_successor(struct controller *controller, const struct decision *decision,
+                const struct configuration_shard *shard) {
+    const struct configuration_replica *better = shard_better(decision, shard);
+    if (better == NULL || reachability_avoids(controller, better)) return NULL;
+    return moves_avoid(controller, placement_node(&decision->proposed, better->node)) ? NULL
+                                                                                      : better;
+}
+
+static bool hand_over_enters_zone(const struct placement *placement,
+                                  const struct configuration_shard *shard,
+                                  const struct configuration_replica *successor) {
+    return node_is_unpreferred(placement, shard->primary) &&
+           !node_is_unpreferred(placement, successor->node);
+}
+
+/* The search begins after the shard that was asked last, because that one may have to wait. For the same reason, the system shard goes first only in every other round. */
 static void placement_balance(struct controller *controller, const struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     if (controller->now_us < controller->balance_tried_us + BALANCE_US) return;
     if (controller->is_unbalanced) controller->balance_tried_us = controller->now_us;
-    for (uint32_t i = 0; i < proposed->shard_count; i++) {
-        uint32_t place = (controller->balance_place + i) % proposed->shard_count;
+    uint32_t first = controller->balance_place, zone_count = 0;
+    if (first != 1 && proposed->shard_count > 0 &&
+        node_is_unpreferred(proposed, proposed->shards[0].primary) &&
+        shard_successor(controller, decision, &proposed->shards[0]) != NULL)
+        first = 0;
+    for (uint32_t i = 0; i < proposed->shard_count && zone_count < ZONE_HAND_OVERS_MAX; i++) {
+        uint32_t place = (first + i) % proposed->shard_count;
         const struct configuration_shard *shard = &proposed->shards[place];
-        const struct configuration_replica *better = shard_better(decision, shard);
-        if (better == NULL || reachability_avoids(controller, better)) continue;
-        if (moves_avoid(controller, placement_node(proposed, better->node))) continue;
-        hand_over_request(controller, shard, better);
+        const struct configuration_replica *successor =
+            shard_successor(controller, decision, shard);
+        if (successor == NULL) continue;
+        bool is_alone = place == 0 || !hand_over_enters_zone(proposed, shard, successor);
+        if (is_alone && zone_count > 0) continue;
+        hand_over_request(controller, shard, successor);
         controller->balance_place = place + 1;
-        return;
+        if (is_alone) return;
+        zone_count++;
     }
 }
 

@@ -90,6 +90,7 @@ server_sources = files(
     'tool/up_options.c',
     'tool/up_ports.c',
     'tool/up_run.c',
+    'tool/zone.c',
 )
 
 server_below = [

@@ -18,6 +18,7 @@ static const char usage[] =
     "  status       Say whether the cluster is healthy, and show the state of each daemon.\n"
     "  replicas     Change the number of copies of each row, while the cluster serves.\n"
     "  leave        Move the rows of a running or dead host elsewhere, and remove the host.\n"
+    "  zone         Put a host into a zone, or choose the zone of the primaries.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
@@ -64,6 +65,7 @@ static const struct {
     {"etcd-member", tool_etcd_member},
     {"replicas", tool_replicas},
     {"leave", tool_leave},
+    {"zone", tool_zone},
     {"upgrade", tool_upgrade},
 };
 

@@ -510,6 +510,7 @@ static void describe_host(const struct host_record *host, struct json_builder *h
     struct json_builder json = json_build_object(hosts->arena);
     json_add_slice(&json, "name", host->name);
     json_add_slice(&json, "address", host->address);
+    json_add_slice(&json, "zone", host->zone);
     json_add_number(&json, "port", host->port);
     json_add_number(&json, "controller", host->nodes.controller);
     json_add_number(&json, "first_storage", host->nodes.storage_first);

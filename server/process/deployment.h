@@ -30,6 +30,8 @@ struct client_options {
 struct deployment_host {
     char address[HOST_NAME_BYTES_MAX + 1]; /* Empty if other hosts cannot reach the cluster. */
     char name[HOST_NAME_BYTES_MAX + 1];
+    /* The option --zone. It is not stored in cluster.conf, because the placement has the label. */
+    char zone[HOST_NAME_BYTES_MAX + 1];
     uint64_t port;
     bool is_joined; /* `tessera join` has created the directory. */
     /* The numbers of the first node of each role. 0 means the lowest number of that role. */

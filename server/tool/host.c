@@ -24,6 +24,15 @@ void host_options(struct deployment_host *given, struct setting rows_out[HOST_OP
          .greatest = sizeof given->name - 1,
          .what = "NAME",
          .help = "This host's name in the cluster. Default: its --address."},
+        {.name = "zone",
+         .kind = SETTING_WORD,
+         .value = given->zone,
+         .least = 1,
+         .greatest = sizeof given->zone - 1,
+         .what = "NAME",
+         .help =
+             "The zone of this host, such as a rack or an availability zone. Replicas spread over "
+             "zones. Default: the host keeps its zone, and a new one is a zone of its own."},
         {.name = "cluster-port",
          .kind = SETTING_NUMBER,
          .value = &given->port,
@@ -36,6 +45,13 @@ void host_options(struct deployment_host *given, struct setting rows_out[HOST_OP
     memcpy(rows_out, rows, sizeof rows);
 }
 
+bool host_zone_check(const char *zone) {
+    if (host_name_is_valid(slice_of_text(zone))) return true;
+    log_error("a zone's name has 1 to %d letters, digits and characters of . : _ -",
+              HOST_NAME_BYTES_MAX);
+    return false;
+}
+
 bool host_options_check(const struct deployment_host *given) {
     const char *address = given->address, *colon = strchr(address, ':');
     bool has_port = colon != NULL && strchr(colon + 1, ':') == NULL;
@@ -46,7 +62,7 @@ bool host_options_check(const struct deployment_host *given) {
     else if (given->name[0] != '\0' && !host_name_is_valid(slice_of_text(given->name)))
         log_error("--name may have only letters, digits and the characters . : _ -");
     else
-        return true;
+        return given->zone[0] == '\0' || host_zone_check(given->zone);
     return false;
 }
 

@@ -7,7 +7,7 @@
 
 /* ---- the options --address, --name and --cluster-port ---- */
 
-enum { HOST_OPTION_COUNT = 3 };
+enum { HOST_OPTION_COUNT = 4 };
 /* Writes the definitions of the options. `given` must be zeroed, and keeps 0 for an absent one. */
 void host_options(struct deployment_host *given, struct setting rows_out[HOST_OPTION_COUNT]);
 /* Checks the options. Returns false after printing a message. */
@@ -37,6 +37,10 @@ bool host_sign(const struct deployment *deployment);
 bool host_found(const struct deployment *deployment);
 /* Records the first host in the placement, unless other hosts have joined it already. */
 bool host_announce(const struct deployment *deployment);
+/* Returns false after printing a message if the text cannot name a zone. */
+bool host_zone_check(const char *zone);
+/* Puts a host of the cluster into a zone, or into none if `zone` is empty. Prints the outcome. */
+bool host_label_zone(const struct deployment *deployment, const char *host, const char *zone);
 
 /* ---- tokens ---- */
 

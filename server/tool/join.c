@@ -218,6 +218,7 @@ static bool join_enter(struct join_call *join) {
     struct host_record host = deployment_host_record(&join->deployment);
     if (!host_get_public_key(&join->deployment, &host)) return false;
     host.is_witness = join->is_witness;
+    host.zone = slice_of_text(join->given.zone);
     memcpy(host.key_fingerprint, key.bytes, sizeof host.key_fingerprint);
     const struct join_request request = {.host = host,
                                          .has_etcd_options = etcd_options_are_given(&join->up.etcd),
@@ -342,7 +343,9 @@ static int join_again(struct join_call *join) {
         return 1;
     }
     printf("this machine is already the host %s of the cluster\n", kept->host.name);
-    return join_start(join);
+    int exit_status = join_start(join);
+    if (exit_status != 0 || join->given.zone[0] == '\0') return exit_status;
+    return host_label_zone(kept, kept->host.name, join->given.zone) ? 0 : 1;
 }
 
 static int join_run(struct join_call *join) {

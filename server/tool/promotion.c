@@ -1,15 +1,16 @@
-/* tool/promotion.c: adds the nodes metaN and etcdN to a running host. promotion.h has the idea. */
+/* tool/promotion.c: adds the nodes metaN and etcdN to a running host, or removes them. */
 #include "server/tool/promotion.h"
 
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "server/tool/start.h"
+#include "server/tool/supervisor.h"
+#include "server/tool/up.h"
 
 bool promotion_is_watched_by(const struct deployment *deployment,
                              const struct deployment_node *node) {
-    return deployment->host.is_joined && deployment->meta == 0 && node->role == ROLE_STORAGE &&
-           node->index == 0;
+    return deployment->host.is_joined && node->role == ROLE_STORAGE && node->index == 0;
 }
 
 /* Returns the number of the controller that the cluster expects on this host, or 0. */
@@ -40,8 +41,46 @@ static void voter_nodes_start(const struct deployment *deployment) {
     _exit(0);
 }
 
+/* Returns whether the cluster expects this host's controller number at another address. */
+static bool vote_has_moved(const struct deployment *deployment) {
+    char list[HOST_CONTROLLERS_BYTES];
+    uint16_t own = deployment_host_record(deployment).nodes.controller;
+    struct deployment without = *deployment;
+    without.meta =
+        0; /* The list of the controller itself does not count, because it will be deleted. */
+    return controller_expected(&without) != own && deployment_controllers(&without, list) &&
+           host_controllers_entry(slice_of_text(list), own).size > 0;
+}
+
+/* Stops the two nodes and deletes their files, which a later vote must not find. cluster.conf changes
+ * last, so an interrupted demotion is repeated. */
+static void demotion_look(struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment demoted;
+    struct deployment_node nodes[2];
+    if (!vote_has_moved(deployment)) return;
+    uint32_t count = deployment_etcd_node(deployment, &nodes[0]);
+    count += deployment_find_role(deployment, ROLE_META, &nodes[count]);
+    for (uint32_t i = 0; i < count; i++)
+        if (!supervisor_end(deployment, &nodes[i], SUPERVISOR_END_NODE)) return;
+    if (deployment_read(deployment->directory, &demoted) != STATUS_OK) return;
+    for (uint32_t i = 0; i < count; i++) {
+        deployment_path(deployment, NULL, nodes[i].name, path);
+        up_remove_tree(path);
+    }
+    demoted.meta = demoted.host.first_meta = 0;
+    if (deployment_write(&demoted) != STATUS_OK) return;
+    deployment->meta = deployment->host.first_meta = 0;
+    log_info("a host in another zone has taken over this host's vote, so %s has stopped",
+             nodes[count - 1].name);
+}
+
 void promotion_look(struct deployment *deployment) {
     struct deployment promoted;
+    if (deployment->meta != 0) {
+        demotion_look(deployment);
+        return;
+    }
     uint16_t controller = controller_expected(deployment);
     /* `tessera up` may have changed other options since the supervisor has read the file. */
     if (controller == 0 || deployment_read(deployment->directory, &promoted) != STATUS_OK) return;
@@ -50,6 +89,6 @@ void promotion_look(struct deployment *deployment) {
     if (deployment_write(&promoted) != STATUS_OK) return;
     deployment->meta = promoted.meta;
     deployment->host.first_meta = controller;
-    log_info("this host takes the place of a voter that has left, and starts meta%u", controller);
+    log_info("this host takes over the vote of another one, and starts meta%u", controller);
     voter_nodes_start(&promoted);
 }

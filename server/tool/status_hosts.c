@@ -9,6 +9,7 @@ struct host_record report_host(struct status_report *report, const struct json *
     return (struct host_record){
         .name = slice_of_text(report_text(report, json_get(host, "name"))),
         .address = slice_of_text(report_text(report, json_get(host, "address"))),
+        .zone = slice_of_text(report_text(report, json_get(host, "zone"))),
         .port = (uint16_t)json_as_number(json_get(host, "port")),
         .nodes = {.controller = (uint16_t)json_as_number(json_get(host, "controller")),
                   .storage_first = (uint16_t)json_as_number(json_get(host, "first_storage")),
@@ -90,6 +91,19 @@ const char *report_hosts_warning(struct status_report *report) {
                         "warning: the %s indispensable, because failover needs three hosts that "
                         "vote.\n%s",
                         subject, remedy);
+}
+
+const struct json *report_zones(const struct status_report *report) {
+    const struct node_state *controller = report_controller(report);
+    return controller == NULL ? NULL : json_get(json_get(controller->reply, "meta"), "zones");
+}
+
+void report_print_zones(struct status_report *report) {
+    const struct json *zones = report_zones(report), *warnings = json_get(zones, "warnings");
+    const char *preferred = report_text(report, json_get(zones, "preferred"));
+    if (preferred[0] != '\0') printf("\nprimaries prefer the zone %s\n", preferred);
+    for (uint32_t i = 0; i < json_array_length(warnings); i++)
+        printf("%swarning: %s\n", i == 0 ? "\n" : "", report_text(report, &warnings->items[i]));
 }
 
 void tool_print_hosts_warning(const struct deployment *deployment) {

@@ -121,7 +121,11 @@ static const char *address_text(struct arena *arena, const struct node_state *no
 static void hosts_print(struct status_report *report) {
     const struct json *hosts = json_get(report->newest, "hosts");
     struct text_table *table = arena_new(&report->arena, struct text_table);
-    table_add(table, (const char *[CELLS_MAX]){"HOST", "ADDRESS", "PORTS", "STATE", "DAEMONS"});
+    bool has_zones = false;
+    for (uint32_t i = 0; i < json_array_length(hosts); i++)
+        has_zones |= report_host(report, &hosts->items[i]).zone.size > 0;
+    table_add(table, (const char *[CELLS_MAX]){"HOST", "ADDRESS", "PORTS", "STATE", "DAEMONS",
+                                               has_zones ? "ZONE" : NULL});
     for (uint32_t i = 0; i < json_array_length(hosts) && i < HOSTS_MAX; i++) {
         const struct host_record host = report_host(report, &hosts->items[i]);
         const char *name = (const char *)host.name.data;
@@ -130,8 +134,10 @@ static void hosts_print(struct status_report *report) {
         const char *daemons =
             arena_printf(&report->arena, "%s%s", report_host_daemons(report, name),
                          host.is_witness ? " (witness)" : "");
+        const char *zone = host.zone.size > 0 ? (const char *)host.zone.data : "-";
         table_add(table, (const char *[CELLS_MAX]){name, (const char *)host.address.data, ports,
-                                                   report_host_state(report, name), daemons});
+                                                   report_host_state(report, name), daemons,
+                                                   has_zones ? zone : NULL});
     }
     if (table->row_count > 1) table_print(table);
 }
@@ -278,6 +284,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
         const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
         for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);
     }
+    report_print_zones(report);
     const char *warning = report_hosts_warning(report);
     if (warning[0] != '\0') printf("\n%s", warning);
     if (!report->is_remote) tool_print_safe_mode(&report->deployment);
@@ -327,6 +334,7 @@ static void hosts_describe(struct status_report *report, struct json_builder *do
         struct json_builder json = json_build_object(&report->arena);
         json_add_slice(&json, "name", host.name);
         json_add_slice(&json, "address", host.address);
+        json_add_slice(&json, "zone", host.zone);
         json_add_number(&json, "port", host.port);
         json_add_bool(&json, "witness", host.is_witness);
         json_add_text(&json, "state", report_host_state(report, (const char *)host.name.data));
@@ -355,6 +363,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
                           arena_printf(&report->arena, "%s:%lu", host, (unsigned long)port));
     }
     hosts_describe(report, &json);
+    if (report_zones(report) != NULL) json_add(&json, "zones", report_zones(report));
     json_add(&json, "nodes", &nodes.value);
     struct slice text = json_build_text(&json);
     printf("%.*s\n", (int)text.size, (const char *)text.data);

@@ -81,6 +81,10 @@ const char *report_host_state(const struct status_report *report, const char *na
 const char *report_host_daemons(struct status_report *report, const char *name);
 /* Returns whole lines about a controller or host whose loss would stop the cluster, or "". */
 const char *report_hosts_warning(struct status_report *report);
+/* Returns the leading controller's report on the zones, or NULL. */
+const struct json *report_zones(const struct status_report *report);
+/* Prints the zone that primaries prefer, and the controller's warnings about zones. */
+void report_print_zones(struct status_report *report);
 
 /* ---- status_upgrade.c ---- */
 

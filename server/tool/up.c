@@ -134,6 +134,8 @@ static int up_choose_host(struct up *up) {
     if (up->clients.is_complete ||
         (is_first_address && deployment->clients.bind_address[0] == '\0'))
         (void)host_open_to_clients(&host, &up->clients);
+    if (up->given_host.zone[0] != '\0' && host.address[0] == '\0')
+        return up_refuse("--zone needs --address");
     if (!host_options_differ(&host, &deployment->host)) return 0;
     if (host.address[0] == '\0') return up_refuse("--name and --cluster-port need --address");
     if (deployment->is_embedded || deployment->hosts > 1)

@@ -145,6 +145,18 @@ static int up_report_late(struct up *up, const struct start *failed) {
     return up->is_in_background ? outcome : foreground_run(&up->deployment);
 }
 
+/* The daemons keep serving if the zone cannot be set. */
+static int up_finish(struct up *up) {
+    const struct deployment *deployment = &up->deployment;
+    const char *zone = up->given_host.zone;
+    (void)host_announce(deployment); /* `tessera invite` tries again. */
+    bool has_zone = zone[0] == '\0' || host_label_zone(deployment, deployment->host.name, zone);
+    up_clients_print(deployment, up->given_directory);
+    file_unlock(up->lock_fd);
+    if (!up->is_in_background) return foreground_run(&up->deployment);
+    return has_zone ? 0 : 1;
+}
+
 int up_run(struct up *up) {
     const struct start *failed = NULL;
     starts_hold_signals();
@@ -162,10 +174,7 @@ int up_run(struct up *up) {
     case START_SERVES:
         if (!up->is_in_background && !foreground_claim(&up->deployment))
             return up_fail(up, "the start was undone");
-        (void)host_announce(&up->deployment); /* `tessera invite` tries again. */
-        up_clients_print(&up->deployment, up->given_directory);
-        file_unlock(up->lock_fd);
-        return up->is_in_background ? 0 : foreground_run(&up->deployment);
+        return up_finish(up);
     case START_ENDED: return up_report_end(up, failed);
     case START_LATE: return up_report_late(up, failed);
     case START_INTERRUPTED: return up_fail(up, "interrupted, so the start was undone");
