@@ -98,6 +98,9 @@ struct move_facts moves_gather(struct controller *controller, struct decision *d
             nodes[i] = node_facts(controller, proposed, &proposed->nodes[i]);
     for (uint32_t i = 0; i < proposed->shard_count; i++)
         shards[i] = shard_facts(controller, proposed, &proposed->shards[i]);
+    for (uint32_t i = 0;
+         i < proposed->node_count && controller->options.fault == CONTROLLER_IGNORES_ZONES; i++)
+        proposed->nodes[i].zone = SLICE_EMPTY;
     return (struct move_facts){proposed, nodes, shards, controller->options.fault};
 }
 

@@ -69,6 +69,7 @@ enum history_outcome {
     F(DISK, "disk")               /* a full or stalled disk was handled wrongly */                 \
     F(REST, "rest")               /* an idle cluster still has locks or work */                    \
     F(HOST, "host")               /* the loss of one host was not tolerated */                     \
+    F(ZONE, "zone")               /* a zone is crowded, left by a read, or missed */               \
     F(PARTITION, "partition")     /* a silent host or link was not worked around */                \
     F(IDENTITY, "identity")       /* wrong files were used, or a number was reused */              \
     F(COPIES, "copies")           /* a planned change gave up a copy that was needed */            \

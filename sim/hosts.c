@@ -234,7 +234,7 @@ static void joins_repeat(struct hosts *hosts) {
 
 void hosts_step(struct hosts *hosts) {
     struct sim_cluster *sim_cluster = cluster_of(hosts);
-    if (sim_cluster == NULL) return;
+    if (sim_cluster == NULL || sim_cluster_options(sim_cluster)->has_zones) return;
     /* The clients work in short bursts, because the changes of hosts take many seconds. */
     for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->sql_node_count; i++)
         sim_cluster_work(sim_cluster, i);
@@ -256,7 +256,22 @@ static bool answer_await(struct hosts *hosts, uint64_t began_us) {
     return false;
 }
 
-static void join_complete(struct hosts *hosts, struct model_host *host) {
+void hosts_found(struct hosts *hosts) {
+    uint64_t began_us = sim_now(hosts->model.sim);
+    while (!hosts->is_founded && answer_await(hosts, began_us)) found_send(hosts);
+}
+
+void hosts_command(struct hosts *hosts, const struct admin *command) {
+    uint64_t began_us = sim_now(hosts->model.sim);
+    enum status status = STATUS_UNAVAILABLE;
+    while (status == STATUS_UNAVAILABLE && answer_await(hosts, began_us))
+        status = command_send(hosts, *command);
+    if (status != STATUS_OK)
+        history_violation(history_of(hosts), FOUND_ADMISSION,
+                          "the command %u is refused with status %u", command->command, status);
+}
+
+void hosts_join(struct hosts *hosts, struct model_host *host) {
     uint64_t began_us = sim_now(hosts->model.sim);
     while (host->stage == HOST_JOINING && answer_await(hosts, began_us)) join_try(hosts, host);
 }
@@ -322,7 +337,7 @@ static bool voters_fill(struct hosts *hosts) {
         if (host == NULL) return false;
         host->record.is_witness = hosts->unused_store_count == 0;
         hosts->unused_store_count = 0;
-        join_complete(hosts, host);
+        hosts_join(hosts, host);
     }
     return false;
 }
@@ -398,7 +413,7 @@ static void number_reuse(struct hosts *hosts) {
             sim_inject_disk_fault(model->sim, sim_cluster_process_of_store(sim_cluster, i),
                                   SIM_DISK_IS_NEW);
     struct model_host *host = host_model_add(model);
-    join_complete(hosts, host);
+    hosts_join(hosts, host);
     run_for(hosts, POLL_US);
     if (host->stage != HOST_GRANTED || !settle(hosts)) return;
     hosts->counts.reused_numbers++;
@@ -410,13 +425,12 @@ static void number_reuse(struct hosts *hosts) {
 
 void hosts_finish(struct hosts *hosts) {
     struct host_model *model = &hosts->model;
-    uint64_t began_us = sim_now(model->sim);
     hosts->has_faults = false;
     model->broken_members = 0;
     sim_cluster_quiet(cluster_of(hosts));
     for (uint32_t i = 0; i < model->host_count; i++) host_model_start(model, &model->hosts[i]);
-    while (!hosts->is_founded && answer_await(hosts, began_us)) found_send(hosts);
-    for (uint32_t i = 0; i < model->host_count; i++) join_complete(hosts, &model->hosts[i]);
+    hosts_found(hosts);
+    for (uint32_t i = 0; i < model->host_count; i++) hosts_join(hosts, &model->hosts[i]);
     for (uint32_t i = 0; i < model->host_count; i++)
         if (model->hosts[i].is_leaving) leave_complete(hosts, &model->hosts[i]);
     if (voters_fill(hosts)) voter_replace(hosts);

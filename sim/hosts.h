@@ -43,4 +43,10 @@ void hosts_step(struct hosts *hosts);
 /* Completes the commands, and runs the scripted checks. Call it after the faults have stopped. */
 void hosts_finish(struct hosts *hosts);
 
+/* These repeat a command until it is answered, for the worlds that direct the hosts themselves. */
+void hosts_found(struct hosts *hosts);
+void hosts_join(struct hosts *hosts, struct model_host *host);
+/* Reports a violation if the controller refuses the command. */
+void hosts_command(struct hosts *hosts, const struct admin *command);
+
 #endif

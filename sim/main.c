@@ -120,6 +120,12 @@ static const struct {
     [FAULT_TRUST_ERASE] = {"trust-erase", FOUND_COPIES, SCENARIO_MEMBERS},
     [FAULT_RETIRE_EARLY] = {"retire-early", FOUND_RETIRED, SCENARIO_ELASTIC},
     [FAULT_RETIRE_UNASKED] = {"retire-unasked", FOUND_RETIRED, SCENARIO_ELASTIC},
+    [FAULT_COVER_AT_ONCE] = {"cover-at-once", FOUND_SNAPSHOT, SCENARIO_ZONES},
+    [FAULT_IGNORE_OWN_COMMIT] = {"ignore-own-commit", FOUND_STALE, SCENARIO_ZONES},
+    [FAULT_HIDE_NEAREST] = {"hide-nearest", FOUND_REFUSAL, SCENARIO_ZONES},
+    [FAULT_KEEP_NEAREST] = {"keep-nearest", FOUND_STALE, SCENARIO_ZONES},
+    [FAULT_IGNORE_ZONES] = {"ignore-zones", FOUND_ZONE, SCENARIO_ZONES},
+    [FAULT_KEEP_VOTERS] = {"keep-voters", FOUND_ZONE, SCENARIO_ZONES},
     [FAULT_KEEP_REMOVED] = {"keep-removed", FOUND_MEMBERS, SCENARIO_HOSTS},
 };
 
@@ -208,6 +214,11 @@ struct totals {
     T(joins.voters_replaced, "voters replaced")                                                    \
     T(joins.reused_numbers, "node numbers reused")                                                 \
     T(joins.command_crashes, "crashes during a command")                                           \
+    T(zones.lost, "zones lost")                                                                    \
+    T(zones.cut_off, "zones cut off")                                                              \
+    T(zones.nearest_reads, "nearest reads")                                                        \
+    T(zones.stale_reads, "of those behind a commit")                                               \
+    T(zones.calm_reads, "of those timed")                                                          \
     T(hosts, "hosts down")                                                                         \
     T(hosts_lost, "hosts lost permanently")                                                        \
     T(power_failures, "power failures that may lose commits")                                      \
@@ -381,6 +392,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
     if (strcmp(name, "controllers") == 0) return SCENARIO_CONTROLLERS;
     if (strcmp(name, "members") == 0) return SCENARIO_MEMBERS;
+    if (strcmp(name, "zones") == 0) return SCENARIO_ZONES;
     if (strcmp(name, "hosts") == 0) return SCENARIO_HOSTS;
     if (strcmp(name, "upgrades") == 0) return SCENARIO_UPGRADES;
     if (strcmp(name, "planned") == 0) return SCENARIO_PLANNED;
@@ -414,6 +426,7 @@ static const char usage[] =
     "                  disks: a full or stalled disk in every seed.\n"
     "                  controllers: three controllers in every seed.\n"
     "                  members: hosts join and leave, and the number of replicas changes.\n"
+    "                  zones: three zones with a delay, nearest reads, and the loss of a zone.\n"
     "                  hosts: hosts join with tokens, and those that vote are replaced.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"

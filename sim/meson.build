@@ -46,7 +46,9 @@ sim_sources = files(
     'power.c',
     'upgrade.c',
     'workload.c',
+    'nearest_client.c',
     'xa_client.c',
+    'zones.c',
 )
 
 sim_below = [sql_dep, cluster_dep, meta_dep, storage_dep, wire_dep, row_dep, base_dep]

@@ -61,6 +61,7 @@ struct run {
     struct elections elections;
     struct members members;
     struct hosts joins;
+    struct sim_zones zones;
     struct upgrades upgrades;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
@@ -344,7 +345,7 @@ static void busy(struct run *run) {
     bool changes_members = sim_cluster_options(run->sim_cluster)->founder_count != 0;
     uint64_t end_us = sim_now(run->sim) + (changes_members ? MEMBERS_BUSY_US : BUSY_US);
     if (sim_cluster_options(run->sim_cluster)->has_host_records)
-        end_us = sim_now(run->sim) + HOSTS_BUSY_US;
+        end_us = sim_now(run->sim) + (run->zones.hosts != NULL ? BUSY_US : HOSTS_BUSY_US);
     if (sim_cluster_options(run->sim_cluster)->has_upgrades) end_us += BUSY_US;
     while (sim_now(run->sim) < end_us) {
         members_step(&run->members);
@@ -447,6 +448,7 @@ static void collect_faults(const struct run *run, struct seed_result *result_out
     result_out->planned = run->planned;
     result_out->members = run->members.counts;
     result_out->joins = run->joins.counts;
+    result_out->zones = run->zones.counts;
     result_out->upgrades = run->upgrades.counts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
@@ -550,6 +552,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     cluster_options.has_upgrades = options->scenario == SCENARIO_UPGRADES;
     elections_draw(&cluster_options, options->scenario);
     if (options->scenario == SCENARIO_PLANNED) planned_draw(&cluster_options);
+    if (options->scenario == SCENARIO_ZONES) sim_zones_draw(&cluster_options);
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;
@@ -559,9 +562,11 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     elections_open(&run.elections, run.sim_cluster);
     members_open(&run.members, run.sim_cluster);
     hosts_open(&run.joins, run.sim_cluster);
+    if (cluster_options.has_zones) sim_zones_open(&run.zones, &run.joins);
     upgrades_open(&run.upgrades, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
+    if (cluster_options.has_zones) sim_zones_build(&run.zones);
     if (options->scenario != SCENARIO_PLANNED) elections_begin(&run.elections);
     if (options->scenario == SCENARIO_PLANNED)
         planned_run(&run.members, &run.planned);
@@ -577,6 +582,8 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
         members_finish(&run.members);
     else if (options->scenario == SCENARIO_HOSTS)
         hosts_finish(&run.joins);
+    else if (options->scenario == SCENARIO_ZONES)
+        sim_zones_finish(&run.zones);
     else if (options->scenario != SCENARIO_POWER && options->scenario != SCENARIO_PLANNED)
         run_scripted_faults(&run, options, &outages);
     wait_for_audit(&run);

@@ -13,6 +13,7 @@
 #include "sim/restart.h"
 #include "sim/seed_options.h"
 #include "sim/upgrade.h"
+#include "sim/zones.h"
 
 /* The number of stages of a full shard copy. The replica receives the rows, builds their indexes,
  * and then persists them. */
@@ -58,6 +59,7 @@ struct seed_result {
     struct election_counts elections;
     struct members_counts members;
     struct hosts_counts joins;
+    struct zones_counts zones;
     struct upgrade_counts upgrades;
     struct planned_counts planned;
     struct mix_up_counts mix_ups;

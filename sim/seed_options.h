@@ -30,6 +30,7 @@ enum scenario {
     SCENARIO_PLANNED,     /* There are no faults, but planned changes (sim/planned.h). */
     SCENARIO_BUCKETS,     /* Buckets move among the shards (sim/buckets.h). */
     SCENARIO_ELASTIC,     /* The cluster grows from one shard, and shrinks (sim/elastic.h). */
+    SCENARIO_ZONES,       /* Three zones with a delay between them (sim/zones.h). */
     SCENARIO_POWER,       /* All replicas lose power with `replicated` durability (sim/power.h). */
 };
 

@@ -59,6 +59,8 @@ struct sim {
     struct node *first_of_process[SIM_PROCESSES_MAX];
     enum sim_state states[SIM_PROCESSES_MAX];
     bool is_kept_down[SIM_PROCESSES_MAX];
+    uint8_t zones[SIM_PROCESSES_MAX];
+    uint32_t zone_delay_us;
     bool is_cut[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     bool is_severed[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     /* Each new connection between two processes has a new epoch. Frames that were sent in an
@@ -272,6 +274,7 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     }
     struct sim_event event = frame_event(sim, message, from);
     event.at_us += message_delay_us(sim);
+    if (sim->zones[from] != sim->zones[to]) event.at_us += sim->zone_delay_us;
     if (message->header.kind == MESSAGE_UNLOCK &&
         sim_with_probability(sim, sim->faults.slow_unlock_rate))
         event.at_us += random_below(&sim->random, 150000);
@@ -611,6 +614,11 @@ struct sim_disk *sim_disk_of(const struct sim *sim, uint32_t process) {
 
 struct sim_config_store *sim_config_store_of(const struct sim *sim) {
     return sim->store;
+}
+
+void sim_set_zone(struct sim *sim, uint32_t process, uint8_t zone, uint32_t delay_us) {
+    sim->zones[process] = zone;
+    sim->zone_delay_us = delay_us;
 }
 
 void sim_stop_faults(struct sim *sim) {

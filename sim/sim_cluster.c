@@ -217,6 +217,9 @@ const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *si
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->xa_history;
 }
+struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster) {
+    return &sim_cluster->nearest_history;
+}
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->lock_history;
 }

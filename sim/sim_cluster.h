@@ -22,6 +22,7 @@
 #include "sim/lock_client.h"
 #include "sim/members_checker.h"
 #include "sim/migration_client.h"
+#include "sim/nearest_client.h"
 #include "sim/oltp_client.h"
 #include "sim/order_client.h"
 #include "sim/rebuild_client.h"
@@ -52,12 +53,13 @@ struct sim_cluster_options {
     uint8_t store_hosts[SIM_CLUSTER_STORES_MAX];
     /* The later hosts join with tokens, and get their nodes from the controller (sim/hosts.h). */
     bool has_host_records;
+    bool has_zones; /* Those hosts are in zones, and none leaves (sim/zones.h). */
     /* The numbers of key-value clients (sim/workload.h), OLTP clients and bulk clients in each SQL
      * daemon. */
     uint16_t client_count, oltp_client_count, bulk_client_count;
     bool has_xa_clients, has_lock_clients, has_order_clients, has_column_clients;
     uint32_t order_run_length; /* See struct order_client. */
-    bool has_rebuild_clients, has_lookup_clients, has_replicated_clients;
+    bool has_rebuild_clients, has_nearest_clients, has_lookup_clients, has_replicated_clients;
     bool has_upgrades;          /* The nodes begin with old programs (sim/upgrade.h). */
     bool has_migration_clients; /* Also aims crashes at schema change jobs (sim/job_crash.h). */
     bool has_link_cuts;         /* Enables long cuts of single links (sim/link_cut.h). */
@@ -95,6 +97,7 @@ struct sim *sim_cluster_sim(struct sim_cluster *sim_cluster);
 struct history *sim_cluster_history(struct sim_cluster *sim_cluster);
 const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *sim_cluster);
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
+struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
 const struct column_history *sim_cluster_column_history(const struct sim_cluster *sim_cluster);

@@ -33,6 +33,7 @@ struct sim_cluster {
     struct column_history column_history;
     struct migration_history migration_history;
     struct rebuild_history rebuild_history;
+    struct nearest_history nearest_history;
     struct checker checker;
     struct dictionary_checker dictionary_checker;
     struct members_checker members_checker;

@@ -37,6 +37,7 @@ struct sql_node_machine {
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
+    struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -128,6 +129,29 @@ static void sql_node_open_replicated_clients(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_nearest_clients(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    for (uint32_t i = 0; i < NEAREST_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct nearest_client *client = &sql_node->nearest_clients[i];
+        *client = (struct nearest_client){.history = &sim_cluster->nearest_history,
+                                          .sql_node = sql_node->node->index,
+                                          .writer_count = sim_cluster->options.sql_node_count,
+                                          .writes = i == 0};
+        nearest_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
+    static const enum nearest_fault faults[FAULT_COUNT] = {
+        [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
+        [FAULT_HIDE_NEAREST] = NEAREST_IS_UNREPORTED,
+        [FAULT_KEEP_NEAREST] = NEAREST_NEVER_EXPIRES};
+    return faults[fault];
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
@@ -137,7 +161,8 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                       options->has_lock_clients || options->has_order_clients ||
                       options->has_column_clients || options->has_migration_clients ||
                       options->has_rebuild_clients || options->has_lookup_clients ||
-                      options->has_replicated_clients || options->has_upgrades;
+                      options->has_nearest_clients || options->has_replicated_clients ||
+                      options->has_upgrades;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
@@ -195,6 +220,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
             &sql_node->order_clients[i].sql_client;
     }
     if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
+    if (options->has_nearest_clients) sql_node_open_nearest_clients(sql_node, common);
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
@@ -228,6 +254,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.trusts_old_snapshots = node->sim_cluster->options.fault == FAULT_TRUST_OLD_SNAPSHOT;
     options.trusts_old_entries = node->sim_cluster->options.fault == FAULT_TRUST_OLD_ENTRY;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
+    options.nearest_fault = nearest_fault_of(node->sim_cluster->options.fault);
     options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&sql_node->queue);
