@@ -196,6 +196,15 @@ struct totals {
     T(mix_ups.foreign, "foreign directories")                                                      \
     T(disasters.recovered, "placements rebuilt")                                                   \
     T(disasters.without, "of those without a replica")                                             \
+    T(buckets.orders, "orders to move buckets")                                                    \
+    T(buckets.cut_overs, "cut-overs")                                                              \
+    T(buckets.moved, "buckets moved")                                                              \
+    T(buckets.spanning_scans, "scans across a cut-over")                                           \
+    T(buckets.spanning_transactions, "transactions held across one")                               \
+    T(elastic.sizes, "changes of size")                                                            \
+    T(elastic.created, "shards created")                                                           \
+    T(elastic.retired, "shards retired")                                                           \
+    T(elastic.late_outcomes, "of those with late outcomes")                                        \
     T(members.added, "members added")                                                              \
     T(upgrades.forward, "restarts into new programs")                                              \
     T(upgrades.back, "restarts into old programs")                                                 \
@@ -244,6 +253,9 @@ static void totals_add(struct totals *totals, const struct seed_result *result) 
     for (uint32_t stage = 0; stage < JOB_STAGE_COUNT; stage++)
         for (uint32_t party = 0; party < PARTY_COUNT; party++)
             sum->job_crashes.counts[stage][party] += result->job_crashes.counts[stage][party];
+    for (uint32_t step = 0; step < MOVE_STEP_COUNT; step++)
+        for (uint32_t party = 0; party < MOVE_PARTY_COUNT; party++)
+            sum->buckets.crashes[step][party] += result->buckets.crashes[step][party];
     if (result->found == FOUND_NOTHING) return;
     totals->violated++;
     printf("seed %llu: %s: %s\n", (unsigned long long)totals->seed, found_name(result->found),
@@ -268,9 +280,29 @@ static void job_crashes_print(const struct job_crashes *crashes) {
     }
 }
 
+static void move_crashes_print(const struct buckets_counts *buckets) {
+    static const char *const steps[MOVE_STEP_COUNT] = {[STEP_ORDERED] = "the order",
+                                                       [STEP_OFFERED] = "the offer",
+                                                       [STEP_COPYING] = "a part of the copy",
+                                                       [STEP_HOLDING] = "the request for READY",
+                                                       [STEP_READY] = "READY",
+                                                       [STEP_CEDED] = "CEDE",
+                                                       [STEP_OWNED] = "OWN",
+                                                       [STEP_REPORTED] = "the report"};
+    for (uint32_t step = 0; step < MOVE_STEP_COUNT; step++) {
+        const uint64_t *counts = buckets->crashes[step];
+        printf("crashes in a move after %s: %llu of the source, %llu of the target, %llu of the "
+               "controller\n",
+               steps[step], (unsigned long long)counts[MOVE_SOURCE],
+               (unsigned long long)counts[MOVE_TARGET],
+               (unsigned long long)counts[MOVE_CONTROLLER]);
+    }
+}
+
 static void totals_print(const struct totals *totals) {
     const struct seed_result *sum = &totals->sum;
     if (sum->migration_checks > 0) job_crashes_print(&sum->job_crashes);
+    if (sum->buckets.cut_overs > 0) move_crashes_print(&sum->buckets);
     printf("%llu seeds: ", (unsigned long long)totals->seeds);
     TOTALS_LIST(TOTAL_PRINT)
     printf("%llu violated\n", (unsigned long long)totals->violated);
@@ -395,6 +427,9 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "zones") == 0) return SCENARIO_ZONES;
     if (strcmp(name, "hosts") == 0) return SCENARIO_HOSTS;
     if (strcmp(name, "upgrades") == 0) return SCENARIO_UPGRADES;
+    if (strcmp(name, "buckets") == 0) return SCENARIO_BUCKETS;
+    if (strcmp(name, "elastic") == 0) return SCENARIO_ELASTIC;
+    if (strcmp(name, "large") == 0) return SCENARIO_LARGE;
     if (strcmp(name, "planned") == 0) return SCENARIO_PLANNED;
     if (strcmp(name, "power") == 0) return SCENARIO_POWER;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
@@ -428,6 +463,10 @@ static const char usage[] =
     "                  members: hosts join and leave, and the number of replicas changes.\n"
     "                  zones: three zones with a delay, nearest reads, and the loss of a zone.\n"
     "                  hosts: hosts join with tokens, and those that vote are replaced.\n"
+    "                  buckets: buckets move among the shards, in one of the other worlds.\n"
+    "                  elastic: a cluster grows from one shard, and shrinks again.\n"
+    "                  large: like elastic, up to 144 storage nodes. A seed takes minutes.\n"
+    "  --move-buckets  Keep moving buckets among the shards, whatever the world is.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --version       Print the version and exit.\n"
@@ -443,12 +482,17 @@ static void print_help(void) {
 }
 
 int main(int argc, char **argv) {
-    static const struct option names[] = {
-        {"seeds", required_argument, NULL, 'n'}, {"from", required_argument, NULL, 'f'},
-        {"seed", required_argument, NULL, 's'},  {"fault", required_argument, NULL, 'p'},
-        {"only", required_argument, NULL, 'o'},  {"world", required_argument, NULL, 'w'},
-        {"trace", no_argument, NULL, 't'},       {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'v'},     {NULL, 0, NULL, 0}};
+    static const struct option names[] = {{"seeds", required_argument, NULL, 'n'},
+                                          {"from", required_argument, NULL, 'f'},
+                                          {"seed", required_argument, NULL, 's'},
+                                          {"fault", required_argument, NULL, 'p'},
+                                          {"only", required_argument, NULL, 'o'},
+                                          {"world", required_argument, NULL, 'w'},
+                                          {"trace", no_argument, NULL, 't'},
+                                          {"help", no_argument, NULL, 'h'},
+                                          {"version", no_argument, NULL, 'v'},
+                                          {"move-buckets", no_argument, NULL, 'm'},
+                                          {NULL, 0, NULL, 0}};
     uint64_t count = 100, from = 1;
     struct run_options options = {0};
     bool is_one = false;
@@ -468,6 +512,7 @@ int main(int argc, char **argv) {
             break;
         case 'o': options.only = found_of(optarg); break;
         case 'w': options.scenario = world_of(optarg); break;
+        case 'm': options.moves_buckets = true; break;
         case 't': options.prints_events = true; break;
         case 'h': print_help(); return 0;
         case 'v': puts("tessera-sim " TESSERA_VERSION); return 0;

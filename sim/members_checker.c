@@ -6,8 +6,10 @@
 static void check_release(const struct members_checker *checker, struct history *history,
                           const struct cluster_configuration *configuration, uint16_t node) {
     for (uint32_t i = 0; i < checker->shard_count; i++) {
-        const struct configuration_shard *shard = &configuration->shards[i];
-        if (configuration_replica_find(&checker->shards[i], node) == NULL) continue;
+        const struct configuration_shard *shard =
+            configuration_shard_find(configuration, checker->shards[i].shard);
+        if (shard == NULL || configuration_replica_find(&checker->shards[i], node) == NULL)
+            continue;
         if (shard->replica_count < configuration->replicas_wanted)
             history_violation(history, FOUND_COPIES,
                               "node %u has left shard %u, which now has %u of %u replicas", node,
@@ -55,6 +57,7 @@ void members_checker_observe(struct members_checker *checker, uint16_t node,
         const struct effect *effect = &effects->list[i];
         if (effect->kind == EFFECT_SEND && effect->message->header.kind == MESSAGE_ADMIN_REPLY) {
             const struct admin_reply *reply = &effect->message->admin_reply;
+            if (effect->message->header.to_node != NODE_TOOL_FIRST) continue;
             if (reply->status == STATUS_WRONG_PRIMARY || reply->status == STATUS_BUSY) continue;
             checker->reply_nonce = reply->nonce;
             checker->reply_status = (enum status)reply->status;

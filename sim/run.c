@@ -35,6 +35,7 @@
 #define BUSY_US          1500000
 #define MEMBERS_BUSY_US  8000000
 #define HOSTS_BUSY_US    20000000
+#define SIZES_BUSY_US    15000000
 #define AUDIT_TIMEOUT_US 20000000
 #define REST_US          700000
 #define START_US         3000000
@@ -48,6 +49,7 @@
 #define WATCH_US       20000
 #define POWER_FAILURES 6
 #define LATE_ELECTIONS 2
+#define MOVE_CRASHES   8 /* The attempts in one seed to crash a process during a move. */
 #define JOB_CRASHES    6 /* The attempts in one seed to crash a process during a job. */
 
 struct run {
@@ -60,6 +62,8 @@ struct run {
     struct link_cuts link_cuts;
     struct elections elections;
     struct members members;
+    struct buckets buckets;
+    struct elastic elastic;
     struct hosts joins;
     struct sim_zones zones;
     struct upgrades upgrades;
@@ -294,6 +298,19 @@ static void down_in_jobs(struct run *run) {
     }
 }
 
+/* Ends a source, a target or the controller at a chosen step of a move. Some stay down long enough
+ * to be replaced, and sometimes a second party follows while the first one is away. */
+static void down_in_move(struct run *run) {
+    uint32_t process;
+    if (!buckets_aim(&run->buckets, &process)) return;
+    process_down(run, process);
+    uint64_t away_us = random_chance(&run->random, 0.3) ? SILENCE_US : RECOVERY_US / 4;
+    run_until(run, sim_now(run->sim) + random_below(&run->random, away_us));
+    if (random_chance(&run->random, 0.2) && buckets_aim(&run->buckets, &process))
+        process_down(run, process);
+    all_up(run);
+}
+
 static void one_fault(struct run *run) {
     uint32_t process = some_process(run);
     uint64_t us = random_range(&run->random, 1000, 400000);
@@ -338,6 +355,8 @@ static void some_up(struct run *run) {
 }
 
 static void busy(struct run *run) {
+    bool aims_at_moves = sim_cluster_options(run->sim_cluster)->bucket_mode == BUCKETS_CRASHES;
+    for (uint32_t i = 0; aims_at_moves && i < MOVE_CRASHES; i++) down_in_move(run);
     if (sim_cluster_options(run->sim_cluster)->has_migration_clients) down_in_jobs(run);
     link_cuts_open(&run->link_cuts, run->sim_cluster);
     link_cuts_begin(&run->link_cuts);
@@ -377,6 +396,34 @@ static void busy_with_power_failures(struct run *run) {
         some_up(run);
         run_until(run, sim_now(run->sim) + random_below(&run->random, RECOVERY_US));
         all_up(run);
+    }
+}
+
+/* Lets buckets move without any fault (BUCKETS-3). */
+static void busy_with_moves(struct run *run) {
+    buckets_calm_begin(&run->buckets);
+    while (elastic_step(&run->elastic)) run_until(run, sim_now(run->sim) + RECOVERY_US / 2);
+    if (!sim_cluster_options(run->sim_cluster)->is_elastic)
+        run_until(run, sim_now(run->sim) + BUSY_US);
+    buckets_await_cut_overs(&run->buckets, 1);
+    buckets_calm_end(&run->buckets);
+}
+
+/* Injects faults until the cluster has gone through its sizes. They come less often than in other
+ * worlds, because a change of size takes many steps that each need a working cluster. */
+static void busy_with_sizes(struct run *run, enum scenario scenario) {
+    bool aims_at_moves = sim_cluster_options(run->sim_cluster)->bucket_mode == BUCKETS_CRASHES;
+    uint64_t end_us = scenario == SCENARIO_LARGE ? UINT64_MAX : sim_now(run->sim) + SIZES_BUSY_US;
+    while (sim_now(run->sim) < end_us && elastic_step(&run->elastic)) {
+        if (aims_at_moves) {
+            down_in_move(run);
+        } else {
+            elections_step(&run->elections);
+            one_fault(run);
+            run_until(run, sim_now(run->sim) + random_range(&run->random, 1000, RECOVERY_US));
+            all_up(run);
+        }
+        run_until(run, sim_now(run->sim) + random_below(&run->random, SILENCE_US));
     }
 }
 
@@ -447,6 +494,8 @@ static void collect_faults(const struct run *run, struct seed_result *result_out
     result_out->restarts = run->restarts;
     result_out->planned = run->planned;
     result_out->members = run->members.counts;
+    result_out->buckets = run->buckets.counts;
+    result_out->elastic = run->elastic.counts;
     result_out->joins = run->joins.counts;
     result_out->zones = run->zones.counts;
     result_out->upgrades = run->upgrades.counts;
@@ -541,62 +590,103 @@ static void run_scripted_faults(struct run *run, const struct run_options *optio
     disaster_run(run->sim_cluster, options->seed, &run->disasters);
 }
 
-void run_seed(const struct run_options *options, struct seed_result *result_out) {
+/* Draws the cluster of a seed, and replaces a world that borrows the clients of others by the chosen one. The
+ * result does not depend on the planted fault, so a seed can be compared with and without it. */
+static struct sim_cluster_options draw_cluster(struct run *run, struct run_options *options) {
+    enum bucket_mode mode = BUCKETS_STAY;
+    if (options->moves_buckets) mode = options->seed % 2 == 0 ? BUCKETS_FAULTS : BUCKETS_CRASHES;
+    if (options->scenario == SCENARIO_BUCKETS)
+        options->scenario = buckets_choose(options->seed, &mode);
+    const enum scenario world = options->scenario;
+    const bool is_elastic = world == SCENARIO_ELASTIC || world == SCENARIO_LARGE;
+    if (is_elastic) options->scenario = elastic_choose(options->seed, world, &mode);
+    struct sim_cluster_options cluster = seed_options_draw(&run->random, options->scenario);
+    cluster.seed = options->seed;
+    cluster.fault = options->fault;
+    cluster.has_upgrades = options->scenario == SCENARIO_UPGRADES;
+    cluster.loses_power = options->scenario == SCENARIO_POWER;
+    elections_draw(&cluster, options->scenario);
+    if (options->scenario == SCENARIO_PLANNED) planned_draw(&cluster);
+    if (options->scenario == SCENARIO_ZONES) sim_zones_draw(&cluster);
+    if (is_elastic) elastic_draw(&cluster, world);
+    if (mode != BUCKETS_STAY) buckets_draw(&cluster, mode);
+    return cluster;
+}
+
+/* Runs the phases 2 to 4. */
+static void run_faults(struct run *run, const struct run_options *options,
+                       struct outage_counts *outages) {
+    bool is_calm = sim_cluster_options(run->sim_cluster)->bucket_mode == BUCKETS_CALM;
+    bool is_elastic = sim_cluster_options(run->sim_cluster)->is_elastic;
+    buckets_begin(&run->buckets);
+    if (options->scenario != SCENARIO_PLANNED) elections_begin(&run->elections);
+    if (is_calm)
+        busy_with_moves(run);
+    else if (is_elastic)
+        busy_with_sizes(run, options->scenario);
+    else if (options->scenario == SCENARIO_PLANNED)
+        planned_run(&run->members, &run->planned);
+    else if (options->scenario == SCENARIO_POWER)
+        busy_with_power_failures(run);
+    else
+        busy(run);
+    sim_stop_faults(run->sim);
+    all_up(run);
+    upgrades_finish(&run->upgrades);
+    buckets_await_cut_overs(&run->buckets, 1);
+    if (is_elastic)
+        elastic_finish(&run->elastic);
+    else if (options->scenario == SCENARIO_MEMBERS)
+        members_finish(&run->members);
+    else if (options->scenario == SCENARIO_HOSTS)
+        hosts_finish(&run->joins);
+    else if (options->scenario == SCENARIO_ZONES)
+        sim_zones_finish(&run->zones);
+    else if (options->scenario != SCENARIO_POWER && options->scenario != SCENARIO_PLANNED &&
+             !is_calm)
+        run_scripted_faults(run, options, outages);
+}
+
+/* Runs the phases 5 to 7. */
+static void run_checks(struct run *run) {
+    const struct sim_cluster_options *options = sim_cluster_options(run->sim_cluster);
+    wait_for_audit(run);
+    buckets_finish(&run->buckets);
+    if (options->founder_count == 0) outage_check_resync(run->sim_cluster);
+    run_until(run, sim_now(run->sim) + REST_US);
+    sim_cluster_check_idle(run->sim_cluster);
+    if (job_count_running(run->sim_cluster) > 0)
+        history_violation(sim_cluster_history(run->sim_cluster), FOUND_JOB,
+                          "the idle controller still runs a schema change job");
+    lose_power_after_change(run);
+    if (options->founder_count == 0)
+        mix_up_run_last(run->sim_cluster, options->seed, &run->mix_ups);
+}
+
+void run_seed(const struct run_options *given, struct seed_result *result_out) {
+    struct run_options options = *given;
     struct run run = {0};
-    random_open(&run.random, options->seed ^ 0x5eed);
-    /* The options do not depend on the planted fault, so a seed can be compared with and without
-     * it. */
-    struct sim_cluster_options cluster_options = seed_options_draw(&run.random, options->scenario);
-    cluster_options.seed = options->seed;
-    cluster_options.fault = options->fault;
-    cluster_options.has_upgrades = options->scenario == SCENARIO_UPGRADES;
-    elections_draw(&cluster_options, options->scenario);
-    if (options->scenario == SCENARIO_PLANNED) planned_draw(&cluster_options);
-    if (options->scenario == SCENARIO_ZONES) sim_zones_draw(&cluster_options);
+    struct outage_counts outages = {0};
+    random_open(&run.random, options.seed ^ 0x5eed);
+    const struct sim_cluster_options cluster_options = draw_cluster(&run, &options);
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
-    sim_cluster_history(run.sim_cluster)->only = options->only;
-    sim_cluster_history(run.sim_cluster)->expects_power_failures =
-        options->scenario == SCENARIO_POWER;
-    if (options->prints_events) sim_print_events(run.sim);
+    sim_cluster_history(run.sim_cluster)->only = options.only;
+    sim_cluster_history(run.sim_cluster)->expects_power_failures = cluster_options.loses_power;
+    if (options.prints_events) sim_print_events(run.sim);
     elections_open(&run.elections, run.sim_cluster);
     members_open(&run.members, run.sim_cluster);
     hosts_open(&run.joins, run.sim_cluster);
     if (cluster_options.has_zones) sim_zones_open(&run.zones, &run.joins);
     upgrades_open(&run.upgrades, run.sim_cluster);
+    elastic_open(&run.elastic, run.sim_cluster);
+    buckets_open(&run.buckets, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     if (cluster_options.has_zones) sim_zones_build(&run.zones);
-    if (options->scenario != SCENARIO_PLANNED) elections_begin(&run.elections);
-    if (options->scenario == SCENARIO_PLANNED)
-        planned_run(&run.members, &run.planned);
-    else if (options->scenario == SCENARIO_POWER)
-        busy_with_power_failures(&run);
-    else
-        busy(&run);
-    sim_stop_faults(run.sim);
-    all_up(&run);
-    upgrades_finish(&run.upgrades);
-    struct outage_counts outages = {0};
-    if (options->scenario == SCENARIO_MEMBERS)
-        members_finish(&run.members);
-    else if (options->scenario == SCENARIO_HOSTS)
-        hosts_finish(&run.joins);
-    else if (options->scenario == SCENARIO_ZONES)
-        sim_zones_finish(&run.zones);
-    else if (options->scenario != SCENARIO_POWER && options->scenario != SCENARIO_PLANNED)
-        run_scripted_faults(&run, options, &outages);
-    wait_for_audit(&run);
-    if (cluster_options.founder_count == 0) outage_check_resync(run.sim_cluster);
-    run_until(&run, sim_now(run.sim) + REST_US);
-    sim_cluster_check_idle(run.sim_cluster);
-    if (job_count_running(run.sim_cluster) > 0)
-        history_violation(sim_cluster_history(run.sim_cluster), FOUND_JOB,
-                          "the idle controller still runs a schema change job");
-    lose_power_after_change(&run);
-    if (cluster_options.founder_count == 0)
-        mix_up_run_last(run.sim_cluster, options->seed, &run.mix_ups);
-    if (options->prints_events) sim_cluster_print(run.sim_cluster);
+    run_faults(&run, &options, &outages);
+    run_checks(&run);
+    if (options.prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);
     result_out->elections = run.elections.counts;
     elections_close(&run.elections);

@@ -2,7 +2,9 @@
 #ifndef SIM_RUN_H
 #define SIM_RUN_H
 
+#include "sim/buckets.h"
 #include "sim/disaster.h"
+#include "sim/elastic.h"
 #include "sim/election.h"
 #include "sim/hosts.h"
 #include "sim/job_crash.h"
@@ -23,7 +25,8 @@ struct run_options {
     uint64_t seed;
     enum scenario scenario;
     enum planted_fault fault;
-    enum found only; /* If this is not FOUND_NOTHING, only this kind of violation counts. */
+    enum found only;    /* If this is not FOUND_NOTHING, only this kind of violation counts. */
+    bool moves_buckets; /* Buckets move during the seed, whatever its world is. */
     bool prints_events;
 };
 
@@ -58,6 +61,8 @@ struct seed_result {
     struct job_crashes job_crashes;
     struct election_counts elections;
     struct members_counts members;
+    struct buckets_counts buckets;
+    struct elastic_counts elastic;
     struct hosts_counts joins;
     struct zones_counts zones;
     struct upgrade_counts upgrades;

@@ -62,6 +62,8 @@ struct sim {
     uint8_t zones[SIM_PROCESSES_MAX];
     uint32_t zone_delay_us;
     bool is_cut[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
+    uint64_t outcomes_from_us; /* See sim_delay_outcomes. */
+    uint16_t prompt_shard;
     bool is_severed[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     /* Each new connection between two processes has a new epoch. Frames that were sent in an
      * earlier epoch are lost. */
@@ -266,6 +268,16 @@ void sim_break_connections(struct sim *sim, uint32_t process) {
     }
 }
 
+void sim_delay_outcomes(struct sim *sim, uint16_t except_shard, uint64_t until_us) {
+    sim->prompt_shard = except_shard;
+    sim->outcomes_from_us = until_us;
+}
+
+static bool outcome_is_delayed(const struct sim *sim, const struct message_header *header) {
+    return sim->now_us < sim->outcomes_from_us && header->shard != sim->prompt_shard &&
+           (header->kind == MESSAGE_COMPLETE || header->kind == MESSAGE_INQUIRED);
+}
+
 static void send_between(struct sim *sim, const struct message *message, uint32_t from,
                          uint32_t to) {
     if (sim_with_probability(sim, sim->faults.break_rate)) {
@@ -278,7 +290,9 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     if (message->header.kind == MESSAGE_UNLOCK &&
         sim_with_probability(sim, sim->faults.slow_unlock_rate))
         event.at_us += random_below(&sim->random, 150000);
-    if (sim_with_probability(sim, sim->faults.reorder_rate)) {
+    if (outcome_is_delayed(sim, &message->header)) {
+        event.at_us += sim->outcomes_from_us - sim->now_us;
+    } else if (sim_with_probability(sim, sim->faults.reorder_rate)) {
         sim->counts.reorders++;
     } else {
         event.at_us = MAX(event.at_us, sim->last_arrival_us[from][to]);

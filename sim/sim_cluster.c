@@ -62,7 +62,6 @@ static uint32_t live_stores(const struct cluster_configuration *configuration) {
 /* Watches the configurations that the controller sends, and counts those that have fewer live
  * storage nodes than the previous one. Also passes them to the checker of named locks. */
 static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *effects) {
-    struct chunk_source source = sim_cluster_scratch();
     struct cluster_configuration *configuration;
     for (uint32_t i = 0; i < effects->count; i++) {
         const struct effect *effect = &effects->list[i];
@@ -70,20 +69,21 @@ static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *
                       effect->message->header.kind == MESSAGE_CONFIGURATION &&
                       effect->message->configuration.revision > sim_cluster->revision;
         if (!is_new) continue;
-        struct arena arena;
-        arena_open(&arena, &source, 0);
+        arena_reset(&sim_cluster->configuration_arena);
         enum status status = configuration_read(effect->message->configuration.configuration,
-                                                &arena, &configuration);
+                                                &sim_cluster->configuration_arena, &configuration);
         CHECK(status == STATUS_OK);
         uint32_t live = live_stores(configuration);
         sim_cluster->deaths += live < sim_cluster->live_stores;
         sim_cluster->live_stores = live;
+        sim_cluster->configuration = configuration;
         sim_cluster->revision = configuration->revision;
         level_checker_on_configuration(&sim_cluster->levels, configuration);
+        if (sim_cluster->options.bucket_mode != BUCKETS_STAY)
+            bucket_checker_on_configuration(&sim_cluster->bucket_checker, configuration);
         lock_history_on_configuration(&sim_cluster->lock_history, configuration);
         members_checker_on_configuration(&sim_cluster->members_checker, &sim_cluster->history,
                                          configuration);
-        arena_close(&arena);
     }
 }
 
@@ -96,8 +96,13 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     election_checker_observe(&sim_cluster->election_checker, &sim_cluster->history, message,
                              effects);
     if (node < NODE_STORAGE_FIRST) count_deaths(sim_cluster, effects);
-    if (sim_cluster->observer != NULL)
-        sim_cluster->observer(sim_cluster->observer_context, node, message, effects);
+    if (node_is_storage(node) && sim_cluster->options.bucket_mode != BUCKETS_STAY) {
+        bucket_checker_on_step(&sim_cluster->bucket_checker, node);
+        sim_cluster->bucket_history.cut_over_count = sim_cluster->bucket_checker.cut_over_count;
+    }
+    for (uint32_t i = 0; i < sim_cluster->observer_count; i++)
+        sim_cluster->observers[i].observe(sim_cluster->observers[i].context, node, message,
+                                          effects);
     /* A deposed leader may still send an older dictionary, which the nodes ignore. */
     if (node == sim_cluster->election_checker.newest.node) {
         dictionary_checker_observe(&sim_cluster->dictionary_checker, &sim_cluster->history,
@@ -139,9 +144,9 @@ static void assign_hosts(struct sim_cluster *sim_cluster) {
 
 void sim_cluster_observe_too(struct sim_cluster *sim_cluster, sim_observer *observer,
                              void *context) {
-    CHECK(sim_cluster->observer == NULL);
-    sim_cluster->observer = observer;
-    sim_cluster->observer_context = context;
+    CHECK(sim_cluster->observer_count < ARRAY_COUNT(sim_cluster->observers));
+    sim_cluster->observers[sim_cluster->observer_count].observe = observer;
+    sim_cluster->observers[sim_cluster->observer_count++].context = context;
 }
 
 void sim_cluster_assign_host(struct sim_cluster *sim_cluster, uint16_t node_number,
@@ -169,6 +174,11 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
     sim_cluster->sim = sim_open(options->seed, &options->faults);
     sim_cluster->checker.history = &sim_cluster->history;
     sim_cluster->checker.size_max = CHECKER_BATCH_BYTES + options->log_segment_bytes / 2;
+    sim_cluster->scratch = sim_cluster_scratch();
+    arena_open(&sim_cluster->configuration_arena, &sim_cluster->scratch, 0);
+    sim_cluster->bucket_checker.history = &sim_cluster->history;
+    sim_cluster->bucket_checker.sim = sim_cluster->sim;
+    sim_cluster->bucket_checker.store_count = options->store_count;
     sim_cluster->levels.history = options->has_upgrades ? &sim_cluster->history : NULL;
     sim_cluster->levels.source = sim_cluster_scratch();
     sim_observe(sim_cluster->sim, sim_cluster_observe, sim_cluster);
@@ -205,6 +215,7 @@ void sim_cluster_close(struct sim_cluster *sim_cluster) {
         if (sim_state(sim_cluster->sim, process) == SIM_UP) sim_crash(sim_cluster->sim, process);
     }
     sim_close(sim_cluster->sim);
+    arena_close(&sim_cluster->configuration_arena);
     free(sim_cluster);
 }
 
@@ -242,6 +253,19 @@ const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster)
 
 const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->dictionary_checker;
+}
+
+const struct cluster_configuration *
+sim_cluster_configuration(const struct sim_cluster *sim_cluster) {
+    return sim_cluster->configuration;
+}
+
+const struct bucket_checker *sim_cluster_buckets(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->bucket_checker;
+}
+
+const struct bucket_history *sim_cluster_bucket_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->bucket_history;
 }
 
 struct level_checker *sim_cluster_levels(struct sim_cluster *sim_cluster) {

@@ -10,6 +10,8 @@
 
 #include "cluster/cluster.h"
 #include "meta/meta.h"
+#include "sim/bucket_checker.h"
+#include "sim/bucket_client.h"
 #include "sim/bulk_client.h"
 #include "sim/checker.h"
 #include "sim/column_client.h"
@@ -34,6 +36,14 @@
 #define SIM_CLUSTER_STORES_MAX    144
 #define SIM_CLUSTER_SQL_NODES_MAX 144
 #define SIM_CLUSTER_CLIENTS_MAX   8 /* The most clients of one workload in each SQL daemon. */
+
+/* Whether buckets move during a seed, and what goes wrong meanwhile (sim/buckets.h). */
+enum bucket_mode {
+    BUCKETS_STAY,
+    BUCKETS_CALM,    /* Nothing fails, so no client may notice the moves. */
+    BUCKETS_FAULTS,  /* The faults of the seed's world strike at random times. */
+    BUCKETS_CRASHES, /* In addition, processes end at chosen steps of a move. */
+};
 
 struct sim_cluster_options {
     uint64_t seed;
@@ -63,6 +73,10 @@ struct sim_cluster_options {
     bool has_upgrades;          /* The nodes begin with old programs (sim/upgrade.h). */
     bool has_migration_clients; /* Also aims crashes at schema change jobs (sim/job_crash.h). */
     bool has_link_cuts;         /* Enables long cuts of single links (sim/link_cut.h). */
+    enum bucket_mode bucket_mode;
+    bool has_bucket_clients;
+    bool is_elastic;  /* The controller forms and dissolves node groups (sim/elastic.h). */
+    bool loses_power; /* Acknowledged commits may be lost (sim/power.h). */
     enum durability durability;
     enum planted_fault fault;
     bool has_cycle_clients; /* Only together with has_ddl_clients. */
@@ -108,6 +122,12 @@ sim_cluster_migration_history(const struct sim_cluster *sim_cluster);
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
 const struct dictionary_checker *sim_cluster_dictionary(const struct sim_cluster *sim_cluster);
 const struct members_checker *sim_cluster_members(const struct sim_cluster *sim_cluster);
+/* Returns the newest configuration that a controller has sent, or NULL. It is valid until the
+ * simulation runs again. */
+const struct cluster_configuration *
+sim_cluster_configuration(const struct sim_cluster *sim_cluster);
+const struct bucket_checker *sim_cluster_buckets(const struct sim_cluster *sim_cluster);
+const struct bucket_history *sim_cluster_bucket_history(const struct sim_cluster *sim_cluster);
 struct level_checker *sim_cluster_levels(struct sim_cluster *sim_cluster);
 /* Returns the stage of the shard copy that a storage node is receiving, or INSPECT_NONE if it
  * receives none or is down. */
@@ -116,7 +136,7 @@ const struct ddl_history *sim_cluster_ddl_history(const struct sim_cluster *sim_
 /* Returns the cluster handle of a SQL daemon, or NULL if the daemon is down. */
 const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t sql_node);
 const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *sim_cluster);
-/* Adds one observer to the checkers. It is called after them. */
+/* Adds one of a few observers to the checkers. It is called after them. */
 void sim_cluster_observe_too(struct sim_cluster *sim_cluster, sim_observer *observer,
                              void *context);
 /* Makes a node run on this host from its next start. sim_cluster_host_of does not change. */

@@ -34,7 +34,9 @@ struct sim_cluster {
     struct migration_history migration_history;
     struct rebuild_history rebuild_history;
     struct nearest_history nearest_history;
+    struct bucket_history bucket_history;
     struct checker checker;
+    struct bucket_checker bucket_checker;
     struct dictionary_checker dictionary_checker;
     struct members_checker members_checker;
     struct election_checker election_checker;
@@ -43,9 +45,15 @@ struct sim_cluster {
         sql_nodes[SIM_CLUSTER_SQL_NODES_MAX];
     enum workload_phase phases[SIM_CLUSTER_SQL_NODES_MAX];
     bool is_audited;
-    sim_observer *observer; /* The observer of sim_cluster_observe_too, or NULL. */
-    void *observer_context;
+    struct {
+        sim_observer *observe;
+        void *context;
+    } observers[3]; /* Those of sim_cluster_observe_too. */
+    uint32_t observer_count;
     uint64_t revision; /* The newest configuration revision that the controller has sent. */
+    struct cluster_configuration *configuration; /* That configuration, or NULL. */
+    struct chunk_source scratch;
+    struct arena configuration_arena;
     uint32_t live_stores, deaths;
     /* The options of the controller that sim_cluster_start_recovery is starting. */
     bool is_recovering;

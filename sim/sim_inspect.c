@@ -165,6 +165,7 @@ void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
              place++) {
             CHECK(replica.shard <= SHARDS_MAX);
             checker_check_idle(&sim_cluster->checker, &replica, &seen[replica.shard]);
+            bucket_checker_check_idle(&sim_cluster->bucket_checker, &replica);
         }
     }
     arena_close(&arena);

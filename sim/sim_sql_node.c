@@ -38,6 +38,7 @@ struct sql_node_machine {
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
+    struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -144,6 +145,17 @@ static void sql_node_open_nearest_clients(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_bucket_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < BUCKET_ROLE_COUNT; i++) {
+        struct bucket_client *client = &sql_node->bucket_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        bucket_client_open(client, &sql_client, &sql_node->node->sim_cluster->bucket_history,
+                           (enum bucket_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
 static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
     static const enum nearest_fault faults[FAULT_COUNT] = {
         [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
@@ -162,7 +174,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                       options->has_column_clients || options->has_migration_clients ||
                       options->has_rebuild_clients || options->has_lookup_clients ||
                       options->has_nearest_clients || options->has_replicated_clients ||
-                      options->has_upgrades;
+                      options->has_upgrades || options->has_bucket_clients;
     if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
@@ -223,6 +235,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_nearest_clients) sql_node_open_nearest_clients(sql_node, common);
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
+    if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
 }
 

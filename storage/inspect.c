@@ -402,6 +402,19 @@ static uint32_t staying_count(const struct shard *shard) {
     return count;
 }
 
+static uint64_t foreign_row_count(const struct shard *shard, const struct fragment *fragment) {
+    if (!fragment->schema->is_movable || shard->store->configuration == NULL) return 0;
+    const struct bucket_set owned = ownership_owned(shard);
+    struct ordered_cursor cursor;
+    uint64_t count = 0;
+    bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
+    for (; more; more = ordered_next(&cursor)) {
+        const struct row_anchor *anchor = row_at(fragment_memory(fragment), ordered_row(&cursor));
+        count += !bucket_set_has(&owned, fragment_bucket_of(fragment->schema, row_key(anchor)));
+    }
+    return count;
+}
+
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,
                       struct inspect_shard *shard_out) {
     if (!store->common.is_recovered || place >= store->shard_count) return false;
@@ -429,6 +442,7 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
         if (schema_find(&shard->schema, fragment->table_id) == NULL) continue;
         inspect_fragment_verify(fragment, scratch);
         count_parts(fragment, scratch, shard_out);
+        shard_out->foreign_row_count += foreign_row_count(shard, fragment);
         shard_out->dropped_bytes += inspect_dropped_bytes(fragment, scratch);
     }
     shard_out->digest = shard_digest(&shard->schema);
@@ -443,4 +457,62 @@ const struct fragment *inspect_fragment_of(const struct store *store, uint16_t s
         return table == NULL ? NULL : table->fragment;
     }
     return NULL;
+}
+
+/* ---- buckets ---- */
+
+bool inspect_buckets_at(const struct store *store, uint32_t place,
+                        struct inspect_buckets *buckets_out) {
+    if (!store->common.is_recovered || place >= store->shard_count) return false;
+    const struct shard *shard = store->shards[place];
+    const struct shard_ownership *ownership = &shard->ownership;
+    *buckets_out =
+        (struct inspect_buckets){.shard = shard->id,
+                                 .version = ownership->version,
+                                 .is_primary = shard_is_primary(shard),
+                                 .is_in_sync = shard->role.state >= SHARD_BACKUP,
+                                 .is_moving = ownership->quiet_version != ownership->version,
+                                 .max_read_timestamp = shard->times.max_read_timestamp,
+                                 .owned = &ownership->owned,
+                                 .arriving = &ownership->arriving};
+    return true;
+}
+
+static bool outcomes_have_live_commit(const struct outcomes *outcomes) {
+    const struct outcome_daemon *daemon;
+    for (uint64_t cursor = 0; (daemon = outcome_daemon_next(outcomes, &cursor)) != NULL;) {
+        LIST_EACH(link, &daemon->outcomes) {
+            const struct outcome_entry *entry = CONTAINER_OF(link, struct outcome_entry, link);
+            if (entry->kind == OUTCOME_KIND_COMMITTED && !outcome_is_over(outcomes, entry->id))
+                return true;
+        }
+    }
+    return false;
+}
+
+const char *inspect_retired_need(const struct store *store, uint16_t shard_id) {
+    const struct shard *shard = store->common.is_recovered ? store_shard(store, shard_id) : NULL;
+    if (shard == NULL || !shard_is_primary(shard)) return NULL;
+    LIST_EACH(link, &shard->participants->transactions) {
+        if (CONTAINER_OF(link, struct shard_txn, link)->machine.state == TXN_PREPARED)
+            return "a prepared transaction";
+    }
+    if (outcomes_have_live_commit(&shard->outcomes)) return "a commit of a live SQL daemon";
+    return lock_count(shard->locks) > 0 ? "locks" : NULL;
+}
+
+bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const struct store *other,
+                           uint16_t other_id) {
+    if (!store->common.is_recovered || !other->common.is_recovered) return false;
+    const struct shard *shard = store_shard(store, shard_id),
+                       *decided = store_shard(other, other_id);
+    if (shard == NULL || decided == NULL || !shard_is_primary(shard)) return false;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        const struct outcome_entry *outcome = outcome_find(&decided->outcomes, txn->id);
+        if (txn->machine.state == TXN_PREPARED && outcome != NULL &&
+            outcome->kind == OUTCOME_KIND_COMMITTED)
+            return true;
+    }
+    return false;
 }

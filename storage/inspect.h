@@ -4,6 +4,7 @@
 
 #include "storage/rows/fragment.h"
 #include "storage/rows/lock.h"
+#include "wire/bucket_set.h"
 
 struct store;
 
@@ -72,7 +73,8 @@ struct inspect_shard {
     /* The in-sync replicas according to this replica's configuration. A primary omits those whose
      * removal it has proposed, because the controller may grant that at any later time. */
     uint32_t in_sync_count;
-    uint32_t undecided_count; /* prepared transactions without an outcome */
+    uint32_t undecided_count;   /* prepared transactions without an outcome */
+    uint64_t foreign_row_count; /* rows in buckets that the shard does not own (E3) */
 };
 /* Counters of a running store, which can be read without visiting any row. */
 struct inspect_store {
@@ -111,6 +113,26 @@ struct inspect_hand_over inspect_hand_over_of(const struct store *store);
  * there is no such replica. */
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,
                       struct inspect_shard *shard_out);
+/* The buckets of one replica, which can be read without visiting any row. The sets are valid until
+ * the store's next step. */
+struct inspect_buckets {
+    uint16_t shard;
+    uint32_t version; /* the ownership version; `owned` is valid only if this is not 0 */
+    bool is_primary, is_in_sync;
+    bool is_moving; /* It takes part in a move, or stores rows of buckets that it does not own. */
+    uint64_t max_read_timestamp;
+    const struct bucket_set *owned;
+    const struct bucket_set *arriving; /* The primary holds the requests for these buckets. */
+};
+/* Describes the store's replica at index `place`. Returns false if there is no such replica. */
+bool inspect_buckets_at(const struct store *store, uint32_t place,
+                        struct inspect_buckets *buckets_out);
+/* Returns what the store's replica of a shard still has that a retired shard must not, or NULL. */
+const char *inspect_retired_need(const struct store *store, uint16_t shard_id);
+/* Returns whether the primary of `shard_id` in `store` is waiting for the outcome of a transaction
+ * that the replica of `other_id` in `other` has committed. */
+bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const struct store *other,
+                           uint16_t other_id);
 /* Returns the store's fragment of a table in a shard, or NULL if it has none. */
 const struct fragment *inspect_fragment_of(const struct store *store, uint16_t shard,
                                            uint32_t table_id);
