@@ -122,7 +122,7 @@ static void write_and_read(struct nearest_client *client) {
 }
 
 /* A strict read makes sure that the session never finds the table empty. */
-static void session_prepare(struct nearest_client *client) {
+static void client_set_up(struct nearest_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     memset(client->seen, 0, sizeof client->seen);
     if (client->sql_client.options.common.makes_tables &&
@@ -142,7 +142,7 @@ static void nearest_turn(struct sql_client *sql_client) {
     struct nearest_client *client = CONTAINER_OF(sql_client, struct nearest_client, sql_client);
     if (*sql_client->options.common.phase == WORKLOAD_AUDIT) return;
     if (!sql_client->has_tables) {
-        session_prepare(client);
+        client_set_up(client);
         return;
     }
     const struct target target =
