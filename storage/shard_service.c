@@ -26,6 +26,7 @@
  * only this snapshot needed. Reads at that snapshot then fail with STATUS_SNAPSHOT_ENDED.
  */
 #include "storage/replica/backup.h"
+#include "storage/row_count.h"
 #include "storage/shard.h"
 #include "storage/txn/run.h"
 
@@ -80,6 +81,7 @@ void shard_service_open(struct shard *shard) {
               SCHEMA_WAITS_MAX);
     list_open(&service->schema_waiting);
     shard->service = service;
+    shard->row_counts = row_count_open(shard);
 }
 
 static void shard_free_horizon(struct shard *shard) {
@@ -92,6 +94,7 @@ static void shard_free_horizon(struct shard *shard) {
 }
 
 void shard_service_close(struct shard *shard) {
+    row_count_forget(shard);
     shard_free_horizon(shard);
     pool_abandon(&shard->service->schema_waits);
 }
@@ -210,6 +213,7 @@ void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter,
 
 void shard_service_step_down(struct shard *shard, struct effects *out) {
     shard->service->writer_wait_count = 0;
+    row_count_forget(shard);
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
         if (list_holds(&wait->waiter.link)) list_remove(&wait->waiter.link);
@@ -293,7 +297,8 @@ static void shard_work_on_schema(struct shard *shard) {
     struct store_common *store = shard->store;
     if (store->now_us < shard->service->work_resume_us) return;
     shard->service->work_resume_us = 0;
-    if (!schema_work(&shard->schema, store->step_rows / 2 + 1)) return;
+    bool has_census = row_count_work(shard, store->step_rows / 2 + 1);
+    if (!schema_work(&shard->schema, store->step_rows / 2 + 1) && !has_census) return;
     bool serves_clients = store->now_us < store->client_request_us + CLIENT_RECENT_US;
     if (serves_clients && !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT))
         shard->service->work_resume_us =
@@ -322,28 +327,6 @@ void shard_work(struct shard *shard, struct effects *out) {
     if (shard_leads(shard)) participant_on_freed(shard);
 }
 
-/* Answers with the number of the table's committed rows. The fragment's counter includes pending
- * versions, so it is exact only while no transaction has written to the table (V10). */
-static void answer_exact_rows(struct shard *shard, const struct message *message,
-                              const struct shard_table *table, struct effects *out) {
-    bool is_movable = schema_find(&shard->schema, table->table_id)->layout->is_movable;
-    if (is_movable && message->header.map_version != shard->ownership.version) {
-        shard_refuse_old_map(shard, message, out);
-        return;
-    }
-    if (table->use_count > 0 || (is_movable && !bucket_set_is_empty(&shard->ownership.hidden))) {
-        shard_refuse(shard, message, STATUS_BUSY, out);
-        return;
-    }
-    struct fragment_statistics statistics;
-    struct message answer;
-    fragment_statistics_of(table->fragment, &statistics);
-    shard_answer_open(shard, message, MESSAGE_STATISTICS_REPLY, &answer);
-    answer.statistics_reply = (struct statistics_reply){
-        .status = STATUS_OK, .table_id = table->table_id, .rows = statistics.row_count};
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
-}
-
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out) {
     const struct shard_table *table = schema_peek(&shard->schema, message->statistics.table_id);
     if (table == NULL) {
@@ -351,7 +334,7 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
         return;
     }
     if (message->statistics.wants_exact_rows) {
-        answer_exact_rows(shard, message, table, out);
+        row_count_on_request(shard, message, out);
         return;
     }
     struct fragment_statistics statistics;

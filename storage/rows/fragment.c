@@ -285,6 +285,7 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
     CHECK(budget > 0);
     if (fragment->state == FRAGMENT_OPEN) place_remove(fragment->owner, fragment->table_id);
     fragment->state = FRAGMENT_DROPPING;
+    fragment->census = NULL;
     while (budget > 0) {
         uint32_t row = hash_index_take(&fragment->hash, &budget);
         if (row == MEMORY_NONE) break;
@@ -485,7 +486,7 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     fragment->pending_count += !parts.replaces;
     if (table_is_replicated(fragment->schema->definition))
         writer_at(&fragment->owner->writers, write->writer)->has_replicated = true;
-    fragment->row_count += (uint64_t)(int64_t)(row_live(fragment, parts.row) - live);
+    fragment_count_row(fragment, parts.row, row_live(fragment, parts.row) - live);
     return STATUS_OK;
 }
 
@@ -527,7 +528,7 @@ static void apply_chain(struct fragment *fragment, const struct write_parts *par
         const struct version *older = version_at(memory, parts->older);
         fragment->owner->garbage.bytes += version_bytes(older);
     }
-    fragment->row_count += (uint64_t)(int64_t)(row_live(fragment, parts->row) - live);
+    fragment_count_row(fragment, parts->row, row_live(fragment, parts->row) - live);
     if (parts->garbage != MEMORY_NONE)
         garbage_note(fragment, parts->row, image->timestamp, parts->garbage);
 }

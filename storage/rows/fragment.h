@@ -402,6 +402,17 @@ void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out);
 /* Returns the row_count of the statistics, without the cost of the estimates. */
 uint64_t fragment_row_count(const struct fragment *fragment);
+/* The row_count of each bucket. Start with a zeroed struct and an empty last_key. */
+struct fragment_census {
+    bool is_complete;
+    struct buffer last_key; /* Until it is complete, the rows up to this key are counted. */
+    uint64_t row_counts[BUCKET_COUNT];
+};
+/* Makes the fragment keep a new census up to date, or none if it is NULL. */
+void fragment_set_census(struct fragment *fragment, struct fragment_census *census);
+/* Counts up to `budget` more rows, and returns whether the census is complete. The fragment's schema
+ * must be loaded. */
+bool fragment_census_advance(struct fragment *fragment, uint32_t budget);
 /* Appends evenly spaced sample keys of each index, in the format of STATISTICS_REPLY. */
 void fragment_sample(const struct fragment *fragment, struct buffer *out);
 /* Appends a sample of rows, which may include uncommitted ones, in the format of STATISTICS_REPLY.

@@ -196,7 +196,7 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
     struct row_anchor *anchor = row_at(fragments->memory, entry->row);
     int32_t live = row_live(fragment, entry->row);
     version_drop(fragment, entry->row, MEMORY_NONE, anchor->newest);
-    fragment->row_count += (uint64_t)(int64_t)(row_live(fragment, entry->row) - live);
+    fragment_count_row(fragment, entry->row, row_live(fragment, entry->row) - live);
     if (anchor->newest == MEMORY_NONE) {
         if (entry->garbage != MEMORY_NONE) garbage_give(fragments, entry->garbage);
         row_remove(fragment, entry->row);

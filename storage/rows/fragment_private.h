@@ -122,6 +122,7 @@ struct fragment {
     uint64_t row_bytes;             /* memory of rows and versions, without indexes */
     uint64_t garbage_count;         /* garbage queue entries that refer to this slot */
     uint64_t pending_count;         /* write set entries that refer to this slot */
+    struct fragment_census *census; /* borrowed; NULL unless rows are counted by bucket */
     uint64_t changed_at;            /* see fragment_changed_at */
 };
 
@@ -215,6 +216,12 @@ void row_move_version_inline(struct fragment *fragment, uint32_t row);
 /* Returns 1 if the row counts toward row_count, and otherwise 0. Call it before and after changing
  * the newest version. */
 int32_t row_live(const struct fragment *fragment, uint32_t row);
+void fragment_census_note(struct fragment *fragment, uint32_t row, int32_t change);
+/* Adds the change of a row's row_live to the counts. Nothing else may change row_count. */
+static inline void fragment_count_row(struct fragment *fragment, uint32_t row, int32_t change) {
+    fragment->row_count += (uint64_t)(int64_t)change;
+    if (fragment->census != NULL && change != 0) fragment_census_note(fragment, row, change);
+}
 /* Schedules an allocation to be freed at the end of the current step (the handling of one event).
  * All memory that a reader may still point to must be freed this way. */
 void fragment_retire(struct fragment *fragment, uint32_t handle, size_t size);

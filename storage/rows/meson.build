@@ -1,6 +1,7 @@
 sources = files(
     'distinct.c',
     'fragment.c',
+    'fragment_census.c',
     'fragment_collect.c',
     'fragment_commit.c',
     'fragment_index.c',

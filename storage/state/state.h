@@ -45,6 +45,7 @@ struct carried;
 struct retirement;
 struct hand_over_attempt;
 struct inheritances;
+struct row_counts;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
  * SHARD_EQUALISING on belong to a primary. */
@@ -99,6 +100,7 @@ struct shard {
     uint64_t compare_position;
     struct system_shard *system;       /* NULL unless this is the system shard */
     struct inheritances *inheritances; /* the range locks that have followed buckets here (E6) */
+    struct row_counts *row_counts;
     struct shard_ownership ownership;
 };
 

@@ -42,10 +42,13 @@ shard_tests = {
     'system/named_lock': 'system/test_named_lock.c',
     'system/system_shard': 'system/test_system_shard.c',
     'txn/branch': 'txn/test_branch.c',
+    'txn/bucket_use': 'txn/test_bucket_use.c',
     'txn/chain': 'txn/test_chain.c',
+    'txn/inherited_range': 'txn/test_inherited_range.c',
     'txn/orphan_resolver': 'txn/test_orphan_resolver.c',
     'txn/participant': 'txn/test_participant.c',
     'txn/participant_range': 'txn/test_participant_range.c',
+    'txn/participant_scope': 'txn/test_participant_scope.c',
 }
 foreach name, source : shard_tests
     test(name,
