@@ -80,6 +80,13 @@ Test(bucket_use, a_restored_transaction_uses_all_buckets) {
     world_close(world);
 }
 
+/* Like `ask`, but lets only a millisecond pass. */
+static enum status ask_briefly(struct shard_world *world, struct message *request) {
+    world_send(world, request);
+    world_run_for(world, 1000);
+    return status_of(world, request);
+}
+
 Test(bucket_use, a_drain_holds_newcomers_briefly_and_lets_users_finish) {
     struct shard_world *world = world_with_rows(1);
     struct shard *shard = primary_of(world, 1);
@@ -88,19 +95,19 @@ Test(bucket_use, a_drain_holds_newcomers_briefly_and_lets_users_finish) {
     bucket_set_add(&draining, bucket_of(world, 3));
     bucket_use_watch(shard);
     cr_assert_eq(ask(world, PUT(.txn = 5, .request = 1, .id = 1)), STATUS_OK);
+    cr_assert_eq(ask_briefly(world, world_read_message(world, 1, 3, 0)), STATUS_OK);
     bucket_use_drain(shard, &draining);
     struct message *newcomer = locking(world_read_message(world, 1, 3, 0), 6, 1);
     newcomer->read.wait_policy = WAIT_NOWAIT;
     newcomer->read.lock_wait_ms = 1;
-    cr_assert_eq(ask(world, newcomer), WAITING);
-    cr_assert_eq(ask(world, PUT(.txn = 5, .request = 2, .id = 2)), STATUS_OK);
-    cr_assert_eq(ask(world, PUT(.id = 4)), STATUS_OK);
-    cr_assert_eq(world_read(world, 1, 3, 0), 0);
-    world_run_for(world, BUCKET_DRAIN_US - 5000);
+    cr_assert_eq(ask_briefly(world, newcomer), WAITING);
+    cr_assert_eq(ask_briefly(world, PUT(.txn = 5, .request = 2, .id = 2)), STATUS_OK);
+    cr_assert_eq(ask_briefly(world, PUT(.txn = 7, .request = 1, .id = 4)), STATUS_OK);
+    world_run_for(world, BUCKET_DRAIN_US - 10000);
+    cr_assert_eq(ask_briefly(world, world_read_message(world, 1, 3, 0)), STATUS_OK);
     cr_assert(is_free(world, 3) && status_of(world, newcomer) == WAITING);
-    poke(world, 1);
     bucket_use_drain(shard, &draining);
-    world_run_for(world, 6000);
+    world_run_for(world, 7000);
     cr_assert_eq(status_of(world, newcomer), STATUS_OK, "a second drain adds nothing");
     world_close(world);
 }

@@ -123,8 +123,8 @@ Test(inherited_range, writers_are_held_while_there_is_no_slot_for_it) {
     bucket_set_unite(&owned, &moved);
     ownership_set(target, &owned, 1);
     cr_assert_eq(ask(world, locking(scan_of(world, 2, 0), BOB, 1)), STATUS_OLD_MAP);
-    target->participants->slot_count_max = target->writers->slot_count;
-    for (uint64_t txn = 100; txn < 100 + target->writers->slot_count - 1; txn++)
+    target->participants->slot_count_max = 2 * target->writers->slot_count;
+    for (uint64_t txn = 100; txn < 100 + target->participants->slot_count_max - 1; txn++)
         cr_assert_eq(ask(world, locking(scan_of(world, 2, 0), txn, 1)), STATUS_OLD_MAP);
     cr_assert_eq(inherited_range_add(target, &options), STATUS_OK);
     struct message *bob = PUT(.shard = 2, .txn = BOB, .request = 2, .id = MOVED);
