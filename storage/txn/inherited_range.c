@@ -15,11 +15,12 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-#define ALL_BYTES_MAX  (16 * INHERITED_BYTES_MAX)
-#define POLL_US_MIN    2000u
-#define POLL_US_MAX    100000u
-#define POLL_AGE_SHARE 4
-#define NAME_BYTES     12
+#define ALL_BYTES_MAX      (16 * INHERITED_BYTES_MAX)
+#define POLL_US_MIN        2000u
+#define POLL_US_MAX        100000u
+#define POLL_WAITED_US_MAX 10000u /* while some request of the shard waits for a lock */
+#define POLL_AGE_SHARE     4
+#define NAME_BYTES         12
 
 enum owner_state {
     OWNER_UNGUARDED, /* Some of its ranges are not locked yet, for lack of memory or of a slot. */
@@ -378,7 +379,9 @@ static void inheritance_poll(struct shard *shard, struct inheritance *inheritanc
                              struct effects *out) {
     const uint64_t now_us = shard->store->now_us;
     const uint64_t pause_us = (now_us - inheritance->blocked_us) / POLL_AGE_SHARE;
-    inheritance->poll_at_us = now_us + MIN(MAX(pause_us, POLL_US_MIN), POLL_US_MAX);
+    const uint64_t pause_us_max =
+        lock_wait_count(shard->locks) > 0 ? POLL_WAITED_US_MAX : POLL_US_MAX;
+    inheritance->poll_at_us = now_us + MIN(MAX(pause_us, POLL_US_MIN), pause_us_max);
     bool is_retired =
         configuration_shard_is_retired(shard->store->configuration, inheritance->source);
     struct buffer names = buffer_of(out->arena);
