@@ -1,6 +1,6 @@
 /* storage/row_count.h: the exact number of rows that a shard owns of a table (V10, E3).
  *
- * A fragment's own counter includes the rows of hidden buckets. A move can keep those for as long as
+ * A fragment's own counter includes the rows of hidden buckets. A move can keep those while
  * an old snapshot lives, so an ALTER TABLE cannot wait for them to go. While rows are hidden, the
  * primary therefore takes a census of the table in the background, and subtracts them.
  */

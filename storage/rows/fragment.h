@@ -410,7 +410,7 @@ struct fragment_census {
 };
 /* Makes the fragment keep a new census up to date, or none if it is NULL. */
 void fragment_set_census(struct fragment *fragment, struct fragment_census *census);
-/* Counts up to `budget` more rows, and returns whether the census is complete. The fragment's schema
+/* Counts up to `budget` more rows, and returns whether the census is complete. The schema
  * must be loaded. */
 bool fragment_census_advance(struct fragment *fragment, uint32_t budget);
 /* Appends evenly spaced sample keys of each index, in the format of STATISTICS_REPLY. */

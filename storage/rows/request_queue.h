@@ -73,8 +73,8 @@ struct request *request_take(struct request_queue *queue, const struct message *
 void request_give(struct request_queue *queue, struct request *request);
 /* Moves a request to the end of `list`, and records why it waits. */
 void request_wait_in(struct list *list, struct request *request, enum request_wait wait);
-/* Sets the deadline of a request that waits for an outcome or a bucket. request_expire_next returns the request
- * at that time, unless it became ready or was freed before. */
+/* Sets the deadline of a request that waits for an outcome or a bucket. request_expire_next returns
+ * the request at that time, unless it became ready or was freed before. */
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us);
 /* Returns the next request whose deadline has passed, or NULL. The request stays in its queue. */
 struct request *request_expire_next(struct request_queue *queue, uint64_t now_us);

@@ -41,8 +41,8 @@ static uint32_t index_id_of(const struct table_definition *definition, uint32_t 
 enum status position_scan_lock_range(struct position_scan *scan, const struct pack_range *range,
                                      enum scan_stop stop) {
     CHECK(scan->lock_mode != LOCK_NONE && scan->run->txn != NULL);
-    /* Lock no range if the scan waits for a row lock or a bucket, or has failed, because the request will run
-     * again from its start, or be refused. */
+    /* Lock no range if the scan must wait or has failed, because the request will run again from
+     * its start, or be refused. */
     if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_BUCKET || stop == SCAN_STOP_FAILED)
         return STATUS_OK;
     bool is_done = stop == SCAN_STOP_NONE;
@@ -94,7 +94,7 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     return outcome;
 }
 
-/* Like range_blocks_entry, but it passes the inherited ranges that do not concern this write (E6). */
+/* Like range_blocks_entry, but skips inherited ranges that do not concern this write (E6). */
 static bool entry_is_blocked(const struct run *run, const struct txn_arrival *arrival,
                              const struct range_entry *entry, struct lock_name *gate_out) {
     struct shard *shard = run->shard;

@@ -28,7 +28,8 @@ static inline struct bucket_set set_of(struct shard_world *world, uint32_t id) {
     return set;
 }
 
-static inline enum status status_of(struct shard_world *world, const struct message *request) {
+MUST_USE static inline enum status status_of(struct shard_world *world,
+                                             const struct message *request) {
     const struct message *answer = world_answer(world, request);
     if (answer == NULL) return WAITING;
     switch (answer->header.kind) {
@@ -39,7 +40,7 @@ static inline enum status status_of(struct shard_world *world, const struct mess
     }
 }
 
-static inline enum status ask(struct shard_world *world, struct message *request) {
+MUST_USE static inline enum status ask(struct shard_world *world, struct message *request) {
     world_ask(world, request);
     return status_of(world, request);
 }

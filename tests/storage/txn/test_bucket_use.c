@@ -1,4 +1,4 @@
-/* test_bucket_use.c: tests which buckets count as free, and which requests a cut-over holds (E5). */
+/* test_bucket_use.c: tests which buckets are free, and which requests a cut-over holds (E5). */
 #include "tests/storage/txn/bucket_world.h"
 
 #include <criterion/criterion.h>
