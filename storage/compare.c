@@ -11,7 +11,7 @@
  *       the range again.
  *   (COMPARE-2) A checksum covers the key, the commit timestamp and the newest form of each row. It
  *       omits what replicas do at their own pace: old versions, tombstones, the values of dropped
- *       columns, and index entries.
+ *       columns, rows that wait to be purged after a move, and index entries.
  *   (COMPARE-3) A range costs the primary at most half the rows of one step. The backup may examine
  *       more entries, because it may have more tombstones in the range.
  *   (COMPARE-4) A difference stays in the status until a whole pass has found none on that backup,
@@ -21,6 +21,7 @@
 
 #include "base/hash.h"
 #include "row/json/json_build.h"
+#include "storage/move/move.h"
 #include "storage/replica/backup.h"
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"
@@ -89,7 +90,7 @@ static uint64_t batch_hash(struct walk *walk, const struct fragment *fragment,
     for (uint32_t i = 0; i < batch->row_count; i++) {
         const struct fragment_row *row = &batch->rows[i];
         struct slice bytes = fragment_newest_form(fragment, row->key, row->row, walk->arena);
-        if (bytes.size == 0) continue;
+        if (bytes.size == 0 || move_row_is_stale(walk->shard, fragment, row->key)) continue;
         checksum = hash_bytes_seeded(bytes, hash_bytes_seeded(row->key, checksum));
         checksum = hash_pair(checksum, row->timestamp);
         walk->range.row_count++;

@@ -12,9 +12,10 @@
 #include "base/deadline.h"
 #include "storage/compare.h"
 #include "storage/hand_over.h"
+#include "storage/move/move.h"
+#include "storage/move/retirement.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/durable.h"
-#include "storage/retirement.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/backup_read.h"
@@ -79,6 +80,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->retirement = retirement_open(shard);
     shard->hand_over = hand_over_open(shard);
     shard->carried = carried_open(shard);
+    move_open(shard);
     shard->inheritances = inherited_range_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
     shard_service_open(shard);
@@ -92,6 +94,7 @@ void shard_close(struct shard *shard) {
     system_shard_close(shard->system);
     compare_close(shard->comparison);
     hand_over_close(shard);
+    move_close(shard);
     carried_forget(shard);
     orphan_resolver_close(shard->orphan_resolver);
     durable_close(shard->durable);
@@ -112,6 +115,7 @@ void shard_forget(struct shard *shard) {
     chains_forget(shard->chains);
     carried_forget(shard);
     inherited_range_forget(shard);
+    move_forget(shard);
     memset(&shard->ownership, 0, sizeof shard->ownership);
     /* Reopen with the same number of transaction slots, because the report of lock waits
      * (wait_report.c) may still refer to any of them. */
@@ -139,6 +143,7 @@ bool shard_empty(struct shard *shard) {
 
 void shard_settle(struct shard *shard, struct effects *out) {
     if (shard->log.is_apply_due) {
+        move_on_confirmed(shard);
         (void)shard_log_apply(shard, out);
         backup_on_applied(shard);
         backup_read_on_applied(shard);
@@ -282,6 +287,13 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
         return;
     case MESSAGE_QUERY_RANGE_OWNERS: inherited_range_on_query(shard, message, out); return;
     case MESSAGE_RANGE_OWNERS_ENDED: inherited_range_on_ended(shard, message, out); return;
+    case MESSAGE_MOVE_BUCKETS:
+    case MESSAGE_QUERY_OWNERSHIP:
+    case MESSAGE_IMPORT:
+    case MESSAGE_IMPORTED:
+    case MESSAGE_CESSION:
+    case MESSAGE_QUERY_CESSION:
+    case MESSAGE_CESSION_TAKEN: move_on_message(shard, message, out); return;
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
     case MESSAGE_HORIZON: shard_on_horizon(shard, message); return;
     case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
@@ -343,6 +355,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
             shard_end_incarnations(shard, shard->store->configuration, out);
     }
     shard_work(shard, out);
+    move_work(shard, out);
     if (backup_copy_stage(shard) == COPY_DISCARDING) shard_discard_data(shard, out);
     if (!shard_leads(shard)) return;
     shard_read_copies(shard, out);
@@ -375,6 +388,7 @@ uint64_t shard_deadline(const struct shard *shard) {
     earliest = deadline_min(earliest, backup_read_deadline(shard));
     earliest = deadline_min(earliest, shard_work_deadline(shard));
     earliest = deadline_min(earliest, hand_over_deadline(shard));
+    earliest = deadline_min(earliest, move_deadline(shard));
     if (!shard_leads(shard)) return earliest;
     earliest =
         deadline_min(earliest, deadline_min(participant_deadline(shard), system_deadline(shard)));
@@ -384,6 +398,7 @@ uint64_t shard_deadline(const struct shard *shard) {
 
 void shard_on_deadline(struct shard *shard, struct effects *out) {
     shard_work_on_deadline(shard);
+    move_on_deadline(shard);
     hand_over_on_deadline(shard, out);
     backup_on_deadline(shard, out);
     backup_read_work(shard, out);

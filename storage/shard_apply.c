@@ -4,6 +4,7 @@
  * (R3). A PREPARE record is kept as bytes until its COMPLETE record arrives. Its row changes then
  * get the log position of the COMPLETE record, as they do on the primary (T5).
  */
+#include "storage/move/move.h"
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/carry.h"
@@ -112,6 +113,8 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
     case RECORD_NAMED_LOCK:
         return system_apply_named_lock(shard, record->named_lock.name,
                                        record->named_lock.incarnation, record->named_lock.owner);
+    case RECORD_IMPORT: return move_apply_import(shard, record);
+    case RECORD_MOVE: return move_apply_step(shard, record, bytes);
     case RECORD_RANGES_RELEASED:
         inherited_range_apply_release(shard, record->ranges_released.ownership_version);
         return STATUS_OK;

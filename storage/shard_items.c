@@ -1,8 +1,8 @@
 /* shard_items.c: serialization of a shard into items, for a checkpoint or for a learner's copy, and
  * the loading of such items (D4).
  *
- *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* |
- *     (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
+ *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* | MOVE? |
+ *     INHERITED_RANGES* | (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
  *
  * The stream is a fuzzy checkpoint. The first call captures the header, which is everything except
  * the rows and the undecided transactions. Later calls read some rows each, while commits continue,
@@ -22,6 +22,7 @@
  *       later rows may have columns or a row version that the earlier definition cannot read.
  */
 #include "storage/log/redo.h"
+#include "storage/move/move.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/replica.h"
 #include "storage/shard.h"
@@ -152,6 +153,7 @@ static void items_take_head(struct shard_items *scan) {
     while ((daemon = outcome_daemon_next(&shard->outcomes, &cursor)) != NULL)
         items_append_daemon(items, daemon);
     system_items(shard, items);
+    move_items(shard, items);
     inherited_range_items(shard, items);
     items_take_open(scan);
     scan->head = buffer_slice(&head);
@@ -383,6 +385,7 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_TERM:
         shard_log_begin_term(shard, item->term.term, item->term.first_position);
         return STATUS_OK;
+    case ITEM_MOVE: return move_apply_item(shard, &item->move);
     case ITEM_INHERITED_RANGES: return inherited_range_apply_item(shard, &item->inherited_ranges);
     case ITEM_COUNTER:
         system_apply_counter(shard, item->counter.reserved_below, item->counter.fence_count);

@@ -16,6 +16,7 @@
  */
 #include "storage/hand_over.h"
 #include "storage/log/record.h"
+#include "storage/move/move.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
@@ -74,6 +75,7 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
     leader_check_step_down(shard, out);
     orphan_resolver_step_down(shard);
     system_step_down(shard, out);
+    move_step_down(shard, out);
     hand_over_step_down(shard, out);
     carried_forget(shard);
     participant_step_down(shard, out);
@@ -207,6 +209,7 @@ void shard_on_time(struct shard *shard, struct effects *out) {
 void shard_on_fenced(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(message->header.kind == MESSAGE_FENCED);
     const struct fenced *fenced = &message->fenced;
+    if (move_on_counter(shard, message)) return;
     if (fenced->status != STATUS_OK || !shard_leads(shard)) return;
     if (fenced->counter > TIMESTAMP_MAX) return;
     bool is_fence = message->header.request_id % 2 == 1;

@@ -25,6 +25,7 @@
  * the replica raises its history start above the oldest snapshot (V1) and frees the versions that
  * only this snapshot needed. Reads at that snapshot then fail with STATUS_SNAPSHOT_ENDED.
  */
+#include "storage/move/move.h"
 #include "storage/replica/backup.h"
 #include "storage/row_count.h"
 #include "storage/shard.h"
@@ -281,6 +282,7 @@ bool shard_make_room(struct shard *shard) {
     uint32_t budget = shard->store->step_rows;
     participant_leave(shard);
     bool has_more = schema_make_room(&shard->schema, budget);
+    has_more |= move_make_room(shard);
     struct fragment_horizon horizon = shard_horizon(shard);
     if (!shard_is_primary(shard)) {
         horizon = (struct fragment_horizon){.complete_below = shard->times.max_commit_timestamp};

@@ -73,6 +73,11 @@ enum planted_fault {
     FAULT_SERVE_CEDED,     /* a source goes on serving the keys of buckets that it has ceded (E3) */
     FAULT_FORGET_BUCKETS,  /* a scan resumes in other shards without its set of buckets (E3) */
     FAULT_CEDE_LOCKED,     /* a bucket moves while a transaction has a row lock in it (E5) */
+    FAULT_SKIP_FOLLOWED,   /* a move omits some changes that follow its copy (E4) */
+    FAULT_CUT_OVER_EARLY,  /* buckets move although a snapshot is older than the copy (E4) */
+    FAULT_KEEP_CEDED_ROWS, /* a bucket returns to the rows that it has left behind (E4) */
+    FAULT_SKIP_COUNTER,    /* a target serves its new buckets without a fresh counter (E5) */
+    FAULT_FORGET_READY,    /* a target's new primary drops rows that it has promised (E5) */
     FAULT_DROP_RANGES,     /* range locks do not follow their buckets (E6) */
     FAULT_SKIP_LAST_RUN,   /* a range is not sent to the shard of its last run of ids (K1) */
     FAULT_SKIP_MIRROR,     /* a pushed-down write is not mirrored in an online rebuild (V10) */

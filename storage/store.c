@@ -22,10 +22,11 @@
 #include "storage/hand_over.h"
 #include "storage/log/recovery.h"
 #include "storage/log/space.h"
+#include "storage/move/move.h"
+#include "storage/move/retirement.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
-#include "storage/retirement.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/backup_read.h"
 #include "storage/txn/orphan_resolver.h"
@@ -614,6 +615,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     compare_describe(shard, &json);
     retirement_describe(shard, &json);
     hand_over_describe(shard, &json);
+    move_describe(shard, &json);
     json_add(&json, "in_sync", &in_sync.value);
     json_add(shards, NULL, &json.value);
 }

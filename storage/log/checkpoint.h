@@ -72,6 +72,14 @@ struct json_builder;
  * are not released yet (storage/txn/inherited_range.h). */
 #define ITEM_INHERITED_RANGES_FIELDS(F)                                                            \
     F(u32, ownership_version) F(u16, source) F(bytes, buckets) F(bytes, ranges)
+/* MOVE holds what the MOVE records of a shard have left (storage/move/ledger.c). A shard that has
+ * never logged one has no such item. `cession` is a whole CEDE record, or empty. */
+#define ITEM_MOVE_FIELDS(F)                                                                        \
+    F(u32, ownership_version, 3)                                                                   \
+    F(bytes, owned, 3)                                                                             \
+    F(bytes, stale, 3)                                                                             \
+    F(u16, source, 3)                                                                              \
+    F(bytes, importing, 3) F(u64, ready_round, 3) F(bytes, ready, 3) F(bytes, cession, 3)
 /* A REVISION item records the revision of the cluster configuration that the node serves, like the
  * REVISION log record. It belongs to the store and not to a shard, so it stands outside every pair
  * of SHARD and SHARD_END items. */
@@ -100,6 +108,7 @@ struct json_builder;
     I(16, PART, part, ITEM_PART_FIELDS)                                                            \
     I(30, INHERITED_RANGES, inherited_ranges, ITEM_INHERITED_RANGES_FIELDS)                        \
     I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)                                          \
+    I(25, MOVE, move, ITEM_MOVE_FIELDS)                                                            \
     I(20, IDENTITY, identity, ITEM_IDENTITY_FIELDS)
 
 #define ITEM_ENUM(number, NAME, name, FIELDS) ITEM_##NAME = (number),
@@ -119,6 +128,7 @@ MESSAGE_STRUCT(item_ended, ITEM_ENDED_FIELDS)
 MESSAGE_STRUCT(item_term, ITEM_TERM_FIELDS)
 MESSAGE_STRUCT(item_counter, ITEM_COUNTER_FIELDS)
 MESSAGE_STRUCT(item_named_lock, ITEM_NAMED_LOCK_FIELDS)
+MESSAGE_STRUCT(item_move, ITEM_MOVE_FIELDS)
 MESSAGE_STRUCT(item_sequence, ITEM_SEQUENCE_FIELDS)
 MESSAGE_STRUCT(item_identity, ITEM_IDENTITY_FIELDS)
 MESSAGE_STRUCT(item_revision, ITEM_REVISION_FIELDS)

@@ -59,6 +59,8 @@ static enum status item_check(const struct item *item) {
     if (item->kind == ITEM_PREPARED)
         return item_check_record(item->prepared.record, RECORD_PREPARE);
     if (item->kind == ITEM_PART) return item_check_record(item->part.record, RECORD_PART);
+    if (item->kind == ITEM_MOVE && item->move.cession.size > 0)
+        return item_check_record(item->move.cession, RECORD_MOVE);
     if (item->kind == ITEM_LOW_WATERMARK &&
         item->low_watermark.exceptions.size % sizeof(uint64_t) != 0)
         return STATUS_CORRUPT;

@@ -18,6 +18,7 @@
 #include <inttypes.h>
 
 #include "base/codec/crc32c.h"
+#include "wire/bucket_set.h"
 
 #define RECORD_CHECKED_FROM 8 /* offset at which the checksummed bytes begin */
 
@@ -113,6 +114,17 @@ static bool numbers_rise(struct slice numbers) {
     return true;
 }
 
+static bool rows_are_whole(struct slice rows) {
+    struct reader reader = reader_of(rows);
+    for (struct record_row row; record_row_next(&reader, &row);) {}
+    return !reader.failed;
+}
+
+static bool move_is_sound(const struct record_move *move) {
+    return move->step >= MOVE_STEP_BEGIN && move->step <= MOVE_STEP_SETTLE && move->peer != 0 &&
+           move->buckets.size == BUCKET_SET_BYTES && move->owned.size == BUCKET_SET_BYTES;
+}
+
 /* Returns whether the record meets the constraints that its field list cannot express, such as
  * well-formed lists (RECORD-3). */
 static bool record_is_sound(const struct record *record) {
@@ -128,6 +140,8 @@ static bool record_is_sound(const struct record *record) {
     case RECORD_HAND_OVER:
         return record->hand_over.state < PART_VOID ||
                (record->hand_over.state == PART_VOID && record->hand_over.offset == 0);
+    case RECORD_IMPORT: return rows_are_whole(record->import.rows);
+    case RECORD_MOVE: return move_is_sound(&record->move);
     case RECORD_LOW_WATERMARK: return numbers_rise(record->low_watermark.exceptions);
     case RECORD_COMPLETE:
     case RECORD_ABORT_MARKER:
@@ -262,4 +276,33 @@ bool record_op_next(struct reader *ops, struct record_op *op_out) {
     bool found = op_read(ops, op_out);
     CHECK(!ops->failed); /* the list was validated during decoding (RECORD-3) */
     return found;
+}
+
+/* ---- imported rows ---- */
+
+size_t record_row_size(const struct record_row *row) {
+    return sizeof(uint32_t) + varint_size(row->timestamp) + message_size_bytes(row->key) +
+           message_size_bytes(row->row);
+}
+
+void record_row_append(struct buffer *rows, const struct record_row *row) {
+    size_t size = record_row_size(row);
+    buffer_reserve(rows, size);
+    struct writer writer = writer_of(rows->data + rows->size, size);
+    writer_u32(&writer, row->table_id);
+    writer_varint(&writer, row->timestamp);
+    writer_slice(&writer, row->key);
+    writer_slice(&writer, row->row);
+    CHECK(!writer.failed);
+    rows->size += size;
+}
+
+bool record_row_next(struct reader *rows, struct record_row *row_out) {
+    if (reader_left(rows) == 0) return false;
+    row_out->table_id = reader_u32(rows);
+    row_out->timestamp = reader_varint(rows);
+    row_out->key = reader_slice(rows);
+    row_out->row = reader_slice(rows);
+    if (row_out->timestamp == 0 || row_out->key.size == 0) reader_fail(rows);
+    return !rows->failed;
 }

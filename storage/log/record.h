@@ -111,6 +111,29 @@ enum part_state {
 /* RANGES_RELEASED ends the range locks that the shard has inherited with this ownership version
  * (E6). */
 #define RECORD_RANGES_RELEASED_FIELDS(F) F(u32, ownership_version)
+/* IMPORT holds row versions (struct record_row) that another shard has sent for a move (E4). */
+#define RECORD_IMPORT_FIELDS(F) F(bytes, rows, 3)
+/* MOVE is a step of a move of buckets (E5). `peer` is the other shard, and `buckets` are those
+ * that the step concerns. `owned` and ownership_version describe the shard after the step. The
+ * remaining fields are those of the message CESSION, in the steps that need them. */
+#define RECORD_MOVE_FIELDS(F)                                                                      \
+    F(u8, step, 3)                                                                                 \
+    F(u16, peer, 3)                                                                                \
+    F(bytes, buckets, 3)                                                                           \
+    F(u32, ownership_version, 3)                                                                   \
+    F(bytes, owned, 3)                                                                             \
+    F(u64, round, 3)                                                                               \
+    F(u64, ready_position, 3)                                                                      \
+    F(u64, max_commit_timestamp, 3) F(u64, history_start, 3) F(bytes, ranges, 3)
+enum record_move_step {
+    MOVE_STEP_BEGIN = 1,   /* The target begins to import the buckets. */
+    MOVE_STEP_READY = 2,   /* It promises to keep them until the source has decided `round`. */
+    MOVE_STEP_RESUME = 3,  /* The source has given that round up, and the import goes on. */
+    MOVE_STEP_OWN = 4,     /* The target owns the buckets. */
+    MOVE_STEP_ABANDON = 5, /* The import has ended, and the buckets' rows are to be purged. */
+    MOVE_STEP_CEDE = 6,    /* The source gives the buckets to the target. */
+    MOVE_STEP_SETTLE = 7,  /* The target has taken them, so the source may forget its CEDE. */
+};
 /* A RESET record voids all earlier records and rows of its shard, because a full copy from the
  * primary replaces them. RESET records are numbered within one redo log, so that a checkpoint can
  * name the last one that it includes. */
@@ -145,6 +168,8 @@ enum part_state {
     R(20, IDENTITY, identity, RECORD_IDENTITY_FIELDS)                                              \
     R(24, HAND_OVER, hand_over, RECORD_HAND_OVER_FIELDS)                                           \
     R(30, RANGES_RELEASED, ranges_released, RECORD_RANGES_RELEASED_FIELDS)                         \
+    R(25, IMPORT, import, RECORD_IMPORT_FIELDS)                                                    \
+    R(26, MOVE, move, RECORD_MOVE_FIELDS)                                                          \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -172,6 +197,8 @@ MESSAGE_STRUCT(record_ranges_released, RECORD_RANGES_RELEASED_FIELDS)
 MESSAGE_STRUCT(record_empty, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_part, RECORD_PART_FIELDS)
 MESSAGE_STRUCT(record_hand_over, RECORD_HAND_OVER_FIELDS)
+MESSAGE_STRUCT(record_import, RECORD_IMPORT_FIELDS)
+MESSAGE_STRUCT(record_move, RECORD_MOVE_FIELDS)
 MESSAGE_STRUCT(record_confirmed, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_cut, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_reset, RECORD_RESET_FIELDS)
@@ -267,6 +294,25 @@ void record_op_append(struct buffer *ops, const struct record_op *op);
  *     while (record_op_next(&ops, &op)) ...
  */
 bool record_op_next(struct reader *ops, struct record_op *op_out);
+
+/* ---- imported rows ----
+ *
+ * An IMPORT record lists committed versions, each with its own commit timestamp. The versions of
+ * one row are in the order of their commits.
+ *
+ *     row: | u32 table id | varint timestamp | varint size, primary key | varint size, row bytes |
+ */
+struct record_row {
+    uint32_t table_id;
+    uint64_t timestamp;
+    struct slice key, row; /* `row` is empty if this version deletes the row. */
+};
+
+size_t record_row_size(const struct record_row *row);
+void record_row_append(struct buffer *rows, const struct record_row *row);
+/* Reads the next row. Returns false at the end of the list, and also for malformed bytes, in which
+ * case it fails the reader. */
+bool record_row_next(struct reader *rows, struct record_row *row_out);
 
 static_assert(RECORD_BYTES_MAX < MESSAGE_BYTES_MAX, "a record fits in one APPEND");
 

@@ -25,7 +25,8 @@
  *       disk therefore lie in earlier batches.
  *   (REDO-5) A SCHEMA record counts as stored only once it is synced, in every durability mode. The
  *       dictionary refers to the change from then on, and a shard that lost it could not serve the
- *       table. The same holds for a COMMIT that changes the dictionary (V7).
+ *       table. The same holds for a COMMIT that changes the dictionary (V7), and for a MOVE
+ *       record, on which another shard relies (E5).
  *   (REDO-6) At most REDO_SYNC_US worth of records are written but not synced (D5). A background
  *       sync begins shortly before that limit. If it has not completed at the limit, the next batch
  *       waits for it. A background sync begins earlier if redo_hasten has asked for one.
@@ -229,7 +230,7 @@ bool redo_has_room(const struct redo *redo) {
 
 /* Returns whether a record counts as stored only once it is synced (REDO-5). */
 static bool record_must_sync(const struct redo *redo, uint8_t kind, struct slice record) {
-    if (kind != RECORD_COMMIT) return kind == RECORD_SCHEMA;
+    if (kind != RECORD_COMMIT) return kind == RECORD_SCHEMA || kind == RECORD_MOVE;
     struct reader body = reader_of(slice_part(record, RECORD_HEADER_BYTES, sizeof(uint32_t)));
     return reader_u32(&body) == RECORD_DICTIONARY_INCARNATION &&
            !redo->options.skip_dictionary_sync;

@@ -533,6 +533,11 @@ static void apply_chain(struct fragment *fragment, const struct write_parts *par
         garbage_note(fragment, parts->row, image->timestamp, parts->garbage);
 }
 
+static bool image_replaces(const struct fragment_image *image, const struct version *version) {
+    return image->wins_tie && version_timestamp(version) == image->timestamp &&
+           version_position(version) == (image->position & POSITION_MASK);
+}
+
 static enum status apply_image(struct fragment *fragment, const struct fragment_image *image) {
     struct memory *memory = fragment_memory(fragment);
     struct write_parts parts = {.need = MEMORY_APPLY};
@@ -544,7 +549,9 @@ static enum status apply_image(struct fragment *fragment, const struct fragment_
         bool is_known =
             parts.older != MEMORY_NONE &&
             !version_precedes(version_at(memory, parts.older), image->timestamp, image->position);
-        if (is_known) return STATUS_OK; /* the row already has this version or a newer one (D4) */
+        parts.replaces = is_known && image_replaces(image, version_at(memory, parts.older));
+        if (is_known && !parts.replaces)
+            return STATUS_OK; /* the row already has this version or a newer one (D4) */
     }
     size_t size = image->is_delete ? 0 : image->row.size;
     enum status status = STATUS_OK;
@@ -560,6 +567,10 @@ static enum status apply_image(struct fragment *fragment, const struct fragment_
         return status;
     }
     apply_chain(fragment, &parts, above, image);
+    if (parts.replaces) {
+        fragment->owner->garbage.bytes -= version_bytes(version_at(memory, parts.older));
+        version_drop(fragment, parts.row, parts.version, parts.older);
+    }
     return STATUS_OK;
 }
 
@@ -579,20 +590,27 @@ enum status fragment_apply(struct fragment *fragment, const struct fragment_imag
 
 /* ---- statistics ---- */
 
+bool fragment_is_empty(const struct fragment *fragment) { return fragment->hash.entry_count == 0; }
+
+uint64_t fragment_used_bytes(const struct fragment *fragment) {
+    uint64_t bytes = fragment->row_bytes;
+    if (fragment->hash.group_count > 0) bytes += hash_index_bytes(&fragment->hash);
+    for (uint32_t i = 0; i < fragment->index_count; i++)
+        bytes += ordered_index_bytes(&fragment->indexes[i].tree);
+    return bytes;
+}
+
 void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     *statistics_out = (struct fragment_statistics){
         .row_count = fragment->row_count,
-        .used_bytes = fragment->row_bytes,
+        .used_bytes = fragment_used_bytes(fragment),
         .index_count = fragment->index_count,
     };
     CHECK(fragment->index_count <= TABLE_INDEX_COUNT_MAX);
-    if (fragment->hash.group_count > 0)
-        statistics_out->used_bytes += hash_index_bytes(&fragment->hash);
     for (uint32_t i = 0; i < fragment->index_count; i++) {
         const struct fragment_index *index = &fragment->indexes[i];
-        statistics_out->used_bytes += ordered_index_bytes(&index->tree);
         uint64_t distinct = i == 0 ? fragment->row_count : 0;
         if (index->distinct != MEMORY_NONE)
             distinct = distinct_estimate(memory_at(fragment_memory(fragment), index->distinct));

@@ -32,6 +32,7 @@
 #include "row/format/key_list.h"
 #include "storage/rows/ordered_index.h"
 #include "storage/rows/version.h"
+#include "wire/bucket_set.h"
 #include "wire/pack.h"    /* struct pack_range */
 #include "wire/request.h" /* enum write_kind, enum range_flags */
 
@@ -251,6 +252,9 @@ struct fragment_image {
     struct fragment_key key;
     struct slice row; /* copied; ignored when is_delete */
     bool is_delete;
+    /* The image replaces a version with the same timestamp and position. An IMPORT record needs
+     * this, because it may hold several versions of a row under its one position (T5). */
+    bool wins_tie;
     uint64_t timestamp, position;
 };
 /* Adds a committed version to a row, using the memory reserve if needed. Does nothing if the row
@@ -268,6 +272,41 @@ uint64_t fragment_changed_at(const struct fragment *fragment);
 /* Returns whether a fully replicated table may have a pending version whose writer has chosen a
  * timestamp. fragment_changed_at does not include such a change yet. */
 bool fragment_has_undecided(const struct fragment *fragment);
+
+/* ---- moves of buckets (fragment_move.c) ---- */
+
+/* Receives committed versions of the rows in some buckets, including the parts of long rows. An
+ * image has no position, and its slices are valid only during the call. */
+struct fragment_listener {
+    const struct bucket_set *buckets;
+    void *context;
+    void (*take)(void *context, uint32_t table_id, const struct fragment_image *image);
+};
+/* Passes each version to `listener` as fragment_commit stamps it, or to none if that is NULL. The
+ * row is still locked then, so its versions arrive in the order of their commits. */
+void fragments_listen(struct fragments *fragments, const struct fragment_listener *listener);
+
+/* Passing this many keys of other buckets costs about as much as processing one row. */
+#define WALK_KEYS_PER_ROW 8
+/* The progress of a pass over a fragment in primary key order. */
+struct fragment_walk {
+    struct buffer resume; /* the last key that is done, or empty */
+    uint32_t keys_left;   /* the budget, from which each call subtracts its work */
+};
+/* Passes the newest decided version of the next rows to `listener`. Returns END after the last row,
+ * and OK when the budget is used up. */
+MUST_USE enum status fragment_copy(const struct fragment *fragment,
+                                   const struct fragment_listener *listener,
+                                   struct fragment_walk *walk);
+/* Removes the next rows of the buckets with all of their versions. The log must be applied up to
+ * `position`. Returns END or OK like fragment_copy. After FULL, or BUSY for a row with a pending
+ * version, a later call continues with that row. */
+MUST_USE enum status fragment_purge(struct fragment *fragment, const struct bucket_set *buckets,
+                                    uint64_t position, struct fragment_walk *walk);
+/* Returns whether the fragment has no row, no part and no tombstone. */
+bool fragment_is_empty(const struct fragment *fragment);
+/* Returns the used_bytes of the statistics, without the cost of the estimates. */
+uint64_t fragment_used_bytes(const struct fragment *fragment);
 
 /* ---- garbage collection ---- */
 

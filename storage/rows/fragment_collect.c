@@ -221,6 +221,14 @@ static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newe
     collect_free(fragment, row, list);
 }
 
+uint32_t row_drop_history(struct fragment *fragment, uint32_t row) {
+    const struct fragment_horizon everything = {.complete_below = TIMESTAMP_MAX};
+    struct leftover leftover = {0};
+    collect_below(fragment, row, row_at(fragment_memory(fragment), row)->newest, &everything,
+                  &leftover);
+    return leftover.dropped_count;
+}
+
 /* Frees the row's unneeded versions, and removes the row if only an old tombstone is left. */
 static struct leftover collect_row(struct fragment *fragment, uint32_t row,
                                    const struct fragment_horizon *horizon) {

@@ -153,6 +153,7 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         return;
     }
     version_set_committed(newest, slot->timestamp, slot->position);
+    if (fragments->listener != NULL) fragment_tell_listener(fragment, entry->row, newest);
     if (older == MEMORY_NONE) {
         if (entry->garbage != MEMORY_NONE) garbage_give(fragments, entry->garbage);
         return;

@@ -154,9 +154,10 @@ struct fragments {
     struct fragment_place *places; /* the directory of open fragments, sorted by table id */
     uint32_t place_count, place_capacity;
     struct garbage garbage;
-    uint32_t retired_first;       /* list of allocations to free at the end of the step */
-    uint32_t trees_first;         /* list of struct fragment_trees, for fragments_empty */
-    uint64_t compared_count;      /* keys compared so far while removing index entries */
+    uint32_t retired_first;  /* list of allocations to free at the end of the step */
+    uint32_t trees_first;    /* list of struct fragment_trees, for fragments_empty */
+    uint64_t compared_count; /* keys compared so far while removing index entries */
+    const struct fragment_listener *listener; /* receives the stamped versions, or is NULL */
     struct buffer key, other_key; /* scratch buffers for index keys, reused between calls */
 };
 
@@ -284,8 +285,18 @@ uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row);
 struct slice row_without_dropped(const struct fragment *fragment, struct slice key,
                                  struct slice stored, struct arena *scratch);
 
+/* ---- fragment_move.c: moves of buckets ---- */
+
+/* Tells the listener of a version that has just been stamped, if the row is in one of its buckets.
+ */
+void fragment_tell_listener(const struct fragment *fragment, uint32_t row,
+                            const struct version *version);
+
 /* ---- fragment_collect.c: the garbage queue ---- */
 
+/* Frees up to STEP_ROWS_MAX versions below the row's newest one, which must be committed, whichever
+ * snapshots could see them. Returns how many it has freed. */
+uint32_t row_drop_history(struct fragment *fragment, uint32_t row);
 /* Allocates a queue entry for a later garbage_note. Returns FULL if there is no memory. */
 MUST_USE enum status garbage_take(struct fragments *fragments, enum memory_need need,
                                   uint32_t *entry_out);

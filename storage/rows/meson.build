@@ -6,6 +6,7 @@ sources = files(
     'fragment_commit.c',
     'fragment_index.c',
     'fragment_inverted.c',
+    'fragment_move.c',
     'fragment_reclaim.c',
     'fragment_row.c',
     'fragment_sample.c',

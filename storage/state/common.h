@@ -32,6 +32,7 @@ struct store_common {
     uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
     /* When a client's read or write last arrived, directly or as a primary's log records. */
     uint64_t client_request_us;
+    uint64_t import_reserved_bytes; /* memory that running imports still expect to take (E4) */
     bool is_recovered;
     bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */
     uint64_t prepares_until_us; /* when the wish to prepare for a restart lapses (DRAIN-4) */

@@ -44,6 +44,7 @@ struct comparison;
 struct carried;
 struct retirement;
 struct hand_over_attempt;
+struct move;
 struct inheritances;
 struct row_counts;
 
@@ -94,6 +95,7 @@ struct shard {
     struct comparison *comparison;
     struct retirement *retirement;
     struct hand_over_attempt *hand_over;
+    struct move *move;
     struct carried
         *carried; /* the open transactions that the primary has logged for this replica */
     /* On a backup, the log position at which the primary wants rows compared, or 0 (R11). */

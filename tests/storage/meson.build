@@ -36,6 +36,8 @@ shard_tests = {
     'hand_over': 'test_hand_over.c',
     'restart': 'test_restart.c',
     'shard': 'test_shard.c',
+    'move/cut_over': 'move/test_cut_over.c',
+    'move/export': 'move/test_export.c',
     'replica/replica': 'replica/test_replica.c',
     'rows/outcome': 'rows/test_outcome.c',
     'system/deadlock': 'system/test_deadlock.c',

@@ -312,6 +312,7 @@ static struct slice world_configuration(struct shard_world *world, struct arena 
     struct cluster_configuration configuration = {.revision = world->revision,
                                                   .durability = (uint8_t)world->durability,
                                                   .replicas_wanted = (uint8_t)world->node_count,
+                                                  .format_level = world->format_level,
                                                   .node_count = count,
                                                   .shard_count = world->shard_count,
                                                   .map_count = 1,
@@ -342,6 +343,12 @@ static void world_tell_all(struct shard_world *world) {
         world_post(world, &message);
     }
     arena_close(&arena);
+}
+
+void world_set_format_level(struct shard_world *world, uint8_t level) {
+    world->format_level = level;
+    world_tell_all(world);
+    world_run(world);
 }
 
 static void world_form(struct shard_world *world) {

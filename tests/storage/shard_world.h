@@ -57,6 +57,7 @@ struct shard_world {
     uint32_t next_incarnation;
     struct configuration_shard shards[WORLD_SHARDS_MAX];
     enum durability durability;
+    uint8_t format_level;
     bool is_formed, daemon_is_ended, is_verbose;
     /* An optional filter that sees each message. It returns true to drop the message. */
     bool (*drops)(struct shard_world *world, const struct message *message);
@@ -98,6 +99,8 @@ void world_connect(struct shard_world *world, uint32_t node_index);
 void world_pause(struct shard_world *world, uint32_t node_index);
 void world_resume(struct shard_world *world, uint32_t node_index);
 void world_start(struct shard_world *world, uint32_t node_index);
+
+void world_set_format_level(struct shard_world *world, uint8_t level);
 
 /* Makes another in-sync replica the primary, although the old one is still alive. */
 void world_depose(struct shard_world *world, uint16_t shard);

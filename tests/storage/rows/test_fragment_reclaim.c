@@ -121,7 +121,8 @@ Test(fragment_reclaim, an_old_row_from_a_checkpoint_is_stored_without_the_column
     const struct slice old =
         arena_copy(&table.arena, test_row(&table, 1, 42, slice_of(note, sizeof note)));
     drop_note(&table);
-    const struct fragment_image image = {test_key(&table, 1), old, false, 5, 5};
+    const struct fragment_image image = {
+        .key = test_key(&table, 1), .row = old, .timestamp = 5, .position = 5};
     cr_assert_eq(fragment_apply(table.fragment, &image), STATUS_OK);
     struct version_read read;
     cr_assert_eq(test_read(&table, 1, version_view_snapshot(5), &read), VERSION_VISIBLE);

@@ -3,7 +3,7 @@
  * The retiring shard asks one shard at a time, and gets one transaction with each reply. Dead
  * daemons rarely leave undecided transactions, so a round usually costs one query for each shard.
  */
-#include "storage/retirement.h"
+#include "storage/move/retirement.h"
 
 #include "row/json/json_build.h"
 #include "storage/replica/durable.h"

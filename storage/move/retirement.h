@@ -1,4 +1,4 @@
-/* storage/retirement.h: decides when no transaction needs a retiring shard any more (E10).
+/* storage/move/retirement.h: decides when no transaction needs a retiring shard any more (E10).
  *
  * A shard that has left the configuration cannot be asked about a transaction. Other shards and the
  * SQL daemons therefore presume that it has committed nothing that they still wait for, and abort.
@@ -16,8 +16,8 @@
  *       of those has committed here. Each participant had prepared before that commit, so one
  *       round finds them all. An XA branch that is prepared elsewhere delays nothing.
  */
-#ifndef STORAGE_RETIREMENT_H
-#define STORAGE_RETIREMENT_H
+#ifndef STORAGE_MOVE_RETIREMENT_H
+#define STORAGE_MOVE_RETIREMENT_H
 
 #include "storage/state/state.h"
 #include "wire/step.h"

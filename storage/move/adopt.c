@@ -1,0 +1,170 @@
+/* adopt.c: the target's side of the transfer of ownership, from READY to OWN (E5).
+ *
+ *     idle -> asking --yes--> fetching --counter--> owning --OWN is applied--> idle
+ *               '-----no----> refused --RESUME is applied--> idle
+ *
+ * The machine follows the ledger's READY record, so a new primary continues a round of its
+ * predecessor in the same way.
+ *
+ *   (ADOPT-1) A target that is READY neither serves nor drops the rows until the source has decided.
+ *   (ADOPT-2) The target reads the snapshot counter after it has learned of CEDE. Every snapshot
+ *       that the source has served is below that value, so no later commit is visible to it (T2).
+ *   (ADOPT-3) The target confirms a cession only from a log that has passed the round's READY. A
+ *       deposed primary may know nothing of the round, and must not let the source forget it.
+ */
+#include "storage/move/private.h"
+#include "storage/replica/leader_check.h"
+#include "storage/system/system_shard.h"
+#include "storage/txn/inherited_range.h"
+
+#define FETCH_RETRY_US 20000
+/* The ids of this module's requests for the counter. Those of commits count up from 0. */
+#define FETCH_ID_FIRST ((uint64_t)1 << 63)
+
+static const struct machine_state states[] = {
+    [ADOPT_IDLE] = {"idle", TO(ADOPT_ASKING)},
+    [ADOPT_ASKING] = {"asking", TO(ADOPT_REFUSED) | TO(ADOPT_FETCHING) | TO(ADOPT_IDLE)},
+    [ADOPT_REFUSED] = {"refused", TO(ADOPT_IDLE)},
+    [ADOPT_FETCHING] = {"fetching", TO(ADOPT_OWNING) | TO(ADOPT_IDLE)},
+    [ADOPT_OWNING] = {"owning", TO(ADOPT_IDLE)},
+};
+
+void adopt_open(struct shard *shard) {
+    struct move_adopt *adopt = &shard->move->adopt;
+    machine_open(&adopt->machine, states, ADOPT_IDLE);
+    machine_trace(&adopt->machine, shard->store->trace, "adopt", shard->id);
+    arena_open(&adopt->cession_arena, shard->store->options.source, 0);
+    adopt->request_id = FETCH_ID_FIRST;
+}
+
+void adopt_end(struct shard *shard) {
+    struct move_adopt *adopt = &shard->move->adopt;
+    if (adopt->machine.state == ADOPT_IDLE) return;
+    machine_move(&adopt->machine, ADOPT_IDLE);
+    arena_close(&adopt->cession_arena);
+    ownership_set_arriving(shard, &(struct bucket_set){0});
+}
+
+static void adopt_confirm(struct shard *shard, uint16_t source, uint64_t round,
+                          struct effects *out) {
+    struct message *message = move_message(shard, MESSAGE_CESSION_TAKEN, source, out);
+    if (message != NULL) message->cession_taken = (struct cession_taken){shard->id, round};
+}
+
+/* Ends the round that the ledger has left, and begins the one that it has entered. */
+static void adopt_follow_ledger(struct shard *shard, struct effects *out) {
+    struct move_adopt *adopt = &shard->move->adopt;
+    const struct move_ledger *ledger = &shard->move->ledger;
+    if (adopt->round != ledger->ready_round || adopt->source != ledger->source) {
+        if (adopt->machine.state == ADOPT_OWNING)
+            adopt_confirm(shard, adopt->source, adopt->round, out);
+        adopt_end(shard);
+    }
+    if (adopt->machine.state != ADOPT_IDLE || ledger->ready_round == 0) return;
+    machine_move(&adopt->machine, ADOPT_ASKING);
+    adopt->source = ledger->source;
+    adopt->round = ledger->ready_round;
+    /* The source announces its decision unasked, but a new primary may have missed that. */
+    adopt->ask_us = shard->store->now_us + (shard->move->import.is_open ? MOVE_REPEAT_US : 0);
+    ownership_set_arriving(shard, &ledger->ready);
+}
+
+static bool cession_is_valid(const struct shard *shard, const struct cession *cession) {
+    return cession->ready_position != 0 &&
+           MAX(cession->max_commit_timestamp, cession->history_start) <= TIMESTAMP_MAX &&
+           cession->ranges.size <= redo_record_bytes_max(shard->store->redo) - 4 * KIB &&
+           inherited_range_list_is_valid(cession->ranges);
+}
+
+void adopt_on_cession(struct shard *shard, const struct cession *cession, struct effects *out) {
+    struct move_adopt *adopt = &shard->move->adopt;
+    if (cession->is_ceded && !cession_is_valid(shard, cession)) return;
+    adopt_follow_ledger(shard, out);
+    if (adopt->machine.state == ADOPT_IDLE || cession->from_shard != adopt->source ||
+        cession->round != adopt->round) {
+        /* Only OWN can have ended a round that the source has ceded (ADOPT-3). */
+        if (cession->is_ceded && shard->log.applied >= cession->ready_position)
+            adopt_confirm(shard, cession->from_shard, cession->round, out);
+        return;
+    }
+    if (adopt->machine.state != ADOPT_ASKING) return;
+    machine_move(&adopt->machine, cession->is_ceded ? ADOPT_FETCHING : ADOPT_REFUSED);
+    adopt->cession = *cession;
+    adopt->cession.ranges = arena_copy(&adopt->cession_arena, cession->ranges);
+    adopt->request_id += 2; /* An odd id would mean a FENCE. */
+    adopt->ask_us = 0;
+}
+
+/* ---- the snapshot counter (ADOPT-2) ---- */
+
+static void adopt_take_counter(struct shard *shard, uint64_t counter) {
+    /* The counter is the next snapshot, and a commit must not exceed it (T3). */
+    if (counter > 0) times_raise_max_read(&shard->times, counter - 1);
+    machine_move(&shard->move->adopt.machine, ADOPT_OWNING);
+    store_want_turn_end(shard->store);
+}
+
+bool move_on_counter(struct shard *shard, const struct message *message) {
+    const struct move_adopt *adopt = &shard->move->adopt;
+    if (message->header.request_id < FETCH_ID_FIRST) return false;
+    if (adopt->machine.state == ADOPT_FETCHING && message->header.request_id == adopt->request_id &&
+        message->fenced.status == STATUS_OK && message->fenced.counter <= TIMESTAMP_MAX)
+        adopt_take_counter(shard, message->fenced.counter);
+    return true;
+}
+
+static void adopt_fetch(struct shard *shard, struct effects *out) {
+    struct move_adopt *adopt = &shard->move->adopt;
+    bool is_skipped = store_has_fault(shard->store, FAULT_SKIP_COUNTER);
+    if (shard->system != NULL || is_skipped) {
+        adopt_take_counter(shard, is_skipped ? 0 : system_floor(shard, out));
+        return;
+    }
+    if (!move_is_due(shard, adopt->ask_us)) return;
+    adopt->ask_us = shard->store->now_us + FETCH_RETRY_US;
+    (void)move_is_due(shard, adopt->ask_us);
+    struct message *fetch = move_message(shard, MESSAGE_FETCH, SHARD_SYSTEM, out);
+    if (fetch == NULL) return;
+    fetch->header.request_id = adopt->request_id;
+    fetch->fetch.from_shard = shard->id;
+    leader_check_confirm_own(shard->store, fetch);
+}
+
+/* ---- the round ---- */
+
+static void adopt_ask(struct shard *shard, struct effects *out) {
+    struct move_adopt *adopt = &shard->move->adopt;
+    /* A source with a cession is not settled, so one that has retired has not ceded. */
+    if (configuration_shard_is_retired(shard->store->configuration, adopt->source)) {
+        machine_move(&adopt->machine, ADOPT_REFUSED);
+        return;
+    }
+    if (!move_is_due(shard, adopt->ask_us)) return;
+    adopt->ask_us = shard->store->now_us + MOVE_REPEAT_US;
+    (void)move_is_due(shard, adopt->ask_us);
+    struct message *message = move_message(shard, MESSAGE_QUERY_CESSION, adopt->source, out);
+    if (message != NULL) message->query_cession = (struct query_cession){shard->id, adopt->round};
+}
+
+static void adopt_log(struct shard *shard, struct effects *out) {
+    const struct move_adopt *adopt = &shard->move->adopt;
+    struct record_move step = {
+        .step = MOVE_STEP_RESUME, .peer = adopt->source, .round = adopt->round};
+    if (adopt->machine.state == ADOPT_OWNING) {
+        step.step = MOVE_STEP_OWN;
+        step.max_commit_timestamp = adopt->cession.max_commit_timestamp;
+        step.history_start = adopt->cession.history_start;
+        step.ranges = adopt->cession.ranges;
+    }
+    ledger_append(shard, step, &shard->move->ledger.ready, out);
+}
+
+void adopt_work(struct shard *shard, struct effects *out) {
+    const struct machine *machine = &shard->move->adopt.machine;
+    adopt_follow_ledger(shard, out);
+    if (machine->state == ADOPT_ASKING) adopt_ask(shard, out);
+    if (machine->state == ADOPT_FETCHING) adopt_fetch(shard, out);
+    bool is_decided = machine->state == ADOPT_REFUSED || machine->state == ADOPT_OWNING;
+    /* Once that record is applied, the ledger has left the round. So it is appended only once. */
+    if (is_decided && ledger_may_append(shard)) adopt_log(shard, out);
+}

@@ -1,0 +1,13 @@
+sources = files(
+    'adopt.c',
+    'cut_over.c',
+    'export.c',
+    'import.c',
+    'ledger.c',
+    'move.c',
+    'purge.c',
+    'retirement.c',
+    'stream.c',
+    'throttle.c',
+    'walk.c',
+)

@@ -1,0 +1,207 @@
+/* move.c: the events of moves, and a primary's reports to the controller. move.h has the
+ * invariants. */
+#include "storage/move/private.h"
+
+#include "base/format_level.h"
+#include "row/json/json_build.h"
+#include "row/table/dictionary_table.h"
+#include "storage/move/retirement.h"
+#include "storage/txn/inherited_range.h"
+
+/* Summing the memory of all tables takes a millisecond if there are very many. */
+#define MEASURE_US 250000
+
+void move_open(struct shard *shard) {
+    shard->move = arena_new(&shard->store->store_arena, struct move);
+    shard->move->wake_us = UINT64_MAX;
+    ledger_open(shard);
+    purge_open(shard);
+    export_open(shard);
+    adopt_open(shard);
+}
+
+void move_forget(struct shard *shard) {
+    ledger_forget(shard);
+    purge_forget(shard);
+}
+
+void move_close(struct shard *shard) {
+    move_forget(shard);
+    import_close(shard);
+    stream_reset(shard);
+    walk_reset(&shard->move->export.walk);
+    arena_close(&shard->move->adopt.cession_arena);
+}
+
+void move_step_down(struct shard *shard, struct effects *out) {
+    struct move *move = shard->move;
+    export_step_down(shard, out);
+    import_close(shard);
+    adopt_end(shard);
+    move->position = move->report_us = move->checked_revision = 0;
+    move->throttle = (struct move_throttle){0};
+}
+
+bool move_is_due(struct shard *shard, uint64_t at_us) {
+    if (shard->store->now_us >= at_us) return true;
+    shard->move->wake_us = MIN(shard->move->wake_us, at_us);
+    return false;
+}
+
+uint64_t move_deadline(const struct shard *shard) { return shard->move->wake_us; }
+
+void move_on_deadline(struct shard *shard) {
+    if (shard->store->now_us < shard->move->wake_us) return;
+    shard->move->wake_us = UINT64_MAX;
+    store_want_turn_end(shard->store);
+}
+
+struct message *move_message(struct shard *shard, enum message_kind kind, uint16_t to_shard,
+                             struct effects *out) {
+    uint16_t node = store_primary_of(shard->store, to_shard);
+    return node == 0 ? NULL : shard_message(shard, kind, node, to_shard, out);
+}
+
+/* ---- sizes ---- */
+
+uint64_t move_bucket_bytes(struct shard *shard) {
+    struct move *move = shard->move;
+    if (move->measured_us != 0 && shard->store->now_us < move->measured_us + MEASURE_US)
+        return move->bucket_bytes;
+    uint64_t bytes = 0, cursor = 0;
+    const struct shard_table *table;
+    while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
+        if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
+        if (table->layout != NULL && !table->layout->is_movable) continue;
+        /* The indexes of an emptied table keep some memory, which would not move. */
+        if (!fragment_is_empty(table->fragment)) bytes += fragment_used_bytes(table->fragment);
+    }
+    struct bucket_set stored = ownership_owned(shard);
+    bucket_set_unite(&stored, &shard->ownership.hidden);
+    uint32_t count = bucket_set_count(&stored);
+    move->measured_us = shard->store->now_us;
+    move->bucket_bytes = count == 0 ? 0 : (bytes + count - 1) / count;
+    return move->bucket_bytes;
+}
+
+uint64_t move_free_bytes(const struct shard *shard) {
+    const struct memory *memory = &shard->store->memory;
+    uint64_t bytes_max =
+        (uint64_t)(memory->page_count - memory->kept_page_count[MEMORY_GROW]) * MEMORY_PAGE_BYTES;
+    if (memory->peer_bytes_max != 0) bytes_max = MIN(bytes_max, memory->peer_bytes_max);
+    return bytes_max - MIN(bytes_max, memory->used_bytes);
+}
+
+/* ---- reports ---- */
+
+bool move_is_settled(const struct shard *shard) {
+    const struct move *move = shard->move;
+    const struct bucket_set wanted = export_wanted(shard);
+    return move->export.machine.state == EXPORT_IDLE && bucket_set_is_empty(&wanted) &&
+           move->ledger.cession_bytes.size == 0 && !move_is_importing(shard) &&
+           shard->log.applied >= move->position && !inherited_range_is_any(shard);
+}
+
+/* Everything in a report comes from applied records, which are durable (MOVE-1). */
+static void move_fill_report(struct shard *shard, struct message *message, struct effects *out) {
+    const struct move_export *export = &shard->move->export;
+    const struct bucket_set owned = ownership_owned(shard);
+    bool is_settled = move_is_settled(shard);
+    message->ownership = (struct ownership){
+        .from_shard = shard->id,
+        .ownership_version = shard->ownership.version,
+        .owned = bucket_set_encode(out->arena, &owned),
+        .is_settled = is_settled,
+        .can_retire = is_settled && bucket_set_is_empty(&owned) && retirement_is_ready(shard),
+        .obstacle = (uint8_t)(is_settled ? MOVE_OBSTACLE_NONE : export->obstacle),
+        .bytes_owned = move_bucket_bytes(shard) * bucket_set_count(&owned),
+        .bytes_free = move_free_bytes(shard),
+        .bytes_sent = export->bytes_sent};
+}
+
+/* Reports a new ownership version at once, and then until the configuration has it. */
+static void move_report(struct shard *shard, struct effects *out) {
+    struct move *move = shard->move;
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    if (move->reported_version != shard->ownership.version)
+        move->report_us = move->checked_revision = 0;
+    move->reported_version = shard->ownership.version;
+    if (move->checked_revision == configuration->revision) return;
+    const struct configuration_shard *entry = configuration_shard_find(configuration, shard->id);
+    if (entry == NULL || entry->ownership_version == shard->ownership.version) {
+        move->checked_revision = configuration->revision;
+        return;
+    }
+    if (!move_is_due(shard, move->report_us)) return;
+    move->report_us = shard->store->now_us + MOVE_REPEAT_US;
+    (void)move_is_due(shard, move->report_us);
+    move_fill_report(
+        shard, shard_message(shard, MESSAGE_OWNERSHIP, shard->store->leader.node, shard->id, out),
+        out);
+}
+
+/* ---- events ---- */
+
+static void move_on_controller(struct shard *shard, const struct message *message,
+                               struct effects *out) {
+    if (!node_is_controller(message->header.from_node)) return;
+    if (shard->store->configuration->format_level < FORMAT_LEVEL_ELASTIC) return;
+    if (message->header.kind == MESSAGE_MOVE_BUCKETS)
+        export_on_order(shard, &message->move_buckets);
+    move_fill_report(shard, shard_answer(shard, message, MESSAGE_OWNERSHIP, out), out);
+}
+
+static void move_on_taken(struct shard *shard, const struct cession_taken *taken) {
+    const struct record_move *cede = &shard->move->ledger.cession;
+    if (taken->from_shard == cede->peer && taken->round == cede->round)
+        shard->move->export.taken_round = taken->round;
+}
+
+void move_on_message(struct shard *shard, const struct message *message, struct effects *out) {
+    if (!shard_is_primary(shard)) return;
+    if (message->header.kind != MESSAGE_QUERY_OWNERSHIP) store_want_turn_end(shard->store);
+    switch (message->header.kind) {
+    case MESSAGE_MOVE_BUCKETS:
+    case MESSAGE_QUERY_OWNERSHIP: move_on_controller(shard, message, out); return;
+    case MESSAGE_IMPORT: import_on_step(shard, message, out); return;
+    case MESSAGE_IMPORTED: export_on_imported(shard, &message->imported); return;
+    case MESSAGE_CESSION: adopt_on_cession(shard, &message->cession, out); return;
+    case MESSAGE_QUERY_CESSION: cut_over_on_query(shard, &message->query_cession, out); return;
+    case MESSAGE_CESSION_TAKEN: move_on_taken(shard, &message->cession_taken); return;
+    }
+    UNREACHABLE();
+}
+
+void move_work(struct shard *shard, struct effects *out) {
+    struct move *move = shard->move;
+    move->wake_us = UINT64_MAX;
+    purge_work(shard);
+    if (!shard_is_primary(shard)) return;
+    adopt_work(shard, out);
+    if (move->ledger.cession_bytes.size > 0) cut_over_announce(shard, out);
+    export_work(shard, out);
+    import_work(shard, out);
+    if (shard->ownership.version != 0) move_report(shard, out);
+    if (move->export.machine.state != EXPORT_IDLE || move->import.is_open)
+        throttle_begin_sample(shard);
+}
+
+/* ---- status ---- */
+
+enum export_state move_export_state(const struct shard *shard) {
+    return (enum export_state)shard->move->export.machine.state;
+}
+
+enum adopt_state move_adopt_state(const struct shard *shard) {
+    return (enum adopt_state)shard->move->adopt.machine.state;
+}
+
+void move_describe(const struct shard *shard, struct json_builder *json) {
+    const struct move *move = shard->move;
+    const struct bucket_set owned = ownership_owned(shard);
+    json_add_number(json, "ownership_version", shard->ownership.version);
+    json_add_number(json, "buckets", bucket_set_count(&owned));
+    json_add_text(json, "export", machine_state_name(&move->export.machine));
+    json_add_number(json, "buckets_importing", bucket_set_count(&move->ledger.importing));
+    json_add_number(json, "buckets_to_purge", bucket_set_count(&move->purge.stale));
+}

@@ -1,0 +1,130 @@
+/* purge.c: the removal of rows whose buckets the shard has ceded or has stopped importing.
+ *
+ *     clean -> waiting -> passing -> clean, or waiting if more buckets have become stale
+ *
+ * No reader sees these rows, so each replica removes them by itself and logs nothing. A pass reads
+ * all keys of the shard. It therefore waits briefly, and then serves all rounds of a cut-over.
+ *
+ *   (PURGE-1) A replica finishes the purge of a bucket before it applies a BEGIN for it (MOVE-4).
+ *       The primary accepts only buckets that it has purged itself, so backups rarely wait.
+ *   (PURGE-2) A checkpoint names the buckets that were stale when it began. Its replay may purge
+ *       rows that the scan found after their bucket had returned, but then imports them again.
+ */
+#include "storage/move/private.h"
+#include "storage/replica/backup.h"
+
+#define PURGE_DELAY_US 100000
+/* The pause for each row of a slice while the node serves clients, and the pause when a row cannot
+ * be removed yet. */
+#define PURGE_PAUSE_ROW_US   3u
+#define PURGE_RETRY_US       10000
+#define MEMORY_SHORT_PERCENT 87
+
+enum purge_state { PURGE_CLEAN, PURGE_WAITING, PURGE_PASSING };
+
+static const struct machine_state states[] = {
+    [PURGE_CLEAN] = {"clean", TO(PURGE_WAITING)},
+    [PURGE_WAITING] = {"waiting", TO(PURGE_PASSING) | TO(PURGE_CLEAN)},
+    [PURGE_PASSING] = {"passing", TO(PURGE_WAITING) | TO(PURGE_CLEAN)},
+};
+
+void purge_open(struct shard *shard) {
+    struct move_purge *purge = &shard->move->purge;
+    machine_open(&purge->machine, states, PURGE_CLEAN);
+    machine_trace(&purge->machine, shard->store->trace, "purge", shard->id);
+    walk_open(&purge->walk, shard->store->options.source);
+}
+
+void purge_forget(struct shard *shard) {
+    struct move_purge *purge = &shard->move->purge;
+    purge->stale = (struct bucket_set){0};
+    walk_reset(&purge->walk);
+    if (purge->machine.state != PURGE_CLEAN) machine_move(&purge->machine, PURGE_CLEAN);
+}
+
+static void purge_wait(struct shard *shard) {
+    machine_move(&shard->move->purge.machine, PURGE_WAITING);
+    shard->move->purge.resume_us = shard->store->now_us + PURGE_DELAY_US;
+    store_want_turn_end(shard->store);
+}
+
+void purge_add(struct shard *shard, const struct bucket_set *buckets) {
+    struct move_purge *purge = &shard->move->purge;
+    if (bucket_set_is_empty(buckets)) return;
+    bucket_set_unite(&purge->stale, buckets);
+    if (purge->machine.state == PURGE_CLEAN) purge_wait(shard);
+}
+
+bool move_has_stale_rows(const struct shard *shard) {
+    return shard->move->purge.machine.state != PURGE_CLEAN;
+}
+
+bool move_row_is_stale(const struct shard *shard, const struct fragment *fragment,
+                       struct slice key) {
+    const struct fragment_schema *schema = fragment_schema_of(fragment);
+    return move_has_stale_rows(shard) && schema->is_movable &&
+           bucket_set_has(&shard->move->purge.stale, fragment_bucket_of(schema, key));
+}
+
+static void purge_end_pass(struct shard *shard) {
+    struct move_purge *purge = &shard->move->purge;
+    bucket_set_subtract(&purge->stale, &purge->passing);
+    walk_reset(&purge->walk);
+    ledger_hide(shard);
+    if (bucket_set_is_empty(&purge->stale))
+        machine_move(&purge->machine, PURGE_CLEAN);
+    else
+        purge_wait(shard);
+}
+
+/* Removes one slice of rows. Returns FULL or BUSY if the next row cannot be removed yet. */
+static enum status purge_slice(struct shard *shard) {
+    struct move_purge *purge = &shard->move->purge;
+    if (purge->machine.state == PURGE_WAITING) {
+        machine_move(&purge->machine, PURGE_PASSING);
+        purge->passing = purge->stale;
+    }
+    (void)walk_renew(shard, &purge->walk);
+    struct fragment *fragment;
+    enum status status;
+    while ((status = walk_fragment(shard, &purge->walk, &fragment)) == STATUS_OK) {
+        status = fragment_purge(fragment, &purge->passing, shard->log.applied, &purge->walk.rows);
+        if (status != STATUS_END) return status;
+        walk_end_fragment(&purge->walk);
+    }
+    if (status == STATUS_END) purge_end_pass(shard);
+    return STATUS_OK;
+}
+
+/* While a full copy arrives, stale rows could still come after the pass. */
+static bool purge_may_work(const struct shard *shard) {
+    return move_has_stale_rows(shard) && backup_follows_log(shard) &&
+           !store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS);
+}
+
+bool move_make_room(struct shard *shard) {
+    return purge_may_work(shard) && purge_slice(shard) == STATUS_OK;
+}
+
+enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) {
+    if (!bucket_set_overlaps(&shard->move->purge.stale, buckets)) return STATUS_OK;
+    if (store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS)) {
+        bucket_set_subtract(&shard->move->purge.stale, buckets);
+        return STATUS_OK;
+    }
+    return purge_slice(shard) == STATUS_FULL ? STATUS_FULL : STATUS_END;
+}
+
+void purge_work(struct shard *shard) {
+    struct move_purge *purge = &shard->move->purge;
+    struct store_common *store = shard->store;
+    if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
+    enum status status = purge_slice(shard);
+    if (purge->machine.state != PURGE_PASSING) return;
+    /* Clients may be waiting for the memory, so a pause would not help them then. */
+    bool pauses = throttle_pressure(shard) != MOVE_PRESSURE_NONE &&
+                  !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT);
+    uint64_t pause_us = pauses ? (uint64_t)PURGE_PAUSE_ROW_US * (store->step_rows / 2 + 1) : 0;
+    purge->resume_us = store->now_us + (status == STATUS_OK ? pause_us : PURGE_RETRY_US);
+    if (move_is_due(shard, purge->resume_us)) store_want_turn_end(store);
+}

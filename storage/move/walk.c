@@ -1,0 +1,59 @@
+/* walk.c: a pass over all tables whose rows move, for the copy and the purge.
+ *
+ * It resumes by table id and key, so tables may be created, altered and dropped meanwhile.
+ */
+#include "storage/move/private.h"
+
+/* The cost of entering a table, in keys. Loading its layouts costs more, and few tables may be
+ * loaded in a turn (ROWS-SCHEMA-5). */
+#define EMPTY_TABLE_KEYS  WALK_KEYS_PER_ROW
+#define LOADED_TABLE_KEYS (16 * WALK_KEYS_PER_ROW)
+
+void walk_open(struct move_walk *walk, struct chunk_source *source) {
+    arena_open(&walk->walk_arena, source, 0);
+    walk_reset(walk);
+}
+
+void walk_reset(struct move_walk *walk) {
+    arena_close(&walk->walk_arena);
+    walk->table_id = 0;
+    walk->is_done = false;
+    walk->rows = (struct fragment_walk){.resume = buffer_of(&walk->walk_arena)};
+}
+
+uint32_t walk_renew(const struct shard *shard, struct move_walk *walk) {
+    uint32_t row_count = shard->store->step_rows / 2 + 1;
+    walk->rows.keys_left = row_count * WALK_KEYS_PER_ROW;
+    return row_count;
+}
+
+void walk_end_fragment(struct move_walk *walk) {
+    walk->table_id++;
+    walk->rows.resume.size = 0;
+    /* The pass has ended with the highest id that a table can have. */
+    walk->is_done = walk->table_id == 0;
+}
+
+enum status walk_fragment(struct shard *shard, struct move_walk *walk,
+                          struct fragment **fragment_out) {
+    while (walk->rows.keys_left > 0) {
+        const struct shard_table *table =
+            walk->is_done ? NULL : schema_next(&shard->schema, walk->table_id);
+        if (table == NULL) return STATUS_END;
+        /* The table of the resume key has been dropped. */
+        if (table->table_id != walk->table_id) walk->rows.resume.size = 0;
+        walk->table_id = table->table_id;
+        uint32_t cost = EMPTY_TABLE_KEYS;
+        if (!fragment_is_empty(table->fragment)) {
+            if (table->layout == NULL) cost = LOADED_TABLE_KEYS;
+            table = schema_find(&shard->schema, table->table_id);
+        }
+        /* Leave some budget, so that every slice makes progress. */
+        walk->rows.keys_left -= MIN(cost, walk->rows.keys_left - 1);
+        *fragment_out = table->fragment;
+        if (!fragment_is_empty(table->fragment) && table->layout->is_movable) return STATUS_OK;
+        walk->rows.keys_left--;
+        walk_end_fragment(walk);
+    }
+    return STATUS_BUSY;
+}
