@@ -42,7 +42,7 @@ void bucket_map_on_report(struct controller *controller, const struct message *m
     struct shard_report *report = report_take(controller, shard->shard);
     if (report->term == shard->term && ownership->bytes_sent > report->ownership.bytes_sent)
         controller->bucket_map.sent_bytes += ownership->bytes_sent - report->ownership.bytes_sent;
-    *report = (struct shard_report){*ownership, owned, shard->term, message->header.config_version};
+    *report = (struct shard_report){*ownership, owned, shard->term};
     report->ownership.owned = SLICE_EMPTY;
     if (ownership->ownership_version != shard->ownership_version || ownership->can_retire ||
         placement->is_repair_due)

@@ -34,7 +34,7 @@ struct pending_request;
 struct shard_report {
     struct ownership ownership; /* Its field `owned` is empty. */
     struct bucket_set owned;
-    uint32_t term, version; /* The shard's configuration, as the primary knew it. */
+    uint32_t term; /* The term of the primary that has sent it. */
 };
 
 struct bucket_map {

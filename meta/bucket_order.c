@@ -158,7 +158,3 @@ void bucket_orders_decide_move(struct decision *decision, struct pending_request
     proposed->wanted = wanted;
     decision_put_wanted(decision);
 }
-
-bool controller_is_balanced(const struct controller *controller) {
-    return bucket_orders_count_left(&controller->state.placement) == 0;
-}

@@ -57,7 +57,7 @@ static void await_begin(struct controller *controller, struct running_job *runni
                         const struct table_definition *current, uint16_t round,
                         struct arena *arena) {
     /* Ask every shard, because a parent table may be stored on other shards than its child. */
-    run_begin(controller, &running->run, MAP_DEFAULT);
+    run_begin(controller, &running->run, RUN_TO_ALL);
     await_table(running, current, round);
     for (uint32_t i = 0; i < current->foreign_key_count; i++) {
         const struct foreign_key_definition *foreign_key = &current->foreign_keys[i];

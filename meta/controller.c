@@ -331,8 +331,11 @@ static void maps_form(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     uint16_t *shards = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     uint16_t *system = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
+    bool spares_system = proposed->format_level >= FORMAT_LEVEL_ELASTIC &&
+                         proposed->storage_nodes >= SYSTEM_APART_NODES; /* N6 */
+    uint32_t owner_count = proposed->shard_count - spares_system;
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) {
-        shards[i] = (uint16_t)(1 + i * proposed->shard_count / BUCKET_COUNT);
+        shards[i] = (uint16_t)(1u + spares_system + i * owner_count / BUCKET_COUNT);
         system[i] = SHARD_SYSTEM;
     }
     proposed->maps[MAP_DEFAULT] = (struct configuration_map){1, shards};
@@ -362,8 +365,8 @@ static void cluster_form(struct controller *controller, struct decision *decisio
         proposed_add_shard(decision, &shard);
         decision_put_shard(decision, &shard);
     }
-    maps_form(decision);
     upgrade_form(controller, decision);
+    maps_form(decision);
 }
 
 void controller_take_decision_wish(struct controller *controller) {
@@ -383,6 +386,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     hosts_decide_voter(controller, decision);
     bucket_map_decide(controller, decision);
     zones_decide_voters(controller, decision);
+    shard_load_decide(controller, decision);
     moves_decide(controller, decision);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
@@ -628,7 +632,9 @@ static void describe_node(const struct meta_node *node, struct json_builder *nod
     json_add(nodes, NULL, &json.value);
 }
 
-static void describe_shard(const struct configuration_shard *shard, struct json_builder *shards) {
+static void describe_shard(const struct controller *controller,
+                           const struct configuration_shard *shard, uint32_t bucket_count,
+                           struct json_builder *shards) {
     struct json_builder json = json_build_object(shards->arena);
     struct json_builder in_sync = json_build_array(shards->arena);
     for (uint32_t i = 0; i < shard->replica_count; i++)
@@ -640,6 +646,8 @@ static void describe_shard(const struct configuration_shard *shard, struct json_
     json_add_text(&json, "durability",
                   shard->durability == DURABILITY_SYNC ? "sync" : "replicated");
     json_add(&json, "in_sync", &in_sync.value);
+    json_add_number(&json, "buckets", bucket_count);
+    shape_describe_shard(controller, shard, &json);
     json_add(shards, NULL, &json.value);
 }
 
@@ -650,8 +658,10 @@ void controller_describe(const struct controller *controller, struct json_builde
     for (uint32_t i = 0; i < placement->node_count; i++)
         if (placement->nodes[i].departure != DEPARTURE_REMOVED)
             describe_node(&placement->nodes[i], &nodes);
+    const uint16_t *bucket_counts = bucket_map_counts(placement, json->arena);
     for (uint32_t i = 0; i < placement->shard_count; i++)
-        describe_shard(&placement->shards[i], &shards);
+        describe_shard(controller, &placement->shards[i], bucket_counts[placement->shards[i].shard],
+                       &shards);
     json_add_text(json, "role", "meta");
     json_add_text(json, "state",
                   election_is_standby(controller) ? "standby"
@@ -669,4 +679,5 @@ void controller_describe(const struct controller *controller, struct json_builde
     recover_describe(controller, json);
     moves_describe(controller, json);
     zones_describe(placement, json);
+    shape_describe(controller, json);
 }

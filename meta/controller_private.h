@@ -18,6 +18,7 @@
 #include "meta/reachability.h"
 #include "meta/recover.h"
 #include "meta/registration.h"
+#include "meta/shape.h"
 #include "meta/state.h"
 #include "meta/upgrade.h"
 #include "meta/zones.h"
@@ -191,7 +192,10 @@ struct run_shard {
     uint64_t request_id; /* The request in flight, or 0. */
     uint64_t again_us;   /* When to send the item again. */
     uint32_t term;       /* The shard's term when the item was last sent. */
+    bool was_loading;    /* The shard was still loading then. */
 };
+/* The shards to which a list of SCHEMA messages goes. */
+enum run_scope { RUN_TO_ALL, RUN_TO_SYSTEM, RUN_TO_LOADING };
 /* A list of SCHEMA messages that the controller sends to a set of shards. Each shard must process
  * them in order. */
 struct schema_run {
@@ -200,9 +204,31 @@ struct schema_run {
     uint32_t item_count, item_capacity;
     struct run_shard *shards;
     uint32_t shard_count;
+    enum run_scope scope;
+    /* The placement's revision and shard_load.last_shard from which `shards` was made. */
+    uint64_t revision;
+    uint16_t last_shard;
     bool is_active;
-    bool has_met_busy;  /* A shard has answered that it cannot accept an item yet. */
-    enum status failed; /* A shard's refusal that a retry would not change, or STATUS_OK. */
+    bool has_met_missing; /* A loading shard lacks a table that an item changes (SHARD-LOAD-2). */
+    bool has_met_busy;    /* A shard has answered that it cannot accept an item yet. */
+    enum status failed;   /* A shard's refusal that a retry would not change, or STATUS_OK. */
+};
+
+/* Gives new shards the definitions of all tables (shard_load.c). */
+struct shard_load {
+    struct machine machine;
+    uint64_t revision;   /* The last placement that was searched for loading shards. */
+    uint16_t last_shard; /* The loading shards up to this id are being served. */
+    struct schema_run run;
+    /* The tables of the run, and the dictionary version from which their definitions are. */
+    uint32_t *run_ids;
+    uint32_t run_id_count, run_id_capacity, run_version;
+    struct arena pass_arena;
+    /* The tables that are left of this pass, and the dictionary version at which it began. */
+    uint32_t *pass_ids;
+    uint32_t pass_id_count, pass_version;
+    uint64_t again_us;   /* When to try again after a refusal, or 0. */
+    enum status refusal; /* The last refusal of a shard, until a run succeeds. */
 };
 
 #define NAME_VERSION_COUNT 4096
@@ -224,6 +250,7 @@ struct changes {
     struct arena versions_arena;
     uint32_t forgotten_version;
     struct schema_run drop_run, fence_run;
+    struct shard_load load;
     /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
     bool is_fence_due;
     uint32_t drop_table_id; /* The table whose rows the shards are dropping, or 0. */
@@ -298,9 +325,8 @@ void transfer_end(struct transfer *transfer);
 
 void run_open(struct schema_run *run, struct chunk_source *source);
 void run_close(struct schema_run *run);
-/* Starts an empty list of SCHEMA messages for all shards that the bucket-to-shard map `map_number`
- * uses. Add the messages with run_add. */
-void run_begin(struct controller *controller, struct schema_run *run, uint32_t map_number);
+/* Starts an empty list of SCHEMA messages. Add the messages with run_add. */
+void run_begin(struct controller *controller, struct schema_run *run, enum run_scope scope);
 /* Appends an item. The bytes of its definition must be in run_arena or outlive the run. */
 void run_add(struct schema_run *run, const struct schema_item *item);
 bool run_is_done(const struct schema_run *run);
@@ -312,6 +338,18 @@ void run_on_open(struct controller *controller, struct schema_run *run, uint16_t
 bool run_on_done(struct controller *controller, struct schema_run *run,
                  const struct message *message);
 uint64_t run_deadline(const struct schema_run *run);
+
+/* ---- giving new shards the table definitions (shard_load.c) ---- */
+
+void shard_load_open(struct controller *controller);
+void shard_load_close(struct controller *controller);
+/* Begins anew, because the dictionary has been loaded again. */
+void shard_load_reset(struct controller *controller);
+/* Call this only while no write of the dictionary is in flight, and before any other run works. */
+void shard_load_work(struct controller *controller);
+uint64_t shard_load_deadline(const struct controller *controller);
+/* Ends the stage is_loading of the shards that have all definitions. */
+void shard_load_decide(const struct controller *controller, struct decision *decision);
 
 /* ---- the controller ---- */
 
@@ -358,6 +396,7 @@ struct controller {
     struct reachability reachability;
     struct zones zones;
     struct moves moves;
+    struct shape shape;
     struct bucket_map bucket_map;
     struct bucket_orders bucket_orders;
     struct changes changes;

@@ -127,6 +127,7 @@ void decision_log(struct controller *controller, const struct decision *decision
         log_host(&report, &report.after->nodes[i]);
     for (uint32_t i = 0; i < report.after->shard_count; i++)
         log_shard(&report, &report.after->shards[i]);
+    shape_log(controller, report.after);
     if (!report.before->is_formed || report.before->format_level == report.after->format_level)
         return;
     struct buffer text = line_begin(&report);

@@ -59,6 +59,7 @@ void dictionary_open(struct controller *controller) {
     arena_open(&changes->versions_arena, controller->options.source, 0);
     run_open(&changes->drop_run, controller->options.source);
     run_open(&changes->fence_run, controller->options.source);
+    shard_load_open(controller);
     changes->request_sequence = controller->options.seed & UINT32_MAX;
 }
 
@@ -70,6 +71,7 @@ void dictionary_close(struct controller *controller) {
     arena_close(&changes->versions_arena);
     run_close(&changes->drop_run);
     run_close(&changes->fence_run);
+    shard_load_close(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
         run_close(&changes->jobs[slot].run);
         arena_close(&changes->jobs[slot].phase_arena);
@@ -255,6 +257,7 @@ void dictionary_on_done(struct controller *controller, const struct message *mes
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         if (run_on_done(controller, &changes->jobs[slot].run, message)) return;
     if (run_on_done(controller, &changes->fence_run, message)) return;
+    if (run_on_done(controller, &changes->load.run, message)) return;
     (void)run_on_done(controller, &changes->drop_run, message);
 }
 
@@ -388,7 +391,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
 static void drop_begin(struct controller *controller, const struct meta_drop *drop) {
     struct changes *changes = &controller->changes;
     /* Send the drop to every shard. A shard that never had the table answers OK. */
-    run_begin(controller, &changes->drop_run, MAP_DEFAULT);
+    run_begin(controller, &changes->drop_run, RUN_TO_ALL);
     struct schema_item item = {.change = drop->is_of_columns ? SCHEMA_RECLAIM : SCHEMA_DROP,
                                .table_id = drop->table_id,
                                .version = drop->version};
@@ -450,7 +453,7 @@ static void fence_work(struct controller *controller) {
     struct schema_run *run = &changes->fence_run;
     if (!changes->is_fence_due) return;
     if (!run->is_active && controller->state.dictionary.job_count > 0) {
-        run_begin(controller, run, MAP_DEFAULT);
+        run_begin(controller, run, RUN_TO_ALL);
         run_add(run, &(struct schema_item){.change = SCHEMA_FENCE,
                                            .revision = controller->state.placement.revision});
     }
@@ -504,6 +507,7 @@ void dictionary_on_load(struct controller *controller) {
     struct changes *changes = &controller->changes;
     changes->drop_table_id = 0;
     changes->drop_run.is_active = false;
+    shard_load_reset(controller);
     claims_forget_changes(changes, controller->state.dictionary.version);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
@@ -534,6 +538,7 @@ void dictionary_work(struct controller *controller) {
             pending_request_end(controller, pending_request, STATUS_LOCK_NOWAIT);
     }
     answers_work(controller);
+    shard_load_work(controller);
     fence_work(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         job_work(controller, &changes->jobs[slot]);
@@ -546,11 +551,13 @@ void dictionary_on_peer(struct controller *controller, const struct peer *peer) 
         run_on_open(controller, &controller->changes.jobs[slot].run, peer->node);
     run_on_open(controller, &controller->changes.drop_run, peer->node);
     run_on_open(controller, &controller->changes.fence_run, peer->node);
+    run_on_open(controller, &controller->changes.load.run, peer->node);
 }
 
 uint64_t dictionary_deadline(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     uint64_t at_us = MIN(run_deadline(&changes->drop_run), run_deadline(&changes->fence_run));
+    at_us = MIN(at_us, shard_load_deadline(controller));
     if (changes->drop_table_id == 0 && controller->state.dictionary.drops.count > 0)
         at_us = MIN(at_us, changes->drop_again_us);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {

@@ -270,11 +270,20 @@ static uint16_t record_number_choose(const struct placement *placement) {
     return is_crowded && oldest != NULL ? oldest->number : (uint16_t)(placement->host_count + 1);
 }
 
-static uint16_t group_count_of(const struct placement *placement) {
-    uint16_t count = 1;
-    for (uint32_t i = 0; i < placement->shard_count; i++)
-        count = MAX(count, placement->shards[i].group);
-    return count;
+/* With one storage node for each node group, a host can hold a copy of all rows. Each further host
+ * adds groups, so the number is limited to that of the largest host. */
+static uint16_t storage_count_default(const struct placement *placement) {
+    bool is_used[NODE_GROUPS_MAX + 1] = {false};
+    uint16_t group_count = 0, largest = 1;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        uint16_t group = MIN(placement->shards[i].group, NODE_GROUPS_MAX);
+        group_count += !is_used[group];
+        is_used[group] = true;
+    }
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        if (!placement->hosts[i].is_removed)
+            largest = MAX(largest, placement->hosts[i].nodes.storage_count);
+    return MAX(MIN(group_count, largest), 1);
 }
 
 /* Completes the record of a new host with its numbers. Returns false after a refusal. */
@@ -283,9 +292,7 @@ static bool host_number(const struct placement *placement, struct pending_reques
     struct host_nodes *nodes = &host->nodes;
     host->number = record_number_choose(placement);
     host->serial = serial_last(placement) + 1;
-    /* With one storage node for each node group, the host can hold a copy of all rows. */
-    if (nodes->storage_count == 0)
-        nodes->storage_count = MIN(group_count_of(placement), HOST_STORAGE_NODES_MAX);
+    if (nodes->storage_count == 0) nodes->storage_count = storage_count_default(placement);
     if (host->is_witness) nodes->storage_count = nodes->sql_count = 0;
     const struct number_run storage = storage_numbers_choose(placement, nodes->storage_count);
     const struct number_run sql = node_numbers_choose(

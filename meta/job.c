@@ -120,6 +120,10 @@ uint32_t job_map_of(const struct table_definition *definition) {
     return is_system ? MAP_SYSTEM : MAP_DEFAULT;
 }
 
+enum run_scope job_scope_of(const struct table_definition *definition) {
+    return job_map_of(definition) == MAP_SYSTEM ? RUN_TO_SYSTEM : RUN_TO_ALL;
+}
+
 /* ---- messages to the shards ---- */
 
 static void job_begin_shards(struct controller *controller, struct running_job *running) {
@@ -145,7 +149,7 @@ static void job_begin_shards(struct controller *controller, struct running_job *
      * existing tables, because their definitions in the shards stay valid (STORED-3, CONSTRAINT-2).
      */
     if (are_kept) change.alter = 0;
-    run_begin(controller, &running->run, job_map_of(definition));
+    run_begin(controller, &running->run, job_scope_of(definition));
     stored_enter(&running->run, &change);
     if (running->run.item_count == 0) controller->is_decision_wanted = true;
 }
@@ -363,7 +367,7 @@ bool job_is_filled(struct controller *controller, struct running_job *running) {
     if (controller->state.placement.durability == DURABILITY_SYNC) return true;
     if (run->is_active && run->item_count > 0 && run->items[0].change == SCHEMA_SYNC)
         return run_is_done(run);
-    run_begin(controller, run, MAP_DEFAULT);
+    run_begin(controller, run, RUN_TO_ALL);
     run_add(run, &(struct schema_item){.change = SCHEMA_SYNC, .table_id = running->job.table_id});
     return false;
 }

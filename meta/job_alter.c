@@ -104,7 +104,7 @@ static void roll_back(struct decision *decision, struct job *job, enum status st
 static void backfill_begin(struct controller *controller, struct running_job *running,
                            const struct table_definition *now,
                            const struct table_definition *target) {
-    run_begin(controller, &running->run, job_map_of(now));
+    run_begin(controller, &running->run, job_scope_of(now));
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
         if (index->state != INDEX_WRITE_ONLY || alter_index(target, index->id) == NULL) continue;

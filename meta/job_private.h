@@ -160,6 +160,8 @@ bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *d
 /* Returns the number of the map that assigns a table's hash buckets to shards. Tables of the
  * database `mysql` live in the system shard. */
 uint32_t job_map_of(const struct table_definition *definition);
+/* Returns the shards that have the table's definition. */
+enum run_scope job_scope_of(const struct table_definition *definition);
 /* Returns a new job for the request, in a free slot. */
 struct job job_open(const struct decision *decision, const struct message *request);
 /* Adds the job's new state to the decision. */

@@ -14,9 +14,13 @@
 
 /* ---- facts ---- */
 
+static const char *removed_reason(const struct meta_node *node) {
+    return node->leaves_alone ? "this daemon was removed by `tessera scale`" : REMOVED_REASON;
+}
+
 static void node_tell(struct controller *controller, const struct meta_node *node,
                       enum node_verdict verdict) {
-    const char *reason = verdict == VERDICT_ERASE ? ERASE_REASON : REMOVED_REASON;
+    const char *reason = verdict == VERDICT_ERASE ? ERASE_REASON : removed_reason(node);
     controller_message(controller, MESSAGE_REGISTERED, node->node)->registered =
         (struct registered){.status = STATUS_DENIED,
                             .nonce = node->nonce,
@@ -58,9 +62,16 @@ void moves_on_beat(struct controller *controller, const struct message *message)
     led_read(controller, known, beat->led_shards);
 }
 
+static bool node_is_gone(struct controller *controller, const struct meta_node *node) {
+    const struct member *member = member_of(controller, node->node);
+    return !node->is_live && (member == NULL || controller->now_us >= member->heard_us + GONE_US);
+}
+
 static struct move_node node_facts(struct controller *controller, const struct placement *placement,
                                    const struct meta_node *node) {
-    struct move_node facts = {0};
+    struct move_node facts = {.is_becoming_spare = (node->is_displaced || node->left_group != 0) &&
+                                                   node->departure == DEPARTURE_NONE &&
+                                                   !node_is_gone(controller, node)};
     const struct member *member = member_of(controller, node->node);
     if (member == NULL || !node->is_live) return facts;
     facts.is_present = member->is_registered && member->closed_since_us == UINT64_MAX &&
@@ -101,7 +112,8 @@ struct move_facts moves_gather(struct controller *controller, struct decision *d
     for (uint32_t i = 0;
          i < proposed->node_count && controller->options.fault == CONTROLLER_IGNORES_ZONES; i++)
         proposed->nodes[i].zone = SLICE_EMPTY;
-    return (struct move_facts){proposed, nodes, shards, controller->options.fault};
+    return (struct move_facts){proposed, nodes, shards, controller->options.fault,
+                               shape_may_change(controller, proposed)};
 }
 
 /* ---- the steps of a group ---- */
@@ -120,6 +132,17 @@ static void group_release(const struct controller *controller, struct decision *
     }
     if (controller->options.fault != CONTROLLER_KEEPS_OLD_GROUP) node->left_group = node->group;
     node->group = 0;
+    node->is_displaced = false;
+    decision_put_node(decision, node);
+}
+
+void moves_add_member(struct decision *decision, uint16_t group, const struct move *move) {
+    struct meta_node *node = proposed_node(decision, move->node);
+    node->group = group;
+    decision_put_node(decision, node);
+    if (move->displaced == 0) return;
+    node = proposed_node(decision, move->displaced);
+    node->is_displaced = true;
     decision_put_node(decision, node);
 }
 
@@ -163,10 +186,7 @@ static void group_step(struct controller *controller, struct decision *decision,
                        const struct move *move) {
     struct meta_node *node = proposed_node(decision, move->node);
     switch (move->kind) {
-    case MOVE_ADD:
-        node->group = group;
-        decision_put_node(decision, node);
-        return;
+    case MOVE_ADD: moves_add_member(decision, group, move); return;
     case MOVE_HAND_OVER: group_hand_over(controller, decision, move); return;
     case MOVE_SYNC: group_switch_to_sync(decision, group); return;
     case MOVE_RELEASE: group_release(controller, decision, node); return;
@@ -175,6 +195,7 @@ static void group_step(struct controller *controller, struct decision *decision,
     case MOVE_AWAIT_NODE:
     case MOVE_AWAIT_PRIMARY:
     case MOVE_AWAIT_SOURCE:
+    case MOVE_AWAIT_EXCHANGE:
     case MOVE_AWAIT_SPARE: return;
     }
 }
@@ -239,7 +260,7 @@ bool moves_admit(struct decision *decision, struct pending_request *pending_requ
                        node->role == ROLE_SQL && node->is_live && node->nonce == request->nonce;
     if (node != NULL && node->departure >= DEPARTURE_EXITING && !is_draining) {
         pending_request->verdict = VERDICT_REMOVED;
-        pending_request->reason = REMOVED_REASON;
+        pending_request->reason = removed_reason(node);
         return false;
     }
     bool is_spare = (node == NULL || node->group == 0) && move_group_count(&decision->proposed) > 0;
@@ -255,15 +276,11 @@ void moves_on_host_admitted(struct decision *decision, const struct host_record 
         if (node->departure != DEPARTURE_REMOVED || !host_nodes_have(&host->nodes, node->node))
             continue;
         node->departure = DEPARTURE_NONE; /* HOSTS-6 */
+        node->leaves_alone = false;
         node->host = arena_copy(decision->arena, host->name);
         node->address = SLICE_EMPTY;
         decision_put_node(decision, node);
     }
-}
-
-static bool node_is_gone(struct controller *controller, const struct meta_node *node) {
-    const struct member *member = member_of(controller, node->node);
-    return !node->is_live && (member == NULL || controller->now_us >= member->heard_us + GONE_US);
 }
 
 void controller_set_failing_members(struct controller *controller, uint32_t mask) {
@@ -289,22 +306,37 @@ bool moves_await_etcd(const struct controller *controller, const struct placemen
            controller->options.fault != CONTROLLER_IGNORES_QUORUM;
 }
 
+/* Returns the stage that a leaving node may reach, as far as it alone is concerned. */
+static enum departure node_next_stage(struct controller *controller,
+                                      const struct placement *placement,
+                                      const struct meta_node *node) {
+    bool is_gone = node_is_gone(controller, node);
+    if (node->group != 0 || moves_await_etcd(controller, placement, node)) return DEPARTURE_LEAVING;
+    if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
+        return DEPARTURE_LEAVING;
+    bool may_skip = is_gone || controller->options.fault == CONTROLLER_LOCKS_OUT_EARLY;
+    return may_skip ? DEPARTURE_REMOVED : DEPARTURE_EXITING;
+}
+
 /* Returns the stage that all nodes of a leaving host may reach. */
 static enum departure host_next_stage(struct controller *controller,
                                       const struct placement *placement, struct slice host) {
     enum departure next = DEPARTURE_REMOVED;
-    for (uint32_t i = 0; i < placement->node_count; i++) {
+    for (uint32_t i = 0; i < placement->node_count && next != DEPARTURE_LEAVING; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->departure == DEPARTURE_REMOVED || !slice_equal(node->host, host)) continue;
-        bool is_gone = node_is_gone(controller, node);
-        if (node->group != 0 || moves_await_etcd(controller, placement, node))
-            return DEPARTURE_LEAVING;
-        if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
-            return DEPARTURE_LEAVING;
-        if (!is_gone && controller->options.fault != CONTROLLER_LOCKS_OUT_EARLY)
-            next = DEPARTURE_EXITING;
+        enum departure own = node_next_stage(controller, placement, node);
+        if (own < next) next = own;
     }
     return next;
+}
+
+static void node_advance(struct controller *controller, struct decision *decision,
+                         struct meta_node *node) {
+    enum departure next = node_next_stage(controller, &decision->proposed, node);
+    if (node->departure >= next) return;
+    node->departure = next;
+    decision_put_node(decision, node);
 }
 
 /* This also covers the nodes that have first registered after their host began to leave. */
@@ -360,10 +392,11 @@ static void nodes_tell(struct controller *controller, struct decision *decision)
 static bool placement_may_change(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        if (meta_node_is_departing(node)) return true;
+        if (meta_node_is_departing(node) || node->is_displaced) return true;
         if (node->role == ROLE_STORAGE && node->group == 0 && node->is_live) return true;
     }
-    return !move_groups_are_complete(placement);
+    return placement->is_plan_due || !move_groups_are_complete(placement) ||
+           shape_count_loading(placement) > 0;
 }
 
 /* Forgets ADMIN_FORCE once nothing is under way, so that it cannot affect a later change. */
@@ -383,20 +416,27 @@ void moves_decide(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     uint32_t group_count = move_group_count(proposed);
     moves->count = 0;
-    moves->is_busy = group_count > 0 && placement_may_change(proposed);
+    moves->is_busy =
+        group_count > 0 && (controller->shape.may_grow || placement_may_change(proposed));
     if (!moves->is_busy) {
         moves_review_force(controller, proposed);
         return;
     }
-    for (uint32_t i = 0; i < proposed->node_count; i++)
-        if (meta_node_is_departing(&proposed->nodes[i]))
-            host_advance(controller, decision, proposed->nodes[i].host);
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (!meta_node_is_departing(node)) continue;
+        if (node->leaves_alone)
+            node_advance(controller, decision, node);
+        else
+            host_advance(controller, decision, node->host);
+    }
     const struct move_facts facts = moves_gather(controller, decision);
     move_plan(&facts, decision->arena, moves->list);
     moves->count = group_count;
     moves_review_force(controller, proposed);
     for (uint32_t i = 0; i < group_count; i++)
         group_step(controller, decision, (uint16_t)(i + 1), &moves->list[i]);
+    shape_decide(controller, decision, &facts);
     if (controller->now_us < moves->tick_us) return;
     moves->tick_us = controller->now_us + TICK_US;
     nodes_tell(controller, decision);

@@ -59,6 +59,8 @@ struct moves {
 void moves_on_beat(struct controller *controller, const struct message *message);
 /* Adds the next steps to the decision, and repeats the messages that nodes have to act on. */
 void moves_decide(struct controller *controller, struct decision *decision);
+/* Carries out a MOVE_ADD. */
+void moves_add_member(struct decision *decision, uint16_t group, const struct move *move);
 /* Returns whether the node is a leaving controller whose member etcd still needs (MOVE-4). */
 bool moves_await_etcd(const struct controller *controller, const struct placement *placement,
                       const struct meta_node *node);
@@ -87,6 +89,10 @@ void moves_decide_leave(struct controller *controller, struct decision *decision
 void moves_decide_stay(struct decision *decision, struct pending_request *pending_request);
 void moves_decide_force(struct controller *controller, const struct decision *decision,
                         const struct pending_request *pending_request);
+/* These decide ADMIN_LEAVE_NODES and ADMIN_STAY_NODES. */
+void moves_decide_leave_nodes(struct controller *controller, struct decision *decision,
+                              struct pending_request *pending_request);
+void moves_decide_stay_nodes(struct decision *decision, struct pending_request *pending_request);
 
 /* ---- move_report.c ---- */
 

@@ -1,33 +1,6 @@
 /* move_plan.c: chooses the next change of each node group. move_plan.h has the invariants. */
-#include "meta/move_plan.h"
-
-/* `tessera recover` can add a member beyond GROUP_NODES_MAX, which the planner then releases. */
-enum { MEMBERS_MAX = 2 * GROUP_NODES_MAX };
-
-struct group_member {
-    const struct meta_node *node;
-    const struct move_node *facts;
-    uint32_t listed_count;  /* The in-sync sets that name any incarnation of the node. */
-    uint32_t in_sync_count; /* Those that name the present one. */
-    uint32_t primary_count;
-    bool must_go; /* Its host is leaving, or the rows do not fit into its memory. */
-};
-
-struct group {
-    struct group_member members[MEMBERS_MAX];
-    uint32_t member_count, staying_count;
-    uint32_t shard_first, shard_count; /* The shards of a group are consecutive. */
-    /* The most memory that an in-sync member uses, and the least that one has. */
-    uint64_t row_bytes, memory_bytes;
-};
-
-struct planner {
-    const struct move_facts *facts;
-    const struct placement *placement;
-    struct group *groups;
-    uint32_t group_count;
-    bool *is_taken; /* For each node, whether this plan has given it to a group. */
-};
+#include "base/grow.h"
+#include "meta/planner_private.h"
 
 uint32_t move_group_count(const struct placement *placement) {
     uint32_t count = 0;
@@ -45,26 +18,37 @@ static bool replica_is_current(const struct meta_node *node,
 }
 
 bool move_groups_are_complete(const struct placement *placement) {
-    uint32_t member_count = 0;
+    uint8_t member_counts[NODE_GROUPS_MAX + 1] = {0};
     for (uint32_t i = 0; i < placement->node_count; i++)
-        member_count += placement->nodes[i].group != 0;
+        member_counts[MIN(placement->nodes[i].group, NODE_GROUPS_MAX)]++;
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         const struct configuration_shard *shard = &placement->shards[i];
-        if (shard->replica_count != placement->replicas_wanted) return false;
+        if (shard->is_draining || shard->replica_count != placement->replicas_wanted) return false;
+        if (member_counts[MIN(shard->group, NODE_GROUPS_MAX)] != shard->replica_count) return false;
         for (uint32_t k = 0; k < shard->replica_count; k++) {
             const struct configuration_replica *replica = &shard->replicas[k];
             if (!replica_is_current(placement_node(placement, replica->node), replica))
                 return false;
         }
     }
-    return member_count == move_group_count(placement) * placement->replicas_wanted;
+    return true;
 }
 
 /* ---- the present state ---- */
 
-static const struct configuration_shard *group_shard(const struct planner *planner,
-                                                     const struct group *group, uint32_t index) {
-    return &planner->placement->shards[group->shard_first + index];
+const struct configuration_shard *group_shard(const struct planner *planner,
+                                              const struct group *group, uint32_t index) {
+    return &planner->placement->shards[group->shard_places[index]];
+}
+
+/* A displaced member stays if its successor has to go after all. */
+static void group_survey_displaced(const struct planner *planner, struct group *group) {
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        struct group_member *member = &group->members[i];
+        if (!member->node->is_displaced || member->must_go) continue;
+        member->must_go = group->staying_count > planner->placement->replicas_wanted;
+        group->staying_count -= member->must_go;
+    }
 }
 
 static void group_survey(const struct planner *planner, struct group *group) {
@@ -91,21 +75,33 @@ static void group_survey(const struct planner *planner, struct group *group) {
         member->must_go = member->node->departure != DEPARTURE_NONE || is_outgrown;
         group->staying_count += !member->must_go;
     }
+    group_survey_displaced(planner, group);
 }
 
-static struct planner planner_open(const struct move_facts *facts, struct arena *arena) {
+static void groups_list_shards(struct planner *planner, struct arena *arena) {
+    const struct placement *placement = planner->placement;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        uint32_t index = placement->shards[i].group - 1u;
+        if (index >= planner->group_count) continue;
+        struct group *group = &planner->groups[index];
+        group->shard_places = array_grow(arena, group->shard_places, group->shard_count,
+                                         &group->shard_capacity, sizeof *group->shard_places);
+        group->shard_places[group->shard_count++] = (uint16_t)i;
+        group->is_draining |= placement->shards[i].is_draining;
+        planner->expects_spare |= group->is_draining;
+    }
+}
+
+struct planner planner_open(const struct move_facts *facts, struct arena *arena) {
     const struct placement *placement = facts->placement;
     struct planner planner = {
         .facts = facts, .placement = placement, .group_count = move_group_count(placement)};
     planner.groups = arena_array(arena, struct group, planner.group_count);
     planner.is_taken = arena_array(arena, bool, placement->node_count);
-    for (uint32_t i = 0; i < placement->shard_count; i++) {
-        uint32_t index = placement->shards[i].group - 1u;
-        if (index < planner.group_count && planner.groups[index].shard_count++ == 0)
-            planner.groups[index].shard_first = i;
-    }
+    groups_list_shards(&planner, arena);
     for (uint32_t i = 0; i < placement->node_count; i++) {
         uint32_t index = placement->nodes[i].group - 1u;
+        planner.expects_spare |= facts->nodes[i].is_becoming_spare;
         if (index >= planner.group_count) continue;
         struct group *group = &planner.groups[index];
         if (group->member_count < MEMBERS_MAX)
@@ -123,8 +119,7 @@ static uint32_t nodes_closeness(const struct meta_node *a, const struct meta_nod
     return meta_nodes_share_zone(a, b) ? MEMBERS_MAX : 0;
 }
 
-/* Returns the closeness of the node to all other members that will stay in the group. */
-static uint32_t node_crowding(const struct group *group, const struct meta_node *node) {
+uint32_t node_crowding(const struct group *group, const struct meta_node *node) {
     uint32_t crowding = 0;
     for (uint32_t i = 0; i < group->member_count; i++) {
         const struct group_member *member = &group->members[i];
@@ -134,13 +129,21 @@ static uint32_t node_crowding(const struct group *group, const struct meta_node 
     return crowding;
 }
 
-/* Returns the highest crowding of a staying member. */
-static uint32_t group_crowding(const struct group *group) {
+uint32_t group_crowding(const struct group *group) {
     uint32_t most = 0;
     for (uint32_t i = 0; i < group->member_count; i++)
         if (!group->members[i].must_go)
             most = MAX(most, node_crowding(group, group->members[i].node));
     return most;
+}
+
+/* Returns the part of the closeness of `node` to the group that is due to `member`, which is none if
+ * that is no member. */
+static uint32_t closeness_within(const struct group *group, const struct meta_node *member,
+                                 const struct meta_node *node) {
+    for (uint32_t i = 0; i < group->member_count; i++)
+        if (group->members[i].node == member) return nodes_closeness(member, node);
+    return 0;
 }
 
 /* Returns whether the spare would be less crowded in the place of some member. Each such exchange
@@ -156,15 +159,30 @@ static bool spare_spreads(const struct group *group, const struct meta_node *spa
     return false;
 }
 
-static bool member_is_whole(const struct group *group, const struct group_member *member) {
+bool member_is_whole(const struct group *group, const struct group_member *member) {
     return member->in_sync_count == group->shard_count && member->facts->is_present;
+}
+
+bool group_is_settled(const struct planner *planner, const struct group *group) {
+    uint32_t wanted = planner->placement->replicas_wanted;
+    if (!group_is_kept(group) || group->member_count != wanted) return false;
+    for (uint32_t i = 0; i < group->member_count; i++)
+        if (group->members[i].must_go || !member_is_whole(group, &group->members[i])) return false;
+    return true;
 }
 
 /* ---- adding a member (MOVE-PLAN-1) ---- */
 
-static bool node_is_spare(const struct meta_node *node) {
+bool node_is_spare(const struct meta_node *node) {
     return node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
            node->departure == DEPARTURE_NONE;
+}
+
+bool spare_is_usable(const struct planner *planner, uint32_t place) {
+    const struct meta_node *node = &planner->placement->nodes[place];
+    const struct move_node *facts = &planner->facts->nodes[place];
+    return node_is_spare(node) && !planner->is_taken[place] && meta_node_is_admitted(node) &&
+           node->left_group == 0 && facts->is_present && facts->memory_bytes != 0;
 }
 
 /* Returns the least memory that a new member must have (MOVE-PLAN-4). */
@@ -198,10 +216,8 @@ static bool group_plan_add(struct planner *planner, const struct group *group,
     if (group->memory_bytes == 0 || group->member_count >= GROUP_NODES_MAX) return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        const struct move_node *facts = &planner->facts->nodes[i];
-        if (!node_is_spare(node) || planner->is_taken[i] || !meta_node_is_admitted(node)) continue;
-        if (node->left_group != 0 || !facts->is_present) continue;
-        if (facts->memory_bytes == 0 || facts->memory_bytes < group_needs_bytes(group)) continue;
+        if (!spare_is_usable(planner, i)) continue;
+        if (planner->facts->nodes[i].memory_bytes < group_needs_bytes(group)) continue;
         if (purpose == ADD_TO_SPREAD && !spare_spreads(group, node)) continue;
         uint64_t cost = spare_cost(planner, group, node);
         if (cost >= best_cost) continue;
@@ -213,6 +229,65 @@ static bool group_plan_add(struct planner *planner, const struct group *group,
     move->kind = MOVE_ADD;
     move->node = placement->nodes[best].node;
     return true;
+}
+
+/* ---- exchanging a spare for a member that is better placed (MOVE-PLAN-5) ---- */
+
+struct exchange planner_find_exchange(const struct planner *planner, const struct group *needy,
+                                      const struct meta_node *spare) {
+    const struct move_node *facts = &planner->facts->nodes[spare - planner->placement->nodes];
+    struct exchange best = {0};
+    uint32_t best_crowding = node_crowding(needy, spare);
+    for (uint32_t i = planner->group_count; i-- > 0 && best_crowding > 0;) {
+        struct group *donor = &planner->groups[i];
+        if (donor->is_donor || !group_is_settled(planner, donor)) continue;
+        if (donor->memory_bytes == 0 || facts->memory_bytes < group_needs_bytes(donor)) continue;
+        for (uint32_t k = 0; k < donor->member_count; k++) {
+            const struct group_member *member = &donor->members[k];
+            uint32_t crowding =
+                node_crowding(needy, member->node) - closeness_within(needy, spare, member->node);
+            uint32_t harm = node_crowding(donor, spare) - nodes_closeness(member->node, spare);
+            if (crowding >= best_crowding || harm > node_crowding(donor, member->node)) continue;
+            if (member->facts->memory_bytes < group_needs_bytes(needy)) continue;
+            best = (struct exchange){donor, member->node};
+            best_crowding = crowding;
+        }
+    }
+    return best;
+}
+
+/* Takes a node that is about to become a spare, and would crowd the group less than `crowding`. */
+static bool group_await_better(struct planner *planner, const struct group *group,
+                               uint32_t crowding) {
+    for (uint32_t i = 0; i < planner->placement->node_count; i++) {
+        const struct meta_node *node = &planner->placement->nodes[i];
+        if (!planner->facts->nodes[i].is_becoming_spare || planner->is_taken[i]) continue;
+        if (node->group == group - planner->groups + 1) continue;
+        if (node_crowding(group, node) >= crowding) continue;
+        planner->is_taken[i] = true;
+        return true;
+    }
+    return false;
+}
+
+/* Replaces the plan to add a spare that would crowd the group, if a better one can be had. */
+static void group_plan_exchange(struct planner *planner, const struct group *group,
+                                struct move *moves) {
+    struct move *move = &moves[group - planner->groups];
+    const struct meta_node *spare = placement_node(planner->placement, move->node);
+    uint32_t crowding = node_crowding(group, spare);
+    if (crowding == 0) return;
+    if (!group_await_better(planner, group, crowding)) {
+        const struct exchange exchange = planner_find_exchange(planner, group, spare);
+        if (exchange.donor == NULL) return;
+        exchange.donor->is_donor = true;
+        struct move *added = &moves[exchange.donor - planner->groups];
+        added->kind = MOVE_ADD;
+        added->node = spare->node;
+        added->displaced = exchange.member->node;
+    }
+    move->kind = MOVE_AWAIT_EXCHANGE;
+    move->node = 0;
 }
 
 /* ---- releasing a member (MOVE-PLAN-2, MOVE-PLAN-3) ---- */
@@ -267,7 +342,7 @@ static void group_plan_release(const struct planner *planner, const struct group
     bool needs_sync = false;
     for (uint32_t i = 0; i < group->shard_count; i++) {
         const struct configuration_shard *shard = group_shard(planner, group, i);
-        const struct move_shard *facts = &planner->facts->shards[group->shard_first + i];
+        const struct move_shard *facts = &planner->facts->shards[group->shard_places[i]];
         if (shard->primary == move->node && facts->is_served) {
             move->kind = MOVE_HAND_OVER;
             move->shard = shard->shard;
@@ -301,6 +376,7 @@ static void group_plan(struct planner *planner, const struct group *group, struc
     uint32_t wanted = planner->placement->replicas_wanted;
     bool is_short = group->staying_count < wanted;
     *move = (struct move){.row_bytes = group->row_bytes};
+    if (!group_is_kept(group)) return;
     if (is_short && group_plan_add(planner, group, ADD_TO_FILL, move)) return;
     if (group->member_count > wanted) {
         const struct group_member *surplus = group_surplus(group);
@@ -314,6 +390,7 @@ static void group_plan(struct planner *planner, const struct group *group, struc
     group_plan_wait(group, move);
     if (is_short && move->kind != MOVE_AWAIT_COPY && group->member_count < GROUP_NODES_MAX)
         move->kind = group->memory_bytes == 0 ? MOVE_AWAIT_SOURCE : MOVE_AWAIT_SPARE;
+    if (move->kind == MOVE_AWAIT_SPARE && planner->expects_spare) move->kind = MOVE_AWAIT_EXCHANGE;
 }
 
 /* Adds spares to the groups that have no other step, in descending order of their crowding. */
@@ -322,7 +399,8 @@ static void plan_spreading(struct planner *planner, struct move *moves) {
         next = 0;
         for (uint32_t i = 0; i < planner->group_count; i++) {
             const struct group *group = &planner->groups[i];
-            uint32_t crowding = moves[i].kind == MOVE_NONE ? group_crowding(group) : 0;
+            bool is_idle = moves[i].kind == MOVE_NONE && group_is_kept(group);
+            uint32_t crowding = is_idle ? group_crowding(group) : 0;
             if (crowding == level) (void)group_plan_add(planner, group, ADD_TO_SPREAD, &moves[i]);
             if (crowding < level) next = MAX(next, crowding);
         }
@@ -336,6 +414,9 @@ void move_plan(const struct move_facts *facts, struct arena *arena, struct move 
         group_plan(&planner, &planner.groups[i], &moves_out[i]);
         is_any_added |= moves_out[i].kind == MOVE_ADD;
     }
+    for (uint32_t i = 0; i < planner.group_count && facts->may_reshape; i++)
+        if (moves_out[i].kind == MOVE_ADD && !planner.groups[i].is_donor)
+            group_plan_exchange(&planner, &planner.groups[i], moves_out);
     /* Groups that lack members get the spares first, and then the most crowded groups. */
     if (!is_any_added) plan_spreading(&planner, moves_out);
 }
@@ -363,16 +444,43 @@ static bool shortage_take(struct planner *planner, const struct group *group,
     return best != UINT32_MAX;
 }
 
-struct move_shortage move_find_shortage(const struct move_facts *facts, struct arena *arena) {
-    struct planner planner = planner_open(facts, arena);
+/* Returns how many members the group can give to others. */
+static uint32_t group_count_surplus(const struct group *group, uint32_t wanted) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct group_member *member = &group->members[i];
+        if (member->node->departure != DEPARTURE_NONE) continue;
+        if (group_is_kept(group))
+            count += !member->must_go || member->node->is_displaced;
+        else
+            count += member->node->is_live;
+    }
+    return group_is_kept(group) ? count - MIN(count, wanted) : count;
+}
+
+struct move_shortage planner_find_shortage(struct planner *planner) {
     struct move_shortage shortage = {0};
-    uint32_t wanted = facts->placement->replicas_wanted, surplus_count = 0;
-    for (uint32_t i = 0; i < planner.group_count; i++) {
-        const struct group *group = &planner.groups[i];
-        surplus_count += group->staying_count - MIN(group->staying_count, wanted);
+    uint32_t wanted = planner->placement->replicas_wanted, surplus_count = 0;
+    memset(planner->is_taken, 0, planner->placement->node_count * sizeof *planner->is_taken);
+    for (uint32_t i = 0; i < planner->group_count; i++) {
+        const struct group *group = &planner->groups[i];
+        surplus_count += group_count_surplus(group, wanted);
+        if (!group_is_kept(group)) continue;
+        shortage.needed_count += wanted;
         for (uint32_t count = group->staying_count; count < wanted; count++)
-            shortage.node_count += !shortage_take(&planner, group, &shortage);
+            shortage.node_count += !shortage_take(planner, group, &shortage);
+    }
+    /* A spare is down for a moment when it has erased its files. */
+    for (uint32_t i = 0; i < planner->placement->node_count; i++) {
+        const struct meta_node *node = &planner->placement->nodes[i];
+        surplus_count += node->group == 0 && !node->is_live && node->departure == DEPARTURE_NONE &&
+                         planner->facts->nodes[i].is_becoming_spare;
     }
     shortage.node_count -= MIN(shortage.node_count, surplus_count);
     return shortage;
+}
+
+struct move_shortage move_find_shortage(const struct move_facts *facts, struct arena *arena) {
+    struct planner planner = planner_open(facts, arena);
+    return planner_find_shortage(&planner);
 }

@@ -59,6 +59,7 @@ static const char *move_text(const struct controller *controller, const struct m
         return arena_printf(arena, "%s %s", node, copy_describe(controller, move, json));
     case MOVE_AWAIT_NODE:
         return arena_printf(arena, "waiting for %s, which is down or cannot be reached", node);
+    case MOVE_AWAIT_EXCHANGE: return "waiting for a storage daemon that another group gives up";
     case MOVE_AWAIT_SOURCE: return "waiting for a replica that serves, to copy from";
     case MOVE_AWAIT_SPARE:
         return arena_printf(arena,
@@ -96,7 +97,8 @@ static void steps_describe(const struct controller *controller, struct json_buil
                                         [MOVE_AWAIT_NODE] = "await node",
                                         [MOVE_AWAIT_PRIMARY] = "release",
                                         [MOVE_AWAIT_SPARE] = "await spare",
-                                        [MOVE_AWAIT_SOURCE] = "await node"};
+                                        [MOVE_AWAIT_SOURCE] = "await node",
+                                        [MOVE_AWAIT_EXCHANGE] = "await exchange"};
     struct json_builder steps = json_build_array(json->arena);
     for (uint32_t i = 0; i < controller->moves.count; i++) {
         const struct move *move = &controller->moves.list[i];
@@ -110,6 +112,7 @@ static void steps_describe(const struct controller *controller, struct json_buil
         json_add_text(&step, "text", arena_printf(json->arena, "group %u: %s", i + 1, text));
         json_add(&steps, NULL, &step.value);
     }
+    shape_describe_step(controller, &steps);
     etcd_step_describe(controller, &steps);
     json_add(json, "steps", &steps.value);
 }
@@ -120,9 +123,9 @@ static void hosts_describe(const struct placement *placement, enum departure sta
     struct json_builder hosts = json_build_array(json->arena);
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        bool is_first = node->departure == stage;
+        bool is_first = node->departure == stage && !node->leaves_alone;
         for (uint32_t k = 0; k < i && is_first; k++)
-            is_first = placement->nodes[k].departure != stage ||
+            is_first = placement->nodes[k].departure != stage || placement->nodes[k].leaves_alone ||
                        !slice_equal(placement->nodes[k].host, node->host);
         if (is_first) json_add_slice(&hosts, NULL, node->host);
     }
@@ -133,10 +136,13 @@ void moves_describe(const struct controller *controller, struct json_builder *js
     const struct placement *placement = &controller->state.placement;
     struct json_builder moves = json_build_object(json->arena);
     struct json_builder removed = json_build_array(json->arena);
+    struct json_builder leaving = json_build_array(json->arena);
     bool is_erasing = false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         is_erasing |= node->left_group != 0 && node->is_live;
+        if (node->leaves_alone && meta_node_is_departing(node))
+            json_add_number(&leaving, NULL, node->node);
         if (node->departure >= DEPARTURE_EXITING) json_add_number(&removed, NULL, node->node);
     }
     json_add_number(&moves, "replicas", placement->replicas_wanted);
@@ -144,6 +150,7 @@ void moves_describe(const struct controller *controller, struct json_builder *js
     steps_describe(controller, &moves);
     hosts_describe(placement, DEPARTURE_LEAVING, "leaving", &moves);
     hosts_describe(placement, DEPARTURE_EXITING, "exiting", &moves);
+    json_add(&moves, "leaving_nodes", &leaving.value);
     json_add(&moves, "removed_nodes", &removed.value);
     json_add(json, "moves", &moves.value);
 }

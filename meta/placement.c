@@ -238,7 +238,8 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         const struct member_store *store = member_store_find(member, shard->shard);
         /* A replica with an empty log has no data. */
         if (store != NULL && store->position == 0) store = NULL;
-        if (store == NULL && dictionary_store_knows_empty(controller, shard->shard))
+        if (store == NULL &&
+            (shard->is_loading || dictionary_store_knows_empty(controller, shard->shard)))
             store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
         if (best != NULL && !member_store_is_higher(store, best_store)) continue;

@@ -89,7 +89,7 @@ void rebuild_begin_shards(struct controller *controller, struct running_job *run
     struct arena *arena = &running->phase_arena;
     struct table_definition *target = job_definition(job->target, arena);
     struct table_definition *old = job_definition(job->current, arena);
-    run_begin(controller, &running->run, job_map_of(target));
+    run_begin(controller, &running->run, job_scope_of(target));
     const struct stored_change made = {.definition = target, .make = SCHEMA_CREATE};
     if (job->step == REBUILD_DELETE_ONLY) {
         stored_enter(&running->run, &made);

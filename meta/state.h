@@ -100,8 +100,7 @@ struct meta_node {
     /* The group whose rows a spare may still have in its directory, or 0 (MOVE-1). */
     uint16_t left_group;
     bool leaves_alone; /* The departure is the node's own, and its host stays. */
-    bool
-        is_displaced; /* The node gives up its place in its group, and becomes a spare (SHAPE-2). */
+    bool is_displaced; /* It has to leave its group, and becomes a spare (MOVE-PLAN-5). */
 };
 
 /* Returns whether a storage node's present incarnation may be an in-sync replica (N4a). */
@@ -159,7 +158,7 @@ struct placement {
     const uint16_t *wanted;
     uint16_t shard_id_max; /* The highest id that a shard has ever had. */
     bool is_paused;        /* The operator has paused rebalancing. */
-    bool is_plan_due;      /* The shape has changed since the wanted map was planned (SHAPE-3). */
+    bool is_plan_due;      /* The shape has changed since the wanted map was planned (SHAPE-2). */
     bool is_repair_due;    /* The shards' logs may disagree about the buckets (BUCKET-MAP-4). */
     /* hosts[i] has the number i + 1. Only decision_put_host may change a proposed record. */
     struct host_record *hosts;

@@ -48,6 +48,7 @@ static void watch_print(struct watch *watch, const struct json *moves) {
         if (name != NULL && name->kind == JSON_STRING)
             steps_hash = hash_bytes_seeded(name->text, steps_hash);
         copied_bytes += json_as_number(json_get(step, "copied_bytes"));
+        copied_bytes -= json_as_number(json_get(step, "buckets_left"));
     }
     bool has_advanced = steps_hash + copied_bytes != watch->progress_hash;
     if (has_advanced) watch->advanced_us = now_us;
@@ -217,12 +218,14 @@ static bool replicas_run(struct watch *watch) {
 
 int tool_replicas(int argument_count, char **arguments) {
     struct watch watch = {
-        .call = {.name = "tessera replicas",
-                 .usage = "tessera replicas [N] [--data DIR] [options]\n\n"
-                          "Changes the number of copies of each row to N, from 1 to 4, while the\n"
-                          "cluster serves. More copies need spare storage daemons. Daemons that "
-                          "are no\nlonger needed delete their rows and become spares. Without N, "
-                          "it prints the\nwanted number."}};
+        .call = {
+            .name = "tessera replicas",
+            .usage =
+                "tessera replicas [N] [--data DIR] [options]\n\n"
+                "Changes the number of copies of each row to N, from 1 to 4, while the cluster\n"
+                "serves. More copies take spare storage daemons, or else those of node groups\n"
+                "whose rows move to the others. Daemons that are no longer needed delete their\n"
+                "rows and form new groups. Without N, it prints the wanted number."}};
     return watch_command(&watch, argument_count, arguments, replicas_run);
 }
 
@@ -261,12 +264,14 @@ static bool leave_run(struct watch *watch) {
 
 int tool_leave(int argument_count, char **arguments) {
     struct watch watch = {
-        .call = {.name = "tessera leave",
-                 .usage = "tessera leave HOST [--data DIR] [options]\n\n"
-                          "Removes a host, which may be running or dead, while the cluster serves. "
-                          "Spare\nstorage daemons first get a copy of its rows. Its own daemons "
-                          "then delete their\nrows and exit. HOST is a name that `tessera status` "
-                          "shows, or an address."}};
+        .call = {
+            .name = "tessera leave",
+            .usage =
+                "tessera leave HOST [--data DIR] [options]\n\n"
+                "Removes a host, which may be running or dead, while the cluster serves. Its rows\n"
+                "first go to spare storage daemons, or are spread over the other hosts. Its own\n"
+                "daemons then delete their rows and exit. HOST is a name that `tessera status`\n"
+                "shows, or an address."}};
     watch.call.own[3] = tool_flag_setting("cancel", &watch.is_cancelled,
                                           "Keep a host that has not finished leaving.");
     return watch_command(&watch, argument_count, arguments, leave_run);

@@ -1,6 +1,7 @@
 # The file test_<name>.c tests meta/<name>.c. Schema changes need real shards and SQL daemons, so
 # their tests are in tests/cluster/dictionary/test_ddl.c.
 meta_tests = [
+    'bucket_map',
     'claim',
     'decision',
     'election',
@@ -9,6 +10,7 @@ meta_tests = [
     'move_plan',
     'placement',
     'reachability',
+    'shape_plan',
     'upgrade',
     'verdict',
 ]

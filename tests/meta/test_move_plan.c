@@ -59,8 +59,8 @@ static struct move plan(struct move_shortage *shortage_out) {
     struct chunks chunks = chunks_open();
     struct arena arena;
     struct move move = {0};
-    const struct move_facts facts = {&world.placement, world.facts, &world.shard_facts,
-                                     CONTROLLER_SOUND};
+    const struct move_facts facts = {
+        .placement = &world.placement, .nodes = world.facts, .shards = &world.shard_facts};
     arena_open(&arena, &chunks.source, 0);
     move_plan(&facts, &arena, &move);
     *shortage_out = move_find_shortage(&facts, &arena);

@@ -1,0 +1,266 @@
+/* shape.c: forms and dissolves node groups, and keeps the wanted bucket map up to date. shape.h has
+ * the invariants. */
+#include "meta/controller_private.h"
+#include "wire/admin_command.h"
+
+#define QUIET_US 2000000
+
+bool shape_may_change(const struct controller *controller, const struct placement *placement) {
+    return placement->format_level >= FORMAT_LEVEL_ELASTIC && !placement->is_paused &&
+           !controller->options.is_shape_fixed;
+}
+
+uint32_t shape_count_loading(const struct placement *placement) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < placement->shard_count; i++)
+        count += placement->shards[i].is_loading && !placement->shards[i].is_draining;
+    return count;
+}
+
+void shape_want_plan(struct decision *decision) {
+    decision->proposed.is_plan_due = true;
+    decision_put_shape(decision);
+}
+
+void shape_decide_pause(struct decision *decision, struct pending_request *pending_request) {
+    struct placement *proposed = &decision->proposed;
+    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) {
+        admin_refuse(pending_request, STATUS_UNSUPPORTED,
+                     "nothing is rebalanced at this format level. Run `tessera upgrade --finish`.");
+        return;
+    }
+    proposed->is_paused = pending_request->message->admin.command == ADMIN_PAUSE_REBALANCING;
+    proposed->is_plan_due = !proposed->is_paused;
+    decision_put_shape(decision);
+    if (!proposed->is_paused) return;
+    proposed->wanted = NULL;
+    decision_put_wanted(decision);
+}
+
+/* ---- new shards ---- */
+
+/* Adds an empty shard, of which all members of the group are in-sync replicas at once. The member
+ * that leads the fewest shards becomes its primary. */
+static void shard_create(struct decision *decision, uint16_t group) {
+    const struct placement *proposed = &decision->proposed;
+    struct configuration_shard shard = {.shard = (uint16_t)(proposed->shard_id_max + 1),
+                                        .group = group,
+                                        .term = 1,
+                                        .version = 1,
+                                        .is_loading = 1};
+    uint32_t led_least = UINT32_MAX;
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        const struct meta_node *node = &proposed->nodes[i];
+        if (node->group != group) continue;
+        shard.replicas[shard.replica_count++] =
+            (struct configuration_replica){node->node, node->incarnation};
+        uint32_t led_count = 0;
+        for (uint32_t k = 0; k < proposed->shard_count; k++)
+            led_count += proposed->shards[k].primary == node->node;
+        if (led_count >= led_least) continue;
+        led_least = led_count;
+        shard.primary = node->node;
+        shard.primary_incarnation = node->incarnation;
+    }
+    CHECK(shard.replica_count == proposed->replicas_wanted);
+    shard.durability = shard.replica_count == 1 ? DURABILITY_SYNC : proposed->durability;
+    proposed_add_shard(decision, &shard);
+    decision_put_shard(decision, &shard);
+}
+
+static void group_create(struct decision *decision, const struct new_group *group) {
+    for (uint32_t i = 0; i < decision->proposed.replicas_wanted; i++)
+        moves_add_member(decision, group->group, &(struct move){.node = group->members[i]});
+    for (uint32_t i = 0; i < decision->proposed.replicas_wanted; i++)
+        shard_create(decision, group->group);
+}
+
+/* Returns whether the spares have stopped changing, and notes whether they could form a group
+ * (SHAPE-1). */
+static bool spares_are_quiet(struct controller *controller, const struct move_facts *facts) {
+    struct shape *shape = &controller->shape;
+    uint64_t hash = 0;
+    uint32_t count = 0, coming_count = 0;
+    for (uint32_t i = 0; i < facts->placement->node_count; i++) {
+        const struct meta_node *node = &facts->placement->nodes[i];
+        bool is_spare = node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
+                        node->departure == DEPARTURE_NONE;
+        coming_count += facts->nodes[i].is_becoming_spare;
+        count += is_spare || facts->nodes[i].is_becoming_spare;
+        if (is_spare)
+            hash = hash * 31 + 2 * (uint64_t)node->incarnation + facts->nodes[i].is_present;
+    }
+    if (hash != 0 && hash != shape->spares_hash) shape->quiet_us = controller->now_us + QUIET_US;
+    shape->spares_hash = hash;
+    shape->may_grow = count >= facts->placement->replicas_wanted;
+    return coming_count == 0 && controller->now_us >= shape->quiet_us;
+}
+
+static bool members_are_changing(const struct controller *controller) {
+    for (uint32_t i = 0; i < controller->moves.count; i++) {
+        enum move_kind kind = controller->moves.list[i].kind;
+        if (kind != MOVE_NONE && kind != MOVE_AWAIT_NODE && kind != MOVE_AWAIT_SOURCE &&
+            kind != MOVE_AWAIT_SPARE)
+            return true;
+    }
+    return false;
+}
+
+/* Forms groups, or prepares that. It clears shape.may_grow if the spares allow neither. */
+static void groups_grow(struct controller *controller, struct decision *decision,
+                        const struct move_facts *facts) {
+    const struct growth_plan plan = shape_plan_growth(facts, decision->arena);
+    controller->shape.may_grow = plan.exchange_count > 0 || plan.group_count > 0;
+    for (uint32_t i = 0; i < controller->moves.count && plan.exchange_count > 0; i++)
+        if (plan.exchanges[i].kind == MOVE_ADD)
+            moves_add_member(decision, (uint16_t)(i + 1), &plan.exchanges[i]);
+    for (uint32_t i = 0; i < plan.group_count; i++) group_create(decision, &plan.groups[i]);
+    if (plan.group_count > 0) shape_want_plan(decision);
+}
+
+/* Ends the displacement of a member whose successor has gone. */
+static void displaced_review(struct decision *decision) {
+    struct placement *proposed = &decision->proposed;
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (!node->is_displaced) continue;
+        uint32_t other_count = 0;
+        for (uint32_t k = 0; k < proposed->node_count; k++)
+            other_count += k != i && proposed->nodes[k].group == node->group &&
+                           proposed->nodes[k].departure == DEPARTURE_NONE;
+        if (other_count >= proposed->replicas_wanted) continue;
+        node->is_displaced = false;
+        decision_put_node(decision, node);
+    }
+}
+
+/* ---- dissolving groups (SHAPE-3, SHAPE-4) ---- */
+
+enum group_stage { GROUP_KEPT, GROUP_DRAINING, GROUP_RETIRING };
+
+static void group_set_stage(struct decision *decision, uint16_t group, enum group_stage stage) {
+    for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
+        struct configuration_shard *shard = &decision->proposed.shards[i];
+        if (shard->group != group) continue;
+        CHECK(shard->shard != SHARD_SYSTEM && !shard->is_retiring);
+        shard->is_draining = stage != GROUP_KEPT;
+        shard->is_retiring = stage == GROUP_RETIRING;
+        shard->version += shard->is_retiring;
+        decision_put_shard(decision, shard);
+    }
+}
+
+void shape_drain_group(struct decision *decision, uint16_t group) {
+    group_set_stage(decision, group, GROUP_DRAINING);
+    shape_want_plan(decision);
+}
+
+static void group_remove(struct decision *decision, uint16_t group) {
+    struct placement *proposed = &decision->proposed;
+    for (uint32_t i = proposed->shard_count; i-- > 0;)
+        if (proposed->shards[i].group == group)
+            decision_remove_shard(decision, proposed->shards[i].shard);
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (node->group != group) continue;
+        node->left_group = group; /* MOVE-1 */
+        node->group = 0;
+        node->is_displaced = false;
+        decision_put_node(decision, node);
+    }
+}
+
+static bool shard_may_go(const struct controller *controller,
+                         const struct configuration_shard *shard) {
+    if (!shard->is_retiring) return false;
+    if (shard->is_loading || controller->options.fault == CONTROLLER_RETIRES_EARLY) return true;
+    const struct shard_report *report = bucket_map_report(controller, shard->shard);
+    return report != NULL && report->term == shard->term && report->ownership.can_retire;
+}
+
+/* What the shards of a draining group have reached. */
+struct drain {
+    bool is_draining, is_retiring, has_buckets, is_needed;
+};
+
+/* Takes the draining groups without buckets to their next stage. Returns whether there were any. */
+static bool groups_retire(const struct controller *controller, struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    const uint16_t *counts = bucket_map_counts(proposed, decision->arena);
+    struct drain *drains = arena_array(decision->arena, struct drain, NODE_GROUPS_MAX + 1);
+    bool has_changed = false;
+    for (uint32_t i = 0; i < proposed->shard_count; i++) {
+        const struct configuration_shard *shard = &proposed->shards[i];
+        struct drain *drain = &drains[MIN(shard->group, NODE_GROUPS_MAX)];
+        drain->is_draining |= shard->is_draining;
+        drain->is_retiring |= shard->is_retiring;
+        drain->has_buckets |= counts[shard->shard] > 0;
+        drain->is_needed |= !shard_may_go(controller, shard);
+    }
+    for (uint16_t group = 1; group <= NODE_GROUPS_MAX && !proposed->is_repair_due; group++) {
+        const struct drain *drain = &drains[group];
+        if (!drain->is_draining || drain->has_buckets) continue;
+        if (drain->is_retiring && drain->is_needed) continue;
+        if (drain->is_retiring)
+            group_remove(decision, group);
+        else
+            group_set_stage(decision, group, GROUP_RETIRING);
+        has_changed = true;
+    }
+    return has_changed;
+}
+
+static bool group_revive(struct decision *decision, const struct move_facts *facts) {
+    uint16_t group = shape_plan_revival(facts, decision->arena);
+    if (group == 0) return false;
+    group_set_stage(decision, group, GROUP_KEPT);
+    shape_want_plan(decision);
+    return true;
+}
+
+/* ---- the wanted map (SHAPE-2) ---- */
+
+static void buckets_plan(struct decision *decision, const struct move_facts *facts) {
+    struct placement *proposed = &decision->proposed;
+    const uint8_t *counts = shape_plan_shards(facts, decision->arena);
+    uint32_t group_count = move_group_count(proposed);
+    for (uint32_t i = 0; i < group_count; i++)
+        for (uint32_t k = 0; k < counts[i]; k++) shard_create(decision, (uint16_t)(i + 1));
+    if (shape_count_loading(proposed) > 0) return;
+    proposed->wanted = bucket_plan(facts, decision->arena);
+    proposed->is_plan_due = false;
+    decision_put_wanted(decision);
+    decision_put_shape(decision);
+}
+
+static bool placement_has_draining(const struct placement *placement) {
+    for (uint32_t i = 0; i < placement->shard_count; i++)
+        if (placement->shards[i].is_draining) return true;
+    return false;
+}
+
+/* The facts are stale once the list of shards has changed, so each decision takes one step. */
+void shape_decide(struct controller *controller, struct decision *decision,
+                  const struct move_facts *facts) {
+    const struct placement *proposed = &decision->proposed;
+    bool is_quiet = spares_are_quiet(controller, facts) && !members_are_changing(controller);
+    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) return;
+    displaced_review(decision);
+    bool has_draining = placement_has_draining(proposed);
+    bool knows_sizes = shape_plan_knows_sizes(facts);
+    if (has_draining && knows_sizes && group_revive(decision, facts)) return;
+    if (has_draining && groups_retire(controller, decision)) return;
+    if (!facts->may_reshape || !knows_sizes || proposed->is_repair_due) return;
+    if (is_quiet && controller->shape.may_grow) groups_grow(controller, decision, facts);
+    /* The members that are changing may be waiting for those of a draining group. */
+    bool is_last_change = has_draining || (is_quiet && !controller->shape.may_grow);
+    if (proposed->is_plan_due && is_last_change) buckets_plan(decision, facts);
+}
+
+bool controller_is_balanced(const struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    bool may_change = placement->is_plan_due || controller->shape.may_grow;
+    if (may_change && shape_may_change(controller, placement)) return false;
+    return !placement->is_repair_due && !placement_has_draining(placement) &&
+           shape_count_loading(placement) == 0 && bucket_orders_count_left(placement) == 0;
+}
