@@ -69,8 +69,8 @@ struct test_cluster_fiber {
 struct test_cluster_options {
     uint32_t storage_nodes, replicas, shards_per_node, sql_nodes;
     enum durability durability;
-    uint32_t row_bytes_max, part_bytes; /* Passed on to struct cluster_options. */
-    uint32_t dictionary_part_bytes;     /* Passed on to struct controller_options. */
+    uint32_t row_bytes_max, part_bytes, batch_rows; /* Passed on to struct cluster_options. */
+    uint32_t dictionary_part_bytes;                 /* Passed on to struct controller_options. */
 };
 
 struct test_cluster {

@@ -16,6 +16,8 @@ cluster_tests = [
     'txn/named_lock',
     'number_limits',
     'scan/overflow',
+    'scan/scan_divide',
+    'txn/reroute',
     'rpc/reach',
     'rpc/refusal',
     'replicated/table_copy',
@@ -28,7 +30,8 @@ cluster_tests = [
     'txn/txn',
 ]
 
-fixture_lib = static_library('cluster_fixture', 'fixture.c', 'fixture_tables.c', '../meta/fake_store.c',
+fixture_lib = static_library('cluster_fixture', 'fixture.c', 'fixture_tables.c', 'fixture_moves.c',
+    '../meta/fake_store.c',
     '../storage/fake_disk.c', dependencies: [cluster_dep, storage_dep, meta_dep])
 
 foreach name : cluster_tests

@@ -7,7 +7,7 @@
 
 #include "row/text/collation.h"
 #include "storage/inspect.h"
-#include "tests/cluster/fixture_tables.h"
+#include "tests/cluster/fixture_moves.h"
 
 #define ROW_COUNT   12 /* The rows with an even id are long. */
 #define LONG_BYTES  40000
@@ -513,4 +513,36 @@ Test(overflow, a_killed_write_leaves_no_stub_and_no_part) {
 Test(overflow, a_failover_leaves_rows_whole) {
     cr_assert_gt(strike_at_any_moment(BLOW_FIRST_STORE) + strike_at_any_moment(BLOW_SECOND_STORE),
                  5);
+}
+
+/* ---- moves of buckets ---- */
+
+static void move_after_first_row(struct test_cluster_fiber *fiber) {
+    const struct bucket_set all = test_moves_every(0, 1);
+    const struct scan_spec spec = all_rows(fiber);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    struct scan *scan;
+    struct scan_batch batch;
+    txn_begin_statement(txn);
+    CHECK(scan_open(txn, &spec, &fiber->arena, &scan) == STATUS_OK);
+    CHECK(scan_next(scan, &batch) == STATUS_OK);
+    const uint32_t first_count = batch.count;
+    test_moves_run(fiber, &all, 3);
+    const struct found found = take_all(fiber, scan);
+    CHECK(found.status == STATUS_END && first_count + found.count == ROW_COUNT);
+    for (uint32_t i = 0; i < found.count; i++) {
+        const int64_t id = test_cluster_column(fiber, table_of(fiber), found.rows[i], ID);
+        CHECK(slice_equal(found.rows[i], row_of(fiber, id, id, id)));
+    }
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+}
+
+/* The scan has all stubs before the move, so only the requests for parts can be refused. */
+Test(overflow, parts_are_read_in_the_shard_to_which_their_row_has_moved) {
+    struct test_cluster *test_cluster = test_cluster_with_rows();
+    struct test_moves moves = {.hides_configuration = true};
+    test_moves_watch(&moves, test_cluster);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, move_after_first_row, NULL);
+    cr_assert_gt(moves.refusal_count, 0);
+    expect_long_rows(test_cluster, ROW_COUNT / 2);
 }

@@ -1,0 +1,174 @@
+/* test_reroute.c: writes, commits and XA branches of a SQL daemon whose bucket map is outdated (E3).
+ *
+ * All buckets begin in shard 2. The daemon under test then gets no further configuration.
+ */
+#include <criterion/criterion.h>
+
+#include "tests/cluster/fixture_moves.h"
+
+#define ROW_COUNT 40
+
+static const struct test_cluster_options replicated = {
+    .storage_nodes = 2, .replicas = 2, .shards_per_node = 2, .sql_nodes = 2};
+
+static const struct table *table_of(struct test_cluster_fiber *fiber) {
+    return test_cluster_table(fiber->cluster, "t");
+}
+
+static void set_up(struct test_cluster_fiber *fiber) {
+    const struct bucket_set all = test_moves_every(0, 1);
+    CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_PLAIN) == STATUS_OK);
+    for (int64_t id = 0; id < ROW_COUNT; id++)
+        CHECK(test_cluster_insert_now(fiber, table_of(fiber), id, 100) == STATUS_OK);
+    test_moves_run(fiber, &all, 2);
+    test_moves_sleep(fiber, 100000);
+    *test_moves_of(fiber) = (struct test_moves){.hides_configuration = true};
+}
+
+static void run(void (*test)(struct test_cluster_fiber *fiber)) {
+    struct test_cluster *test_cluster = test_cluster_open(&replicated);
+    struct test_moves moves = {0};
+    test_moves_watch(&moves, test_cluster);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, test, NULL);
+    cr_assert_gt(moves.refusal_count, 0);
+    test_cluster_run_for(test_cluster, 1000000);
+    cr_assert(cluster_is_settled(test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster));
+    test_cluster_close(test_cluster);
+}
+
+static void move_ids(struct test_cluster_fiber *fiber, int64_t first, int64_t end,
+                     uint16_t target) {
+    const struct bucket_set buckets = test_moves_buckets_of(fiber, table_of(fiber), first, end);
+    test_moves_run(fiber, &buckets, target);
+}
+
+static void expect_rows(struct test_cluster_fiber *fiber, uint32_t count, int64_t value) {
+    static struct test_cluster_rows rows;
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
+    CHECK(test_cluster_scan(fiber, txn, table_of(fiber), 0, &rows) == STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+    CHECK(rows.count == count);
+    for (uint32_t i = 0; i < count; i++) CHECK(rows.values[i] == value);
+}
+
+/* ---- writes ---- */
+
+static void insert_one(struct test_cluster_fiber *fiber) {
+    const struct test_moves *moves = test_moves_of(fiber);
+    move_ids(fiber, 500, 501, 3);
+    const uint64_t since_us = fiber->test_cluster->now_us;
+    CHECK(test_cluster_insert_now(fiber, table_of(fiber), 500, 100) == STATUS_OK);
+    /* Messages take no time here, so any delay would be a pause or a timeout. */
+    CHECK(fiber->test_cluster->now_us - since_us < 1000);
+    CHECK(moves->refusal_count == 1 && moves->commit_count + moves->prepare_count == 0);
+    expect_rows(fiber, ROW_COUNT + 1, 100);
+}
+
+Test(reroute, a_refused_autocommit_write_commits_with_its_next_request) { run(insert_one); }
+
+/* Inserts the ids from 500 to 519 as one autocommit statement, but `repeated` in place of 512. */
+static enum status insert_many(struct test_cluster_fiber *fiber, int64_t repeated,
+                               uint32_t *failed_out) {
+    struct row_write writes[20];
+    for (int64_t i = 0; i < 20; i++)
+        writes[i] = (struct row_write){
+            .row = test_cluster_row(fiber, table_of(fiber), i == 12 ? repeated : 500 + i, 100)};
+    const struct write_spec spec = {table_of(fiber), writes, 20, WRITE_WHOLE_STATEMENT};
+    struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
+    uint64_t floor;
+    txn_begin_statement(txn);
+    enum status status = txn_write(txn, &spec, &fiber->arena);
+    if (status == STATUS_OK) return test_cluster_commit(txn);
+    *failed_out = txn_error(txn)->op;
+    txn_rollback(txn, &floor);
+    return status;
+}
+
+static void insert_in_two_shards(struct test_cluster_fiber *fiber) {
+    uint32_t failed = 0;
+    move_ids(fiber, 505, 510, 3);
+    CHECK(insert_many(fiber, 7, &failed) == STATUS_DUPLICATE && failed == 12);
+    expect_rows(fiber, ROW_COUNT, 100);
+    move_ids(fiber, 505, 510, 4);
+    CHECK(insert_many(fiber, 512, &failed) == STATUS_OK);
+    CHECK(test_moves_of(fiber)->prepare_count == 2); /* Shard 3 has only refused. */
+    expect_rows(fiber, ROW_COUNT + 20, 100);
+}
+
+Test(reroute, a_batch_that_now_spans_shards_is_still_atomic) { run(insert_in_two_shards); }
+
+static void lock_then_write(struct test_cluster_fiber *fiber) {
+    const struct test_moves *moves = test_moves_of(fiber);
+    int64_t value;
+    move_ids(fiber, 1, 2, 3);
+    CHECK(test_cluster_get_now(fiber, table_of(fiber), 1, &value) == STATUS_OK);
+    move_ids(fiber, 1, 2, 2);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    CHECK(test_cluster_update(fiber, txn, table_of(fiber), 0, 7) == STATUS_OK);
+    CHECK(test_cluster_update(fiber, txn, table_of(fiber), 1, 7) == STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+    CHECK(moves->refusal_count == 2 && moves->commit_count == 1 && moves->prepare_count == 0);
+    CHECK(test_cluster_get_now(fiber, table_of(fiber), 1, &value) == STATUS_OK && value == 7);
+}
+
+Test(reroute, a_shard_that_has_only_refused_takes_no_part_in_the_commit) { run(lock_then_write); }
+
+static void change_all(struct test_cluster_fiber *fiber) {
+    for (uint16_t round = 0; round < 3; round++) {
+        struct change_result result;
+        move_ids(fiber, 10 * round, 10 * round + 15, round == 1 ? 1 : 3);
+        struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
+        CHECK(test_cluster_change_rows(fiber, txn, table_of(fiber), 1, &result) == STATUS_OK);
+        CHECK(result.matched == ROW_COUNT && result.changed == ROW_COUNT);
+        CHECK(test_cluster_commit(txn) == STATUS_OK);
+        expect_rows(fiber, ROW_COUNT, 101 + round);
+    }
+}
+
+Test(reroute, a_pushed_down_update_changes_each_row_once) { run(change_all); }
+
+/* ---- counting ---- */
+
+static void count_rows(struct test_cluster_fiber *fiber) {
+    uint64_t count = 0;
+    move_ids(fiber, 0, 10, 3);
+    CHECK(cluster_count_rows(fiber->cluster, &fiber->waiter, table_of(fiber), &count) ==
+          STATUS_BUSY);
+    expect_rows(fiber, ROW_COUNT, 100);
+    test_moves_of(fiber)->hides_configuration = false;
+    move_ids(fiber, 10, 20, 4);
+    CHECK(cluster_count_rows(fiber->cluster, &fiber->waiter, table_of(fiber), &count) == STATUS_OK);
+    CHECK(count == ROW_COUNT);
+}
+
+Test(reroute, an_exact_count_is_refused_rather_than_wrong) { run(count_rows); }
+
+/* ---- XA ---- */
+
+static void prepare_branch(struct test_cluster_fiber *fiber) {
+    const struct slice name = SLICE_LITERAL("branch");
+    struct cluster *other = test_cluster_node(fiber->test_cluster, NODE_SQL_FIRST + 1)->cluster;
+    struct bucket_set bucket = {0};
+    struct prepared_branches list;
+    uint64_t floor;
+    bucket_set_add(&bucket, key_bucket(name));
+    test_moves_run(fiber, &bucket, 3);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    CHECK(txn_enter_branch(txn, name) == STATUS_OK);
+    CHECK(test_cluster_insert(fiber, txn, table_of(fiber), 500, 100) == STATUS_OK);
+    CHECK(txn_prepare(txn, SLICE_LITERAL("root"), &floor) == STATUS_OK);
+    /* The name keeps its bucket in place, so it still collides with a second branch. */
+    test_moves_order(fiber, &bucket, 4);
+    test_moves_sleep(fiber, 1000000);
+    txn = txn_open(other, &fiber->waiter, &(struct txn_options){.kind = TXN_EXPLICIT});
+    CHECK(txn_enter_branch(txn, name) == STATUS_LOCK_NOWAIT);
+    txn_rollback(txn, &floor);
+    CHECK(cluster_branches(other, &fiber->waiter, name, &fiber->arena, &list) == STATUS_OK);
+    CHECK(list.count == 1 && list.items[0].shard == 3);
+    CHECK(cluster_branch_decide(other, &fiber->waiter, list.items, BRANCH_COMMIT) == STATUS_OK);
+    test_moves_await(fiber, &bucket, 4);
+    expect_rows(fiber, ROW_COUNT + 1, 100);
+}
+
+Test(reroute, the_name_of_an_xa_branch_follows_its_bucket) { run(prepare_branch); }
