@@ -64,6 +64,8 @@ static void part_become(struct scan_part *part, const struct scan_split *split,
     /* In a round of locking, the piece reads the round's interval. If the round waits for one row,
      * all pieces look for that row. */
     bool is_due = scan->locking.round == ROUND_NONE || lock_scan_covers(part);
+    /* A scan for one unique key may wait in only one shard, so it searches again (SCAN-12). */
+    if (scan->locks_unique_key && scan->spec.wait_policy == WAIT_TIMEOUT) is_due = false;
     part->state = is_due ? PART_IDLE : PART_DONE;
 }
 

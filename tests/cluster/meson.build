@@ -20,6 +20,7 @@ cluster_tests = [
     'txn/reroute',
     'rpc/reach',
     'rpc/refusal',
+    'rpc/route_map',
     'replicated/table_copy',
     'restart',
     'dictionary/schema',
