@@ -4,7 +4,8 @@
  * not on the number of rows.
  *
  * Each request names the shard's ownership version in one bucket map. The counts that the shards
- * accept therefore cover each bucket once, and the caller repeats a count that meets a move (E3).
+ * accept therefore cover each bucket once (E3a). A shard refuses an outdated or unknown version, and
+ * its refusal corrects the map for the caller's next try.
  */
 #include "cluster/cluster_private.h"
 
@@ -46,18 +47,10 @@ static void count_request(struct row_count *count, const struct route_map *map, 
     }
 }
 
-static bool map_has_all_versions(const struct route_map *map) {
-    for (uint32_t i = 0; i < map->shard_count; i++)
-        if (map->versions[i] == OWNERSHIP_UNSURE) return false;
-    return true;
-}
-
 enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
                                const struct table *table, uint64_t *count_out) {
     if (cluster->route.configuration == NULL) return STATUS_BUSY;
-    struct route_map *map = route_map_of(&cluster->route, table);
-    if (!map_has_all_versions(map)) return STATUS_BUSY;
-    route_map_hold(map);
+    struct route_map *map = route_map_hold(route_map_of(&cluster->route, table));
     struct call_arena *call = call_arena_take(cluster);
     uint32_t capacity = REQUESTS_AT_ONCE + map->shard_count;
     struct row_count count = {.cluster = cluster,

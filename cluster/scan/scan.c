@@ -262,22 +262,27 @@ static struct message *part_address(struct scan_part *part, const struct txn_sha
     return message;
 }
 
+/* Lets a part whose shard has no buckets any more count as refused, without sending its request
+ * (txn_request_status). */
+static enum status part_bypass(struct scan_part *part) {
+    part->rpc.state = RPC_IDLE;
+    part->replica_flag = 0;
+    part->state = PART_REQUESTED;
+    return STATUS_OK;
+}
+
 static enum status part_request(struct scan_part *part) {
     struct scan *scan = part->scan;
     struct txn *txn = scan->txn;
     struct txn_shard *entry;
-    if (route_bypasses(&txn->cluster->route, scan->spec.table, part->shard)) {
-        /* The part is divided as after a refusal (txn_request_status). */
-        part->rpc.state = RPC_IDLE;
-        part->replica_flag = 0;
-        part->state = PART_REQUESTED;
-        return STATUS_OK;
-    }
+    if (route_bypasses(&txn->cluster->route, scan->spec.table, part->shard))
+        return part_bypass(part);
     if (scan_is_counted(scan)) {
         enum status status = STATUS_OK;
         if (txn->has_unlocked && scan_may_wait(scan))
             status = txn_confirm_unlocks(txn, part->shard);
         if (status == STATUS_OK) status = txn_shard_touch(txn, part->shard, &entry);
+        if (status == STATUS_OLD_MAP) return part_bypass(part);
         if (status != STATUS_OK) return scan_fail(scan, status);
         entry->lock_round = part_lock_round(part);
     } else {

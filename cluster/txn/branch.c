@@ -64,7 +64,8 @@ enum status txn_enter_branch(struct txn *txn, struct slice name) {
         struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = txn->waiter, .shard = 0};
         enum status status = enter_once(txn, &rpc, name);
         if (status == STATUS_OK) break;
-        if (rpc.shard == 0) return status; /* No request was sent, so there is nothing to retry. */
+        /* If no request was sent, only a new route could help. */
+        if (rpc.shard == 0 && status != STATUS_OLD_MAP) return status;
         const struct txn_refusal refusal = {&rpc, status, true};
         status = status == STATUS_OLD_MAP ? txn_await_route(txn, &reroute)
                                           : txn_on_refusal(txn, &refusal, &since_us);

@@ -81,21 +81,19 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     const struct change_spec *spec = change->spec;
     struct txn *txn = change->txn;
     struct txn_shard *entry;
-    enum status status = STATUS_OK;
-    if (route_bypasses(&txn->cluster->route, spec->table, part->split.shard)) {
-        part->rpc.state = RPC_IDLE; /* It counts as refused (txn_request_status). */
-        return STATUS_OK;
-    }
-    if (txn->has_unlocked && change->lock_round == 0)
-        status = txn_confirm_unlocks(txn, part->split.shard);
-    if (status == STATUS_OK)
-        status = txn_shard_write(txn, part->split.shard, change->statement, &entry);
+    const uint16_t shard = part->split.shard;
+    enum status status =
+        route_bypasses(&txn->cluster->route, spec->table, shard) ? STATUS_OLD_MAP : STATUS_OK;
+    if (status == STATUS_OK && txn->has_unlocked && change->lock_round == 0)
+        status = txn_confirm_unlocks(txn, shard);
+    if (status == STATUS_OK) status = txn_shard_write(txn, shard, change->statement, &entry);
+    part->rpc.state = RPC_IDLE; /* An unsent request counts as refused (txn_request_status). */
+    if (status == STATUS_OLD_MAP) return STATUS_OK;
     if (status != STATUS_OK) return status;
     entry->lock_round = change->lock_round;
     entry->written_tables |= txn_table_bit(spec->table);
     struct arena *out = txn->cluster->out->arena;
-    struct message *message =
-        rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, part->split.shard);
+    struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, shard);
     txn_count_request(txn);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     message->change = (struct change){

@@ -132,7 +132,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     enum status status = txn_await_incarnation(txn);
     if (status != STATUS_OK) return status;
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
-    if (route == NULL) return STATUS_UNAVAILABLE;
+    if (route == NULL) return STATUS_OLD_MAP;
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     /* A statement that has met a lock while it locked in batches must restart. Until then every
      * locking request fails, so that no caller can hide the conflict (LOCK-ORDER-3). */

@@ -149,7 +149,7 @@ void txn_note_write_map(struct txn *txn);
 void txn_send_abort(struct txn *txn, uint16_t shard);
 /* Counts a new locking or writing request to a shard, and returns the shard's entry in *out. If the
  * shard's term has changed since the transaction's first request there, it rolls the transaction
- * back and returns ABORTED (X1). */
+ * back and returns ABORTED (X1). It returns OLD_MAP if the shard has retired. */
 MUST_USE enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **out);
 /* Lets the transactions that began in `term` of the shard continue in the next term, because the
  * primary has handed them over (E2). */

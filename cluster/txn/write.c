@@ -453,6 +453,8 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     if (txn->has_unlocked && batch->lock_round == 0)
         status = txn_confirm_unlocks(txn, group->shard);
     if (status == STATUS_OK) status = txn_shard_write(txn, group->shard, batch->statement, &entry);
+    /* The shard has retired. An unsent request counts as refused (txn_request_status). */
+    if (status == STATUS_OLD_MAP) return STATUS_OK;
     if (status != STATUS_OK) return status;
     entry->lock_round = batch->lock_round;
     if (group->target->index == 0) entry->written_tables |= txn_table_bit(batch->spec->table);

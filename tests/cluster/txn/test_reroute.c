@@ -131,18 +131,16 @@ Test(reroute, a_pushed_down_update_changes_each_row_once) { run(change_all); }
 /* ---- counting ---- */
 
 static void count_rows(struct test_cluster_fiber *fiber) {
+    enum status status = STATUS_BUSY;
     uint64_t count = 0;
     move_ids(fiber, 0, 10, 3);
-    CHECK(cluster_count_rows(fiber->cluster, &fiber->waiter, table_of(fiber), &count) ==
-          STATUS_BUSY);
-    expect_rows(fiber, ROW_COUNT, 100);
-    test_moves_of(fiber)->hides_configuration = false;
-    move_ids(fiber, 10, 20, 4);
-    CHECK(cluster_count_rows(fiber->cluster, &fiber->waiter, table_of(fiber), &count) == STATUS_OK);
-    CHECK(count == ROW_COUNT);
+    /* The first try learns the new owner, and the second its ownership version. */
+    for (uint32_t i = 0; i < 3 && status == STATUS_BUSY; i++)
+        status = cluster_count_rows(fiber->cluster, &fiber->waiter, table_of(fiber), &count);
+    CHECK(status == STATUS_OK && count == ROW_COUNT);
 }
 
-Test(reroute, an_exact_count_is_refused_rather_than_wrong) { run(count_rows); }
+Test(reroute, an_exact_count_covers_each_bucket_once) { run(count_rows); }
 
 /* ---- XA ---- */
 
