@@ -25,6 +25,9 @@
 #define STALL_US           50000
 #define FAILURE_MS_DEFAULT 200
 
+/* With more than FEW_MEMBERS, heartbeats lead to at most one review of all members in REVIEW_US. */
+enum { FEW_MEMBERS = 16, REVIEW_US = 10000 };
+
 enum controller_state { LOADING, LEADING, DECIDING };
 static const struct machine_state states[] = {
     [LOADING] = {"loading", TO(LEADING)},
@@ -38,6 +41,7 @@ static void controller_begin(struct controller *controller) {
     arena_open(&controller->controller_arena, source, 0);
     controller->members =
         arena_array(&controller->controller_arena, struct member, META_NODES_STORED_MAX);
+    map_open(&controller->member_by_node, source);
     controller->expected_us = controller->now_us;
     controller->retry_at_us = controller->beat_at_us = UINT64_MAX;
     arena_open(&controller->load_arena, source, 0);
@@ -57,6 +61,7 @@ static void controller_end(struct controller *controller) {
     recover_close(controller);
     LIST_EACH(link, &controller->free_pending_requests)
     arena_close(&CONTAINER_OF(link, struct pending_request, link)->pending_request_arena);
+    map_close(&controller->member_by_node);
     state_close(&controller->state);
     arena_close(&controller->load_arena);
     arena_close(&controller->controller_arena);
@@ -136,10 +141,17 @@ void controller_push_configuration(struct controller *controller, uint16_t node)
     message->configuration.configuration = placement_encode(placement, controller->out->arena);
 }
 
+/* All receivers share one encoding of the configuration (N6). */
 static void controller_push_all(struct controller *controller) {
-    for (uint32_t i = 0; i < controller->member_count; i++)
-        if (controller->members[i].is_registered)
-            controller_push_configuration(controller, controller->members[i].node);
+    const struct placement *placement = &controller->state.placement;
+    struct configuration pushed = {.revision = placement->revision};
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        const struct member *member = &controller->members[i];
+        if (!member->is_registered) continue;
+        if (pushed.configuration.size == 0)
+            pushed.configuration = placement_encode(placement, controller->out->arena);
+        controller_message(controller, MESSAGE_CONFIGURATION, member->node)->configuration = pushed;
+    }
 }
 
 /* ---- the configuration store ---- */
@@ -587,6 +599,20 @@ static void controller_set_deadline(struct controller *controller) {
     effects_deadline(controller->out, at_us);
 }
 
+/* The rest of a step looks at all members. Each member sends heartbeats, so in a large cluster that
+ * would be quadratic work (N6). After a heartbeat that asks for no decision, this function puts the
+ * rest off by at most REVIEW_US, and returns true. */
+static bool controller_defers_review(struct controller *controller, const struct event *event) {
+    uint64_t review_us = MIN(controller->expected_us, controller->reviewed_us + REVIEW_US);
+    bool is_beat = event->kind == EVENT_MESSAGE && event->message->header.kind == MESSAGE_BEAT;
+    if (!is_beat || controller->member_count <= FEW_MEMBERS || controller->is_decision_wanted ||
+        controller->now_us >= review_us)
+        return false;
+    controller->expected_us = review_us;
+    effects_deadline(controller->out, review_us);
+    return true;
+}
+
 void controller_step(struct controller *controller, const struct event *event,
                      struct effects *out) {
     controller->out = out;
@@ -608,6 +634,8 @@ void controller_step(struct controller *controller, const struct event *event,
         break;
     case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
+    if (controller_defers_review(controller, event)) return;
+    controller->reviewed_us = controller->now_us;
     abdication_work(controller);
     election_work(controller);
     if (!election_is_standby(controller)) {

@@ -389,6 +389,8 @@ struct controller {
     struct list free_pending_requests;
     struct member *members;
     uint32_t member_count;
+    struct map member_by_node;
+    uint64_t reviewed_us; /* When a step last looked at all members (controller_defers_review). */
     uint64_t placement_changed_us, beat_at_us;
     uint64_t balance_tried_us; /* When balancing last looked for a primary to move. */
     uint32_t balance_place;    /* The index of the shard at which it looks first next time. */

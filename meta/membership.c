@@ -48,9 +48,7 @@
 #define NEVER_US   UINT64_MAX
 
 static struct member *member_find(const struct controller *controller, uint16_t node) {
-    for (uint32_t i = 0; i < controller->member_count; i++)
-        if (controller->members[i].node == node) return &controller->members[i];
-    return NULL;
+    return map_find(&controller->member_by_node, node);
 }
 
 struct member *member_of(struct controller *controller, uint16_t node) {
@@ -63,6 +61,7 @@ struct member *member_of(struct controller *controller, uint16_t node) {
                               .suspect_since_us = NEVER_US,
                               .heard_us = controller->now_us};
     map_open(&member->outdated, controller->options.source);
+    map_put(&controller->member_by_node, node, member);
     return member;
 }
 

@@ -584,8 +584,15 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
 /* ---- lookups ---- */
 
 const struct meta_node *placement_node(const struct placement *placement, uint16_t node) {
-    for (uint32_t i = 0; i < placement->node_count; i++)
-        if (placement->nodes[i].node == node) return &placement->nodes[i];
+    uint32_t low = 0, high = placement->node_count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (placement->nodes[middle].node == node) return &placement->nodes[middle];
+        if (placement->nodes[middle].node < node)
+            low = middle + 1;
+        else
+            high = middle;
+    }
     return NULL;
 }
 

@@ -180,9 +180,9 @@ struct register_node meta_world_request(struct meta_world *world, uint16_t node,
         pack_u32(&stores, is_empty ? 0 : 1);
         pack_u64(&stores, is_empty ? 0 : position);
     }
-    bool is_sql = node >= NODE_SQL_FIRST;
+    bool is_sql = node_is_sql(node);
     struct register_node request = {0};
-    if (!is_sql) request = world->directories[node - NODE_STORAGE_FIRST];
+    if (!is_sql) request = world->directories[node_storage_index(node)];
     request.node = node;
     request.role = is_sql ? ROLE_SQL : ROLE_STORAGE;
     request.nonce = nonce;
@@ -205,7 +205,7 @@ const struct registered *meta_world_present(struct meta_world *world,
     message.register_node.cluster_id = answer->cluster_id;
     message.register_node.recorded_incarnation = answer->incarnation;
     message.register_node.recorded_nonce = request->nonce;
-    world->directories[request->node - NODE_STORAGE_FIRST] = message.register_node;
+    world->directories[node_storage_index(request->node)] = message.register_node;
     meta_world_send(world, &message);
     return answer;
 }

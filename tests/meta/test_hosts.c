@@ -178,7 +178,8 @@ Test(hosts, names_ports_and_numbers_must_be_free) {
     cr_assert(is_refused(join(TOKEN, NOW_S, host), "already has this name"));
     host = host_at("10.0.0.3", 3);
     host.nodes.storage_first = NODE_STORAGE_FIRST;
-    host.nodes.storage_count = HOST_STORAGE_NODES_MAX;
+    host.nodes.sql_first = NODE_SQL_FIRST;
+    host.nodes.sql_count = SQL_NODES_MAX;
     cr_assert(is_refused(join(TOKEN, NOW_S, host), "numbers left"));
 }
 
@@ -269,8 +270,8 @@ static struct host_record host_start(struct host_record host) {
     world.host = arena_text(&world.kept, host.name);
     for (size_t i = 0; i < ARRAY_COUNT(nodes); i++) {
         const uint16_t node = nodes[i];
-        if (node < NODE_SQL_FIRST)
-            world.directories[node - NODE_STORAGE_FIRST] = (struct register_node){0};
+        if (node_is_storage(node))
+            world.directories[node_storage_index(node)] = (struct register_node){0};
         uint32_t incarnation = meta_world_register(&world, node, ++nonce, 0);
         cr_assert_gt(incarnation, incarnation_last, "node %u of host %u", node, host.serial);
         incarnation_last = incarnation;
@@ -278,6 +279,20 @@ static struct host_record host_start(struct host_record host) {
         cr_assert_eq(host_of_node(now->hosts, now->host_count, node)->serial, host.serial);
     }
     return host;
+}
+
+Test(hosts, storage_numbers_continue_in_the_high_range_up_to_the_limit) {
+    uint32_t count = host_add(0, 1, 1).nodes.storage_first - NODE_STORAGE_FIRST + 1u;
+    host_add(1, (uint16_t)(NODE_STORAGE_LOW_COUNT - count), 1);
+    struct host_record last = {0};
+    for (count = NODE_STORAGE_LOW_COUNT; count < NODES_MAX; count += last.nodes.storage_count) {
+        last = host_start(host_add(count, (uint16_t)MIN(NODES_MAX - count, 100u), 1));
+        cr_assert_eq(last.nodes.storage_first, node_storage_number(count));
+    }
+    cr_assert_eq(host_port_offset(&last.nodes, NODE_NUMBER_END - 1),
+                 HOST_PORT_NODES + last.nodes.storage_count - 1);
+    cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
+    cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.3", 3)), "numbers left"));
 }
 
 /* Lets a host lose power, and removes it. */
