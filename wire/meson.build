@@ -4,6 +4,7 @@ wire_sources = files(
     'host.c',
     'join.c',
     'leader.c',
+    'link_plan.c',
     'member.c',
     'message.c',
     'pack.c',

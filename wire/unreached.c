@@ -2,6 +2,8 @@
  * unreached.h. */
 #include "wire/unreached.h"
 
+#include "wire/link_plan.h"
+
 #define TICK_US 100000
 
 /* The first connection gets two seconds. That is less than the controller waits before it moves a
@@ -27,14 +29,19 @@ void unreached_on_peer(struct unreached_tracker *tracker, const struct peer *pee
     tracker->tick_us = MIN(tracker->tick_us, now_us + TICK_US);
 }
 
-/* Counts one tick for a storage node, and returns whether it is live and has no connection. */
-static bool unreached_count(struct unreached_node *node, const struct configuration_node *listed) {
-    if (node->incarnation != listed->incarnation || !listed->is_live) {
+/* Counts one tick for a storage node, and returns whether it is live and lacks a standing link. */
+static bool unreached_count(struct unreached_tracker *tracker,
+                            const struct cluster_configuration *configuration,
+                            const struct configuration_node *listed) {
+    struct unreached_node *node = &tracker->nodes[node_storage_index(listed->node)];
+    bool is_expected =
+        listed->is_live && !link_is_on_demand(configuration, tracker->own_node, listed->node);
+    if (node->incarnation != listed->incarnation || !is_expected) {
         node->incarnation = listed->incarnation;
         node->was_open = node->is_open;
         node->missing_ticks = 0;
     }
-    if (!listed->is_live || node->is_open) return false;
+    if (!is_expected || node->is_open) return false;
     if (node->missing_ticks < UINT8_MAX) node->missing_ticks++;
     return true;
 }
@@ -49,7 +56,7 @@ bool unreached_tick(struct unreached_tracker *tracker,
         const struct configuration_node *listed = &configuration->nodes[i];
         if (!node_is_storage(listed->node) || listed->node == tracker->own_node) continue;
         struct unreached_node *node = &tracker->nodes[node_storage_index(listed->node)];
-        if (unreached_count(node, listed)) tracker->tick_us = now_us + TICK_US;
+        if (unreached_count(tracker, configuration, listed)) tracker->tick_us = now_us + TICK_US;
         bool is_listed =
             node->missing_ticks >= (node->was_open ? CLOSED_TICKS : FIRST_CONNECTION_TICKS);
         has_changed |= is_listed != node->is_listed;

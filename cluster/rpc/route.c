@@ -5,6 +5,8 @@
  */
 #include "cluster/rpc/route.h"
 
+#include "wire/link_plan.h"
+
 void route_open(struct route *route, struct chunk_source *source) {
     *route = (struct route){0};
     arena_open(&route->arenas[0], source, 0);
@@ -135,6 +137,10 @@ void route_on_peer(struct route *route, uint16_t node, enum peer_state state) {
     else
         map_remove(&route->open, node);
     if (route->configuration != NULL) route_fill_shards(route);
+}
+
+bool route_may_send(const struct route *route, uint16_t own_node, uint16_t node) {
+    return route_is_open(route, node) || link_is_on_demand(route->configuration, own_node, node);
 }
 
 const struct route_shard *route_shard_find(const struct route *route, uint16_t shard) {

@@ -54,6 +54,9 @@ static inline bool route_is_open(const struct route *route, uint16_t node) {
     return map_find(&route->open, node) != NULL;
 }
 
+/* Returns whether the connection to `node` is open, or will be opened for a message. */
+bool route_may_send(const struct route *route, uint16_t own_node, uint16_t node);
+
 /* Returns the route to the shard's primary, or NULL if there is no such shard. */
 const struct route_shard *route_shard_find(const struct route *route, uint16_t shard);
 /* Returns a route to the in-sync replica with index `place` instead of the primary. The shard must

@@ -134,8 +134,8 @@ static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enu
     rpc->answer_kind = (uint8_t)answer_of(kind);
     rpc->shard = 0;
     rpc->node = node;
-    if (!route_is_open(&cluster->route, node) || cluster->incarnation == 0 ||
-        rpc_table_is_full(&cluster->rpcs)) {
+    if (!route_may_send(&cluster->route, cluster->options.node, node) ||
+        cluster->incarnation == 0 || rpc_table_is_full(&cluster->rpcs)) {
         CHECK(rpc->state != RPC_SENT);
         rpc->state = RPC_LOST;
         return arena_new(cluster->out->arena, struct message);

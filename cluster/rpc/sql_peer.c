@@ -42,7 +42,9 @@ static bool sees_sql_peers(const struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
-        if (is_sql_peer(cluster, node) && !route_is_open(&cluster->route, node->node)) return false;
+        if (is_sql_peer(cluster, node) &&
+            !route_may_send(&cluster->route, cluster->options.node, node->node))
+            return false;
     }
     return true;
 }

@@ -31,12 +31,27 @@ static void link_mark_dirty(struct link *link) {
     if (!list_holds(&link->dirty)) list_push_last(&link->peers->dirty, &link->dirty);
 }
 
-void link_encode(struct link *link, const struct message *message) {
+void message_append(struct stream_bytes *bytes, const struct message *message) {
     size_t size = message_size(message);
-    struct writer writer = writer_of(stream_bytes_room(&link->stream.out, size), size);
+    struct writer writer = writer_of(stream_bytes_room(bytes, size), size);
     message_encode(&writer, message);
     CHECK(!writer.failed && writer_written(&writer).size == size);
-    link->stream.out.end += size;
+    bytes->end += size;
+}
+
+void link_encode(struct link *link, const struct message *message) {
+    message_append(&link->stream.out, message);
+    link_mark_dirty(link);
+}
+
+void link_take_queued(struct link *link) {
+    struct stream_bytes *queued = &link->peer->queued;
+    struct slice held = stream_bytes_held(queued);
+    if (held.size == 0) return;
+    memcpy(stream_bytes_room(&link->stream.out, held.size), held.data, held.size);
+    link->stream.out.end += held.size;
+    free(queued->data);
+    *queued = (struct stream_bytes){0};
     link_mark_dirty(link);
 }
 
@@ -116,7 +131,7 @@ void link_close(struct link *link) {
     if (peer == NULL) return;
     CHECK(peer->link == link);
     peer->link = NULL;
-    if (peer->is_connected_by_us) peer_retry_later(peers, peer);
+    if (peer_is_wanted(peer)) peer_retry_later(peers, peer);
     if (was_open)
         peers->options.changed(peers->options.context, peer->node, incarnation,
                                PEER_CLOSED); /* Only a link that was OPEN is reported (PEERS-3). */
@@ -161,6 +176,7 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
         return false;
     }
     if (message.header.from_incarnation != 0) link->incarnation = message.header.from_incarnation;
+    link->health.unused_ticks = 0;
     link->peers->options.deliver(link->peers->options.context, &message, now_us);
     return true;
 }
@@ -303,6 +319,7 @@ static void link_on_ready(struct channel *channel, enum loop_interest what) {
 
 void link_tick(struct link *link, uint64_t now_us) {
     bool is_open = link->machine.state == OPEN;
+    link->health.is_on_demand = link->peer->is_on_demand;
     switch (link_health_tick(&link->health, link->channel.socket.fd, now_us)) {
     case LINK_FINE: return;
     case LINK_WANTS_HEARTBEAT:

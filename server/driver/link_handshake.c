@@ -62,6 +62,7 @@ static void link_begin_service(struct link *link) {
     machine_move(&link->machine, OPEN);
     if (peer == NULL) return;
     peer->retry_us = RETRY_US_MIN;
+    link_take_queued(link);
     link_log_opened(&peer->log, peer_label(peer).text);
     peers->options.changed(peers->options.context, peer->node, link->incarnation, PEER_OPEN);
 }
@@ -97,6 +98,7 @@ bool link_accept_hello(struct link *link, const struct message *message) {
     bool is_accepted = link->peer == NULL;
     if (is_accepted && hello->role != ROLE_TOOL) {
         struct neighbour *peer = peer_of(peers, hello->node);
+        if (peer_keeps_own_link(peers, peer)) return false;
         /* The new connection replaces the old one (PEERS-2). */
         if (peer->link != NULL) link_close(peer->link);
         peer->link = link;

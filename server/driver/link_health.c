@@ -14,13 +14,20 @@ static void link_health_read_delivery(struct link_health *health, int fd) {
     health->delivery = now;
 }
 
+bool link_health_rests(struct link_health *health) {
+    if (health->unused_ticks < LINK_REST_TICKS) health->unused_ticks++;
+    return health->unused_ticks == LINK_REST_TICKS && !health->has_sent &&
+           !health->delivery.has_pending;
+}
+
 enum link_verdict link_health_tick(struct link_health *health, int fd, uint64_t now_us) {
     link_health_read_delivery(health, fd);
-    health->mute_ticks = health->has_received ? 0 : health->mute_ticks + 1;
+    health->mute_ticks = health->has_received || health->is_on_demand ? 0 : health->mute_ticks + 1;
     health->idle_ticks = health->has_sent ? 1 : health->idle_ticks + 1;
     health->has_sent = health->has_received = false;
     if (health->unacknowledged_ticks >= LINK_UNACKNOWLEDGED_TICKS) return LINK_UNACKNOWLEDGED;
     if (health->mute_ticks >= LINK_MUTE_TICKS) return LINK_MUTE;
+    if (health->is_on_demand) return LINK_FINE; /* LINK-HEALTH-6 */
     if (now_us >= health->large_heartbeat_us && !health->delivery.is_window_full) {
         health->large_heartbeat_us = (now_us / LARGE_HEARTBEAT_US + 1) * LARGE_HEARTBEAT_US;
         return LINK_WANTS_LARGE_HEARTBEAT;

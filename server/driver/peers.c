@@ -39,16 +39,23 @@
  *   (PEERS-11) A TCP link is closed if its certificate is not admitted, also when a later
  *       configuration removes its host (peer_keys.h), and if a message names another sender.
  *   (PEERS-12) A controller with certificates accepts guests, which show no certificate. A guest
- *       may send one ADMIN_JOIN and read the reply. It stays a stranger and never becomes OPEN. */
+ *       may send one ADMIN_JOIN and read the reply. It stays a stranger and never becomes OPEN.
+ *   (PEERS-13) A link that is on demand (wire/link_plan.h) is opened by the end that has a message.
+ *       The messages wait meanwhile. If no attempt has succeeded after DEMAND_US, they are dropped
+ *       and the state machines get PEER_CLOSED. The link stays until it fails or the peer restarts.
+ *   (PEERS-14) If both ends open such a link at once, the one of the higher rank keeps its own. */
 #include "server/driver/peers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "server/driver/peers_private.h"
+#include "wire/link_plan.h"
 
-#define RETRY_US_MAX    500000
-#define ACCEPT_RETRY_US 100000
+#define RETRY_US_MAX     500000
+#define ACCEPT_RETRY_US  100000
+#define DEMAND_US        1000000
+#define QUEUED_BYTES_MAX (16 * MIB) /* Further messages are dropped while a link opens. */
 
 /* Strangers may have this fraction of the descriptors, but at least STRANGERS_MIN. */
 enum { STRANGERS_DIVISOR = 32, STRANGERS_MIN = 4 };
@@ -70,8 +77,9 @@ struct peer_label peer_label(const struct neighbour *peer) {
     int size = peer->name[0] != '\0'
                    ? snprintf(label.text, sizeof label.text, "%s", peer->name)
                    : snprintf(label.text, sizeof label.text, "node %u", peer->node);
-    const char *address =
-        peer->is_connected_by_us || peer->link == NULL ? peer->address : peer->link->host;
+    const char *address = peer->link == NULL || peer->link->handshake.side == PEER_AUTH_CONNECTOR
+                              ? peer->address
+                              : peer->link->host;
     snprintf(label.text + size, sizeof label.text - (size_t)size, " at %s", address);
     return label;
 }
@@ -160,7 +168,11 @@ void peers_close(struct peers *peers) {
         free(listener);
     }
     LIST_EACH(place, &peers->links) link_free(CONTAINER_OF(place, struct link, all));
-    for (uint32_t i = 0; i < NODE_NUMBER_END; i++) free(peers->by_node[i]);
+    LIST_EACH(place, &peers->neighbours) {
+        struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
+        free(peer->queued.data);
+        free(peer);
+    }
     peer_keys_close(peers->keys);
     free(peers->secret);
     free(peers);
@@ -198,6 +210,17 @@ static bool peers_connects_to(const struct peers *peers, const struct configurat
     return node_rank(node->node) < node_rank(peers->options.node);
 }
 
+bool peer_is_wanted(const struct neighbour *peer) {
+    return peer->is_connected_by_us || peer->queued.end > 0;
+}
+
+bool peer_keeps_own_link(const struct peers *peers, const struct neighbour *peer) {
+    const struct link *own = peer->link;
+    return peer->is_on_demand && own != NULL && own->handshake.side == PEER_AUTH_CONNECTOR &&
+           node_rank(peer->node) < node_rank(peers->options.node) &&
+           clock_monotonic_us() < own->greet_until_us;
+}
+
 void peers_add_local(struct peers *peers, uint16_t node) { peer_of(peers, node)->is_local = true; }
 
 /* Connects to a node at the address that this host has to use, unless its host is removed. */
@@ -210,6 +233,25 @@ static void peers_aim(struct peers *peers, const struct cluster_configuration *c
     peers_add(peers, node, configuration_node_address(configuration, own, node, endpoint));
 }
 
+/* Notes where a node can be reached when there is a message for it (PEERS-13). */
+static void peer_expect_demand(struct peers *peers,
+                               const struct cluster_configuration *configuration,
+                               const struct configuration_node *node) {
+    struct neighbour *peer = peer_of(peers, node->node);
+    char endpoint[HOST_ENDPOINT_BYTES];
+    struct slice address =
+        configuration_node_address(configuration, peers->options.node, node->node, endpoint);
+    snprintf(peer->address, sizeof peer->address, "%.*s", (int)address.size,
+             address.size > 0 ? (const char *)address.data : "");
+    peer->is_connected_by_us = false;
+    bool is_restarted = peer->configured_incarnation != node->incarnation;
+    peer->configured_incarnation = node->incarnation;
+    /* Without heartbeats, the link to a host that has lost power would stay open for ever. */
+    if (!is_restarted || peer->link == NULL || peer->link->incarnation >= node->incarnation) return;
+    peer->link->is_outdated = true;
+    peers->review_us = peers->deadline_us = 0;
+}
+
 /* Stops connecting to the nodes that an earlier configuration had, and that are removed (E1). */
 static void peers_forget_removed(struct peers *peers,
                                  const struct cluster_configuration *configuration) {
@@ -217,7 +259,7 @@ static void peers_forget_removed(struct peers *peers,
         struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
         if (peer->node >= NODE_STORAGE_FIRST &&
             configuration_node_find(configuration, peer->node) == NULL && peer->name[0] != '\0')
-            peer->is_connected_by_us = false;
+            peer->is_connected_by_us = peer->is_on_demand = false;
     }
 }
 
@@ -240,7 +282,10 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
         snprintf(peer->name, sizeof peer->name, "%.*s", (int)node->name.size,
                  node->name.size > 0 ? (const char *)node->name.data : "");
         peer->is_declared_dead = !node->is_live;
-        if (!peers_connects_to(peers, node)) continue;
+        peer->is_on_demand = !peer->is_local && node->node != peers->options.node &&
+                             link_is_on_demand(configuration, peers->options.node, node->node);
+        if (peer->is_on_demand) peer_expect_demand(peers, configuration, node);
+        if (peer->is_on_demand || !peers_connects_to(peers, node)) continue;
         bool is_restarted = peer->configured_incarnation != node->incarnation;
         peer->configured_incarnation = node->incarnation;
         /* An attempt that began while the node's host was off would take CONNECT_US to fail. */
@@ -253,6 +298,23 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
     }
 }
 
+/* Keeps a message until the link is open. peers_on_deadline connects, because a failure must not
+ * call the state machines while their effects are being carried out. */
+static void peer_queue(struct peers *peers, struct neighbour *peer, const struct message *message) {
+    if (peer->queued.end > QUEUED_BYTES_MAX) return;
+    if (peer->queued.end == 0) {
+        peer->queued_until_us = clock_monotonic_us() + DEMAND_US;
+        peer->retry_at_us = peers->deadline_us = 0;
+    }
+    message_append(&peer->queued, message);
+}
+
+static void peer_drop_queued(struct peers *peers, struct neighbour *peer) {
+    free(peer->queued.data);
+    peer->queued = (struct stream_bytes){0};
+    peers->options.changed(peers->options.context, peer->node, 0, PEER_CLOSED);
+}
+
 void peers_send(struct peers *peers, const struct message *message) {
     const struct message_header *header = &message->header;
     uint16_t node = header->to_node;
@@ -262,9 +324,13 @@ void peers_send(struct peers *peers, const struct message *message) {
         peers->incarnation = header->from_incarnation;
     if (header->kind == MESSAGE_ADMIN_REPLY) peers_send_to_tool(peers, message);
     if (node >= NODE_NUMBER_END || peers->by_node[node] == NULL) return;
-    struct link *link = peers->by_node[node]->link;
-    if (link == NULL || link->machine.state != OPEN) return;
-    link_encode(link, message);
+    struct neighbour *peer = peers->by_node[node];
+    if (peer->link != NULL && peer->link->machine.state == OPEN) {
+        peer->link->health.unused_ticks = 0;
+        link_encode(peer->link, message);
+    } else if (peer->is_on_demand) {
+        peer_queue(peers, peer, message);
+    }
 }
 
 void peers_flush(struct peers *peers) {
@@ -293,7 +359,7 @@ static uint64_t peers_next_due_us(const struct peers *peers) {
     uint64_t deadline_us = MIN(peers->tick_us, peers->review_us);
     LIST_EACH(place, &peers->neighbours) {
         const struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
-        if (peer->is_connected_by_us && peer->link == NULL)
+        if (peer_is_wanted(peer) && peer->link == NULL)
             deadline_us = MIN(deadline_us, peer->retry_at_us);
     }
     LIST_EACH(place, &peers->links) {
@@ -304,11 +370,21 @@ static uint64_t peers_next_due_us(const struct peers *peers) {
 }
 
 static void peers_tick(struct peers *peers, uint64_t now_us) {
+    uint32_t turn_count =
+        MAX(1u, (peers->resting_count + LINK_RESTING_PER_TICK - 1) / LINK_RESTING_PER_TICK);
+    uint32_t turn = peers->tick_count++ % turn_count;
     peers->tick_us = UINT64_MAX;
+    peers->resting_count = 0;
     LIST_EACH(place, &peers->neighbours) {
-        struct link *link = CONTAINER_OF(place, struct neighbour, known)->link;
-        if (link != NULL && link->is_tcp && link->machine.state != CONNECTING)
-            link_tick(link, now_us);
+        const struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
+        struct link *link = peer->link;
+        if (link == NULL || !link->is_tcp || link->machine.state == CONNECTING) continue;
+        if (link->machine.state == OPEN && link_health_rests(&link->health)) { /* LINK-HEALTH-5 */
+            if (peer->is_on_demand) continue;
+            peers->resting_count++;
+            if (peer->node % turn_count != turn) continue;
+        }
+        link_tick(link, now_us);
     }
     LIST_EACH(place, &peers->links) {
         if (CONTAINER_OF(place, struct link, all)->is_tcp)
@@ -316,7 +392,7 @@ static void peers_tick(struct peers *peers, uint64_t now_us) {
     }
 }
 
-/* Closes the links of hosts that are no longer admitted (PEERS-11). The search starts over after
+/* Closes the links of hosts that are no longer admitted (PEERS-11), and outdated ones. The search starts over after
  * each, because the state machines may react by closing other links. */
 static void peers_review(struct peers *peers) {
     peers->review_us = UINT64_MAX;
@@ -326,7 +402,7 @@ static void peers_review(struct peers *peers) {
             struct link *link = CONTAINER_OF(place, struct link, all);
             uint16_t node = link->peer == NULL ? PEER_KEYS_ANY_NODE : link->peer->node;
             if (refused == NULL && link->machine.state >= CHALLENGING &&
-                !link_is_admitted(link, node))
+                (link->is_outdated || !link_is_admitted(link, node)))
                 refused = link;
         }
         if (refused == NULL) return;
@@ -345,8 +421,11 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us) {
     }
     LIST_EACH(place, &peers->neighbours) {
         struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
-        if (!peer->is_connected_by_us || peer->link != NULL) continue;
-        if (peer->retry_at_us <= now_us) peer_connect(peers, peer);
+        if (!peer_is_wanted(peer) || peer->link != NULL || peer->retry_at_us > now_us) continue;
+        if (peer->queued.end > 0 && peer->queued_until_us <= now_us)
+            peer_drop_queued(peers, peer);
+        else
+            peer_connect(peers, peer);
     }
     LIST_EACH(place, &peers->listeners) {
         loop_watch_want(&CONTAINER_OF(place, struct listener, link)->watch, LOOP_READ);

@@ -1,6 +1,7 @@
 /* server/driver/peers.h: the connections between the daemons of a cluster.
  *
- * Of two nodes, the one with the larger number connects. Both prove that they know the cluster's
+ * Of two nodes with a standing link (wire/link_plan.h), the one of the higher rank connects. The
+ * ranks rise from controllers over storage nodes to SQL daemons, and then with the number. Both prove that they know the cluster's
  * secret (peer_auth.h) before any other message is accepted. Every TCP connection uses TLS 1.3, and
  * peer_keys.h states which certificates are admitted.
  */
@@ -46,8 +47,8 @@ void peers_add(struct peers *peers, uint16_t node, struct slice address);
 void peers_add_local(struct peers *peers, uint16_t node);
 /* Calls peers_add for every node of the configuration to which this process has to connect. */
 void peers_learn(struct peers *peers, const struct cluster_configuration *configuration);
-/* Encodes the message into the buffer for header.to_node. The message is dropped if there is no
- * open connection, because the protocols tolerate lost messages. */
+/* Encodes the message into the buffer for header.to_node. The message is dropped if a standing
+ * link is not open, because the protocols tolerate lost messages. */
 void peers_send(struct peers *peers, const struct message *message);
 /* Sends the buffered messages, with one send for each connection. */
 void peers_flush(struct peers *peers);

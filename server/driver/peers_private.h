@@ -38,6 +38,7 @@ struct link {
     struct tls_peer certificate; /* The peer's, once a TCP link has left SECURING. */
     uint64_t greet_until_us;
     bool is_tcp;
+    bool is_outdated; /* The link is on demand, and the peer has restarted since (PEERS-13). */
     struct link_health health;
     enum link_failure failure;        /* Why the link is about to be closed, for the log. */
     char host[SOCKET_HOST_BYTES_MAX]; /* Where an accepted link comes from. */
@@ -54,6 +55,10 @@ struct neighbour {
     uint32_t configured_incarnation;
     bool is_local; /* The node is a state machine of this process. */
     bool is_connected_by_us;
+    /* The link opens on demand, and these encoded messages wait for it until a time (PEERS-13). */
+    bool is_on_demand;
+    struct stream_bytes queued;
+    uint64_t queued_until_us;
     char address[SOCKET_ADDRESS_BYTES_MAX];
     struct link *link;
     uint64_t retry_at_us, retry_us;
@@ -73,6 +78,7 @@ struct peers {
     struct link_log stranger_log;
     uint32_t tool_count; /* The tools that have been given a number (PEERS-10). */
     uint64_t tick_us;    /* When to examine the TCP links next, or UINT64_MAX if there are none. */
+    uint32_t tick_count, resting_count; /* The resting links of the last tick (LINK-HEALTH-5). */
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBER_END];
     uint8_t *secret;
@@ -92,10 +98,17 @@ void peer_retry_later(struct peers *peers, struct neighbour *peer);
 struct peer_label peer_label(const struct neighbour *peer);
 void peer_log_attempt(struct neighbour *peer, enum link_failure failure);
 struct neighbour *peer_of(struct peers *peers, uint16_t node);
+/* Returns whether this process has to open a link to the peer if there is none. */
+bool peer_is_wanted(const struct neighbour *peer);
+/* Returns whether this process keeps its own new link when the peer connects too (PEERS-14). */
+bool peer_keeps_own_link(const struct peers *peers, const struct neighbour *peer);
 
 /* ---- link.c ---- */
 
+void message_append(struct stream_bytes *bytes, const struct message *message);
 void link_encode(struct link *link, const struct message *message);
+/* Moves the messages that have waited for this link into it. */
+void link_take_queued(struct link *link);
 void link_keep_alive(struct link *link, size_t padding_bytes);
 /* Sends a KEEPALIVE that fills a packet. */
 void link_probe(struct link *link);

@@ -3,6 +3,7 @@ wire_tests = [
     'bucket_set',
     'configuration',
     'leader',
+    'link_plan',
     'message',
     'pack',
     'unreached',

@@ -12,6 +12,7 @@
 #include "server/driver/peers.h"
 #include "server/tool/daemon_link.h"
 #include "wire/admin_command.h"
+#include "wire/link_plan.h"
 
 enum { CONTROLLER = 1, STORE = 12, HOST_COUNT = 2, TIMEOUT_US = 60000000 };
 
@@ -107,7 +108,7 @@ static void end_changed(void *context, uint16_t node, uint32_t incarnation, enum
     end->closed += state == PEER_CLOSED;
 }
 
-static void end_open(struct end *end, uint16_t node, const char *certificates) {
+static void end_create(struct end *end, uint16_t node, const char *certificates) {
     end_close(end);
     end->node = node;
     end->peers =
@@ -120,13 +121,20 @@ static void end_open(struct end *end, uint16_t node, const char *certificates) {
                                            .context = end,
                                            .deliver = end_deliver,
                                            .changed = end_changed});
-    if (end == &store) {
-        peers_add(end->peers, CONTROLLER, slice_of_text(address));
-        return;
-    }
+}
+
+static void end_listen(struct end *end, char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
     int fd = socket_must_listen("127.0.0.1:0", SOCKET_OWNER);
-    socket_bound_address(fd, address);
+    socket_bound_address(fd, address_out);
     peers_accept_on(end->peers, fd);
+}
+
+static void end_open(struct end *end, uint16_t node, const char *certificates) {
+    end_create(end, node, certificates);
+    if (end == &store)
+        peers_add(end->peers, CONTROLLER, slice_of_text(address));
+    else
+        end_listen(end, address);
 }
 
 static void turn(void) {
@@ -176,6 +184,76 @@ Test(peers, messages_of_all_sizes_arrive_in_order_without_certificates) {
     }
     while (controller.delivered < 44) turn();
     cr_assert_eq(controller.received_bytes, total);
+}
+
+/* Makes both ends SQL daemons of a large cluster, whose other nodes have no address. */
+static void ends_open_on_demand(struct configuration_node nodes[LINK_MESH_NODES_MAX + 1]) {
+    static char addresses[2][SOCKET_ADDRESS_BYTES_MAX];
+    struct end *ends[] = {&controller, &store};
+    for (uint16_t i = 0; i <= LINK_MESH_NODES_MAX; i++)
+        nodes[i] = (struct configuration_node){
+            .node = NODE_SQL_FIRST + i, .role = ROLE_SQL, .is_live = 1, .incarnation = 1};
+    for (uint16_t i = 0; i < 2; i++) {
+        end_create(ends[i], NODE_SQL_FIRST + i, NULL);
+        end_listen(ends[i], addresses[i]);
+        nodes[i].address = slice_of_text(addresses[i]);
+    }
+}
+
+static void end_learn(struct end *end, struct configuration_node *nodes) {
+    peers_learn(end->peers, &(struct cluster_configuration){.format_level = FORMAT_LEVEL_ELASTIC,
+                                                            .node_count = LINK_MESH_NODES_MAX + 1,
+                                                            .nodes = nodes});
+}
+
+static void end_send(struct end *from, uint16_t to_node, uint64_t sequence) {
+    struct message message = {.header = {.kind = MESSAGE_BEAT,
+                                         .wire_version = WIRE_VERSION,
+                                         .from_node = from->node,
+                                         .from_incarnation = 1,
+                                         .to_node = to_node}};
+    message.beat.sequence = sequence;
+    peers_send(from->peers, &message);
+}
+
+/* PEERS-13, PEERS-14 */
+Test(peers, a_link_opens_on_demand_and_loses_nothing_if_both_ends_open_it) {
+    struct configuration_node nodes[LINK_MESH_NODES_MAX + 1];
+    for (uint32_t head_start = 0; head_start < 12; head_start++) {
+        struct end *first = head_start % 2 == 0 ? &controller : &store;
+        struct end *second = head_start % 2 == 0 ? &store : &controller;
+        ends_open_on_demand(nodes);
+        end_learn(first, nodes);
+        end_learn(second, nodes);
+        for (int i = 0; i < 20; i++) turn();
+        cr_assert_eq(first->opened + second->opened, 0);
+        end_send(first, second->node, 0);
+        for (uint32_t i = 0; i < head_start / 2; i++) turn();
+        end_send(second, first->node, 0);
+        end_send(first, second->node, 1);
+        while ((first->delivered < 1 || second->delivered < 2) &&
+               first->closed + second->closed == 0)
+            turn();
+        cr_assert_eq(first->closed + second->closed, 0, "head start %u", head_start);
+        cr_assert(first->opened == 1 && second->opened == 1);
+    }
+}
+
+/* PEERS-13 */
+Test(peers, a_link_on_demand_closes_when_the_peer_has_restarted_or_is_gone) {
+    struct configuration_node nodes[LINK_MESH_NODES_MAX + 1];
+    ends_open_on_demand(nodes);
+    end_learn(&store, nodes);
+    end_send(&store, controller.node, 0);
+    while (controller.delivered == 0) turn();
+    nodes[0].incarnation = 2;
+    end_learn(&store, nodes);
+    turn();
+    cr_assert_eq(store.closed, 1);
+    end_close(&controller);
+    end_send(&store, NODE_SQL_FIRST, 0);
+    while (store.closed == 1) turn();
+    cr_assert_eq(store.opened, 1);
 }
 
 /* PEERS-11 */
