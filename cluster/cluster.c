@@ -56,7 +56,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     snapshots_open(&cluster->snapshots, options->source);
     table_copies_open(&cluster->table_copies, options->source);
     nearest_open(&cluster->nearest, options->source);
-    low_watermark_open(&cluster->low_watermark);
+    low_watermark_open(&cluster->low_watermark, options->source);
     name_requests_open(&cluster->name_requests, options->source);
     struct list *lists[] = {
         &cluster->open_calls,     &cluster->free_calls,      &cluster->open_scans,
@@ -82,6 +82,7 @@ void cluster_close(struct cluster *cluster) {
     table_copies_close(&cluster->table_copies);
     snapshots_close(&cluster->snapshots);
     name_requests_close(&cluster->name_requests);
+    low_watermark_close(&cluster->low_watermark);
     map_close(&cluster->sequences.counters);
     schemas_close(&cluster->schemas);
     nearest_close(&cluster->nearest);
@@ -269,7 +270,11 @@ static void on_answer(struct cluster *cluster, const struct message *message) {
     read_balancer_note_load(&cluster->read_balancer, &message->header, cluster->now_us);
     route_on_reply(&cluster->route, message);
     struct rpc *rpc = rpc_on_answer(cluster, message);
-    if (rpc != NULL) cluster_on_rpc_done(cluster, rpc);
+    if (rpc != NULL)
+        cluster_on_rpc_done(cluster, rpc);
+    else if (message->header.kind == MESSAGE_DONE && message->header.request_id == 0 &&
+             message->done.status != STATUS_OK)
+        low_watermark_on_refusal(cluster, message->header.shard);
 }
 
 static void on_peer(struct cluster *cluster, const struct peer *peer) {
@@ -283,7 +288,7 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
             cluster->schemas.reported_version = 0;
             cluster_register(cluster);
         }
-        low_watermark_on_configuration(cluster);
+        low_watermark_on_change(cluster, peer->node);
     } else {
         uint32_t cursor = 0;
         for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, peer->node, &cursor)) != NULL;)
@@ -390,7 +395,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
         cluster_lose_outdated(cluster);
         leader_checks_review(cluster);
         snapshot_on_configuration(cluster);
-        low_watermark_on_configuration(cluster);
+        low_watermark_on_change(cluster, 0);
         committers_on_deadline(cluster);
     }
     reach_on_configuration(cluster);

@@ -115,8 +115,10 @@ static void committer_free(struct committer *committer) {
     struct cluster *cluster = committer->cluster;
     CHECK(committer->result == NULL);
     if (committer->abort_waiter != NULL) waiter_wake(committer->abort_waiter);
-    for (uint32_t i = 0; i < committer->shard_count; i++)
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
         rpc_forget(cluster, &committer->shards[i].rpc);
+        low_watermark_note_shard(cluster, committer->shards[i].shard);
+    }
     low_watermark_remove(cluster, &committer->watermark_entry);
     list_remove(&committer->link);
     arena_reset(&committer->committer_arena);

@@ -111,6 +111,7 @@ static struct txn_shard *txn_shard_add(struct txn *txn, uint16_t shard, uint32_t
 
 static void txn_shard_remove(struct txn *txn, struct txn_shard *entry) {
     *entry = txn->shards[--txn->shard_count];
+    txn->watermark_entry.has_dropped_shard = true;
 }
 
 /* Waits until the daemon is registered with the controller, because its registration number
@@ -641,6 +642,7 @@ enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard, struct change
 void txn_committed_with_write(struct txn *txn) {
     CHECK(txn->shard_count == 1 && txn->phase == TXN_PHASE_OPEN);
     low_watermark_remove(txn->cluster, &txn->watermark_entry);
+    low_watermark_note_shard(txn->cluster, txn->shards[0].shard);
     txn->shard_count = 0;
     txn->phase = TXN_PHASE_COMMITTED;
     txn->cluster->commit_count++;

@@ -11,6 +11,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_COMPLETE: /* another shard's COMPLETE has no id and needs no reply */
         return request->header.request_id == 0 ? 0 : MESSAGE_DONE;
     case MESSAGE_COVER:
+    case MESSAGE_LOW_WATERMARK: /* its sender repeats it only after a refusal (LOW-WATERMARK-2) */
     case MESSAGE_LIVE:
     case MESSAGE_RECALL:
     case MESSAGE_ROLL_BACK:

@@ -13,6 +13,7 @@ cluster_tests = [
     'dictionary/jobs',
     'rpc/sql_peer',
     'temp_table/temp_table',
+    'txn/low_watermark',
     'txn/named_lock',
     'number_limits',
     'scan/overflow',
