@@ -199,7 +199,7 @@ static struct compared backup_compare(struct shard *shard, const struct message 
                         .arena = arena,
                         .range = *theirs,
                         .rows_left =
-                            BACKUP_FACTOR * ((size_t)shard->store->step_rows / 2 + TABLE_ROWS),
+                            BACKUP_FACTOR * ((size_t)shard->store->even_rows / 2 + TABLE_ROWS),
                         .bytes_left = BACKUP_FACTOR * RANGE_BYTES_MAX};
     bool is_whole = walk_range(&walk);
     if (!is_whole && walk.range.row_count <= theirs->row_count)
@@ -296,7 +296,7 @@ static void primary_send(struct shard *shard, uint32_t table_id, struct slice af
                                   .first_table = table_id,
                                   .after = arena_copy(out->arena, after),
                                   .last_table = UINT32_MAX},
-                        .rows_left = shard->store->step_rows / 2 + 1,
+                        .rows_left = shard->store->even_rows / 2 + 1,
                         .bytes_left = RANGE_BYTES_MAX};
     (void)walk_range(&walk);
     walk.range.checksums = buffer_slice(&walk.checksums);

@@ -136,6 +136,7 @@ static void shards_avoid_stalled(struct store *store, struct effects *out) {
     if (disks->other_count == 0) return;
     bool is_slow = disks->own.waited_beats >= SLOW_BEATS || store->disk_watch.recovery_probes > 0;
     if (is_slow && !store_has_fault(&store->common, FAULT_SKIP_PROBES)) return; /* DISK-WATCH-4 */
+    schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) replica_on_disks(store->shards[i], out);
 }
 

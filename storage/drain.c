@@ -120,6 +120,7 @@ void drain_on_deadline(struct store *store, struct effects *out) {
     if (store->common.now_us < drain_deadline(store)) return;
     store->drain.next_us = store->common.now_us + LOOK_US;
     if (store->common.configuration == NULL || !store->drain.has_controller) return;
+    schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++)
         shard_drain(store->shards[i], &store->drain, out);
 }

@@ -295,7 +295,9 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_QUERY_CESSION:
     case MESSAGE_CESSION_TAKEN: move_on_message(shard, message, out); return;
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
-    case MESSAGE_HORIZON: shard_on_horizon(shard, message); return;
+    case MESSAGE_HORIZON:
+        if (shard_take_horizon(shard, &message->horizon)) shard_want_collect(shard);
+        return;
     case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
     case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
@@ -350,6 +352,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     if (shard_leads(shard)) {
         participant_run(shard, out);
         participant_turn_end(shard, out);
+        system_turn_end(shard, out);
         shard_role_turn_end(shard, out);
         if (participant_take_daemon_over(shard))
             shard_end_incarnations(shard, shard->store->configuration, out);
@@ -381,6 +384,17 @@ void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects 
     if (peer->peer_state == PEER_OPEN || peer->incarnation == 0) return;
     participant_on_daemon_gone(shard, peer->incarnation, out);
     system_on_daemon_gone(shard, peer->incarnation);
+}
+
+bool shard_is_at_rest(const struct shard *shard) {
+    const struct shard_log *log = &shard->log;
+    if (log->synced != log->appended || log->applied != log->appended) return false;
+    if (shard->participants->pool.count > 0 || !participant_has_left(shard)) return false;
+    if (shard->is_collect_due && shard->horizon.complete_below > 0) return false;
+    if (!hand_over_is_idle(shard)) return false;
+    if (shard_is_primary(shard)) return replica_is_at_rest(shard);
+    return shard->role.state == SHARD_BACKUP && backup_is_complete(shard) &&
+           backup_read_is_at_rest(shard);
 }
 
 uint64_t shard_deadline(const struct shard *shard) {

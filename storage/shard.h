@@ -36,6 +36,8 @@ void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct e
 /* Runs at the end of each turn of the event loop. It does background work and sends the batched log
  * records and leader checks (D2, T10). */
 void shard_turn_end(struct shard *shard, struct effects *out);
+/* Returns whether only a message or the shard's deadline can give it work (SCHEDULE-2). */
+bool shard_is_at_rest(const struct shard *shard);
 uint64_t shard_deadline(const struct shard *shard);
 void shard_on_deadline(struct shard *shard, struct effects *out);
 /* Applies newly confirmed log records, and releases the replies and commits whose leader check has
@@ -92,7 +94,9 @@ bool store_make_room(struct shard *shard);
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out);
 void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out);
-void shard_on_horizon(struct shard *shard, const struct message *message);
+/* Returns false if the horizon is invalid or outdated. */
+bool shard_take_horizon(struct shard *shard, const struct horizon *horizon);
+void shard_want_collect(struct shard *shard);
 void shard_on_low_watermark(struct shard *shard, const struct message *message,
                             struct effects *out);
 /* Appends an ENDED record for each SQL daemon process (incarnation) that the controller has

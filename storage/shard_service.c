@@ -385,13 +385,12 @@ static uint32_t horizon_keep_live(const struct fragment_horizon *earlier, struct
     return count;
 }
 
-void shard_on_horizon(struct shard *shard, const struct message *message) {
-    const struct horizon *horizon = &message->horizon;
+bool shard_take_horizon(struct shard *shard, const struct horizon *horizon) {
     struct chunk_source *source = shard->store->options.source;
     uint32_t count = (uint32_t)(horizon->snapshots.size / 8), capacity = shard->horizon_capacity;
-    if (horizon->snapshots.size % 8 != 0) return;
-    if (horizon->complete_below < shard->horizon.complete_below) return; /* an outdated message */
-    if (horizon->complete_below > TIMESTAMP_MAX) return;
+    if (horizon->snapshots.size % 8 != 0) return false;
+    if (horizon->complete_below < shard->horizon.complete_below) return false; /* it is outdated */
+    if (horizon->complete_below > TIMESTAMP_MAX) return false;
     uint64_t *snapshots = (uint64_t *)(uintptr_t)shard->horizon.snapshots;
     if (count > capacity) {
         capacity = MAX(2 * count, 64u);
@@ -401,6 +400,10 @@ void shard_on_horizon(struct shard *shard, const struct message *message) {
     if (capacity != shard->horizon_capacity) shard_free_horizon(shard);
     shard->horizon_capacity = capacity;
     shard->horizon = (struct fragment_horizon){horizon->complete_below, snapshots, count};
+    return true;
+}
+
+void shard_want_collect(struct shard *shard) {
     shard->is_collect_due = true;
     store_want_turn_end(shard->store);
 }

@@ -47,6 +47,7 @@ enum planted_fault {
     FAULT_KEEP_PUBLISHED_TERM,
     /* A commit does not fetch a fresh snapshot counter value as the lower bound of its timestamp
      * (T4). */
+    FAULT_REUSE_SNAPSHOT, /* a snapshot is given to requests of later turns too (N6) */
     FAULT_OLD_FLOOR,
     /* A primary that may have been replaced lets readers skip the rows of a prepared XA transaction
      * without a leader check (X13). */

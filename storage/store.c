@@ -25,7 +25,6 @@
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
 #include "storage/replica/backup.h"
-#include "storage/replica/leader_check.h"
 #include "storage/replica/replica.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/backup_read.h"
@@ -33,7 +32,6 @@
 #include "storage/txn/participant.h"
 #include "wire/pack.h"
 
-#define STEP_FREED          2 /* allocations that a step may free for each row of its work budget */
 #define MEMORY_ROWS_PERCENT 90 /* of memory_bytes; writes that need more fail with STATUS_FULL */
 
 struct checkpoint_scan {
@@ -96,6 +94,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                   options->disk_reserve_bytes};
     store->space = space_open(&store->common.store_arena, &space);
     agent_open(&store->agent, store);
+    schedule_open(&store->schedule, options->source);
     directory_open(&store->directory, options->source);
     if (redo_shard_add(store->common.redo, 0) != STATUS_OK) UNREACHABLE();
     struct recovery_options recovery = {store->common.redo, store->common.checkpoint,
@@ -119,6 +118,7 @@ void store_close(struct store *store) {
         if (store->recovery != NULL) recovery_close(store->recovery);
         checkpoint_close(store->common.checkpoint);
         redo_close(store->common.redo);
+        schedule_close(&store->schedule);
         agent_close(&store->agent);
         directory_close(&store->directory);
         memory_close(&store->common.memory);
@@ -129,8 +129,15 @@ void store_close(struct store *store) {
 /* ---- shards ---- */
 
 struct shard *store_shard(const struct store *store, uint16_t id) {
-    for (uint32_t i = 0; i < store->shard_count; i++)
-        if (store->shards[i]->id == id) return store->shards[i];
+    uint32_t low = 0, high = store->shard_count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (store->shards[middle]->id == id) return store->shards[middle];
+        if (store->shards[middle]->id < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
     return NULL;
 }
 
@@ -145,13 +152,15 @@ struct shard *store_shard_take(struct store *store, uint16_t id) {
     for (; at > 0 && store->shards[at - 1]->id > id; at--)
         store->shards[at] = store->shards[at - 1];
     store->shards[at] = shard;
-    store->common.step_rows = MAX(1u, store->common.options.step_rows / store->shard_count);
+    store->common.even_rows = MAX(1u, store->common.options.step_rows / store->shard_count);
+    schedule_enter(store, shard);
     return shard;
 }
 
 bool store_make_room(struct shard *shard) {
     if (shard_make_room(shard)) return true;
-    const struct store *store = CONTAINER_OF(shard->store, struct store, common);
+    struct store *store = CONTAINER_OF(shard->store, struct store, common);
+    schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *other = store->shards[i];
         /* A shard that is receiving a full copy from its primary is skipped, because it must keep
@@ -189,12 +198,14 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
             store->common.stop_reason = "this node cannot hold all shards of its node group. "
                                         "Create the cluster with a smaller --shards.";
     }
+    schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++)
         shard_on_configuration(store->shards[i], configuration, out);
     store_want_turn_end(&store->common);
 }
 
 void store_on_peer(struct store *store, const struct peer *peer, struct effects *out) {
+    schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) shard_on_peer(store->shards[i], peer, out);
 }
 
@@ -235,6 +246,7 @@ static void store_limit_rows(struct store *store) {
 
 void store_on_beat(struct store *store, struct effects *out) {
     if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
+    schedule_enter_all(store);
     store_limit_rows(store);
     disk_watch_on_beat(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) retirement_on_beat(store->shards[i], out);
@@ -277,9 +289,11 @@ static void store_drive_checkpoint(struct store *store, const struct event *even
                                    struct effects *out) {
     uint64_t published = checkpoint_published_count(store->common.checkpoint);
     checkpoint_step(store->common.checkpoint, event, out);
-    if (checkpoint_published_count(store->common.checkpoint) > published)
+    if (checkpoint_published_count(store->common.checkpoint) > published) {
+        schedule_enter_all(store);
         for (uint32_t i = 0; i < store->shard_count; i++)
             backup_on_checkpoint(store->shards[i], out);
+    }
     if (checkpoint_is_running(store->common.checkpoint)) return;
     checkpoint_scan_close(store);
     bool is_due = checkpoint_is_due(store->common.checkpoint) || store->common.is_checkpoint_wanted;
@@ -410,12 +424,28 @@ static bool message_is_for_client(const struct message *message) {
            kind == MESSAGE_APPEND;
 }
 
+/* Gives the GC horizon to all shards. One that rests and has no old versions needs no step. */
+static void store_on_horizon(struct store *store, const struct message *message) {
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *shard = store->shards[i];
+        if (!shard_take_horizon(shard, &message->horizon)) continue;
+        if (!list_holds(&shard->schedule.active) && !fragments_has_garbage(shard->fragments))
+            continue;
+        schedule_enter(store, shard);
+        shard_want_collect(shard);
+    }
+}
+
 static void store_on_message(struct store *store, const struct message *message,
                              struct effects *out) {
     bool is_ours = message->header.to_incarnation == 0 || store->common.incarnation == 0 ||
                    message->header.to_incarnation == store->common.incarnation;
     if (!is_ours) {
         store_refuse(message, out);
+        return;
+    }
+    if (message->header.shard == 0 && message->header.kind == MESSAGE_HORIZON) {
+        store_on_horizon(store, message);
         return;
     }
     if (message->header.shard == 0) {
@@ -428,11 +458,12 @@ static void store_on_message(struct store *store, const struct message *message,
         return;
     }
     if (message_is_for_client(message)) store->common.client_request_us = store->common.now_us;
+    schedule_enter(store, shard);
     shard_on_message(shard, message, out);
     if (shard_leads(shard)) participant_run(shard, out);
 }
 
-/* Tells every shard how far the disk has stored its log, if the redo log has advanced (STORE-2). */
+/* Tells the active shards how far the disk has stored its log, if the redo log has advanced (STORE-2). */
 static void store_on_log_moved(struct store *store, struct effects *out) {
     CHECK(redo_written_lsn(store->common.redo) >= store->written_lsn);
     uint64_t written = redo_written_lsn(store->common.redo),
@@ -441,8 +472,9 @@ static void store_on_log_moved(struct store *store, struct effects *out) {
     store->written_lsn = written;
     store->synced_lsn = synced;
     if (store->common.configuration == NULL) agent_on_log_moved(store, out);
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        struct shard *shard = store->shards[i];
+    LIST_EACH(link, &store->schedule.active) {
+        struct shard *shard = SCHEDULE_SHARD(link);
+        schedule_enter(store, shard);
         shard_log_feed(shard);
         shard_on_kept(shard, redo_kept_position(store->common.redo, shard->id),
                       redo_synced_position(store->common.redo, shard->id), out);
@@ -455,8 +487,10 @@ static void store_on_disk_done(struct store *store, const struct event *event,
     switch ((enum disk_tag_owner)disk_tag_owner(event->disk_done.tag)) {
     case DISK_TAG_REDO:
         redo_step(store->common.redo, event, out);
-        for (uint32_t i = 0; i < store->shard_count; i++)
-            replica_on_log_read(store->shards[i], out);
+        LIST_EACH(link, &store->schedule.active) {
+            schedule_enter(store, SCHEDULE_SHARD(link));
+            replica_on_log_read(SCHEDULE_SHARD(link), out);
+        }
         return;
     case DISK_TAG_CHECKPOINT: store_drive_checkpoint(store, event, out); return;
     case DISK_TAG_SPACE: store_on_space(store, event, out); return;
@@ -466,35 +500,28 @@ static void store_on_disk_done(struct store *store, const struct event *event,
 
 /* Runs the timers that are due and, at the end of a turn, flushes the log (STORE-1). */
 static void store_on_deadline(struct store *store, const struct event *event, struct effects *out) {
-    bool is_turn_end = store->common.is_turn_end_wanted;
-    store->common.is_turn_end_wanted = false;
+    bool is_turn_end = store->schedule.is_turn_end_due;
     agent_on_deadline(store, out);
     drain_on_deadline(store, out);
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        struct shard *shard = store->shards[i];
-        if (store->common.now_us >= shard_deadline(shard)) shard_on_deadline(shard, out);
-        if (is_turn_end) shard_turn_end(shard, out);
-    }
+    schedule_on_deadline(store, out);
+    if (is_turn_end) schedule_turn_end(store, out);
     redo_step(store->common.redo, event, out);
     store_drive_checkpoint(store, event, out);
     redo_flush(store->common.redo, store->common.now_us, out);
     if (space_is_due(store->space, store->common.now_us)) store_measure_space(store, out);
 }
 
-static void store_set_deadline(struct store *store, struct effects *out) {
-    if (store->common.is_turn_end_wanted) effects_deadline(out, store->common.now_us);
+static void store_end_step(struct store *store, struct effects *out) {
+    schedule_end_step(store, out);
     effects_deadline(out, agent_deadline(store));
     effects_deadline(out, redo_deadline_us(store->common.redo));
     effects_deadline(out, drain_deadline(store));
     effects_deadline(out, checkpoint_deadline_us(store->common.checkpoint));
-    for (uint32_t i = 0; i < store->shard_count; i++)
-        effects_deadline(out, shard_deadline(store->shards[i]));
 }
 
 static void store_step_recovered(struct store *store, const struct event *event,
                                  struct effects *out) {
     CHECK(store->recovery == NULL);
-    for (uint32_t i = 0; i < store->shard_count; i++) participant_begin_step(store->shards[i]);
     switch (event->kind) {
     case EVENT_MESSAGE: store_on_message(store, event->message, out); break;
     case EVENT_DISK_DONE: store_on_disk_done(store, event, out); break;
@@ -503,12 +530,7 @@ static void store_step_recovered(struct store *store, const struct event *event,
         UNREACHABLE(); /* a storage daemon never uses the configuration store */
     }
     store_on_log_moved(store, out);
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        leader_check_publish_term(store->shards[i], out);
-        if (!fragments_step_end(store->shards[i]->fragments, STEP_FREED * store->common.step_rows))
-            store_want_turn_end(&store->common);
-    }
-    store_set_deadline(store, out);
+    store_end_step(store, out);
 }
 
 /* Steps a store whose recovery has failed. Only its agent runs. */
@@ -552,7 +574,7 @@ void store_step(struct store *store, const struct event *event, struct effects *
     } else {
         redo_step(store->common.redo, event, out);
         store_recover(store, event, out);
-        if (store->common.is_recovered) store_set_deadline(store, out);
+        if (store->common.is_recovered) store_end_step(store, out);
     }
     if (store->common.stop_reason != NULL)
         effects_stop_as(out, store->common.stop_kind, store->common.stop_reason);

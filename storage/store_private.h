@@ -7,6 +7,7 @@
 #include "storage/directory.h"
 #include "storage/disk_watch.h"
 #include "storage/drain.h"
+#include "storage/schedule.h"
 #include "storage/shard.h"
 
 struct recovery;
@@ -19,6 +20,7 @@ struct store {
     struct directory directory;
     struct disk_watch disk_watch;
     struct drain drain;
+    struct schedule schedule;
     struct space *space;
     struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
     uint32_t shard_count;

@@ -365,6 +365,16 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
     }
 }
 
+bool replica_is_at_rest(const struct shard *shard) {
+    const struct replication *replication = shard->replication;
+    for (uint32_t i = 0; i < replication->peer_count; i++) {
+        const struct replica_peer *peer = &replication->peers[i];
+        if (peer->machine.state != REPLICA_IN_SYNC || peer->sent != shard->log.appended)
+            return false;
+    }
+    return true;
+}
+
 uint64_t replica_deadline(const struct shard *shard) {
     const struct replication *replication = shard->replication;
     if (!shard_leads(shard)) return UINT64_MAX;

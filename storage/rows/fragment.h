@@ -76,6 +76,8 @@ bool fragments_have_room(const struct fragments *fragments, enum memory_need nee
                          size_t definition_bytes);
 /* Returns the bytes of superseded row versions that have not been collected yet. */
 uint64_t fragments_garbage_bytes(const struct fragments *fragments);
+/* Returns whether any old row version or tombstone waits to be collected. */
+bool fragments_has_garbage(const struct fragments *fragments);
 /* Returns whether some garbage waits only for the GC horizon to advance, so that memory will be
  * freed soon. */
 bool fragments_is_freeing(const struct fragments *fragments);

@@ -359,6 +359,10 @@ static void unpark(struct fragments *fragments, const struct fragment_horizon *h
     }
 }
 
+bool fragments_has_garbage(const struct fragments *fragments) {
+    return fragments->garbage.entry_count > 0;
+}
+
 bool fragments_is_freeing(const struct fragments *fragments) {
     return fragments->garbage.entry_count > fragments->garbage.parked_count;
 }

@@ -28,7 +28,8 @@ struct store_common {
      * controller has sent the first one. */
     const struct cluster_configuration *configuration;
     uint64_t now_us;      /* the time of the current step */
-    uint32_t step_rows;   /* each shard's share of the rows that one step may process */
+    uint32_t step_rows;   /* each active shard's share of the rows that one step may process */
+    uint32_t even_rows;   /* that share when all shards are active, for limits that must not vary */
     uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
     /* When a client's read or write last arrived, directly or as a primary's log records. */
     uint64_t client_request_us;
@@ -49,7 +50,7 @@ static inline bool store_prepares_to_stop(const struct store_common *store) {
     return store->now_us < store->prepares_until_us;
 }
 
-/* Requests that shard_turn_end runs for all shards once this turn's messages are delivered. */
+/* Requests that shard_turn_end runs for the calling shard once this turn's messages are delivered. */
 static inline void store_want_turn_end(struct store_common *store) {
     store->is_turn_end_wanted = true;
 }

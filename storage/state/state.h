@@ -17,6 +17,7 @@
 #define STORAGE_STATE_STATE_H
 
 #include "base/arena.h"
+#include "base/deadline.h"
 #include "base/machine.h"
 #include "base/pool.h"
 #include "storage/rows/lock.h"
@@ -63,8 +64,16 @@ enum shard_role {
     SHARD_PRIMARY,
 };
 
+/* A shard's place in the schedule of its store (storage/schedule.h). */
+struct shard_schedule {
+    struct list_link active, entered;
+    struct deadline deadline; /* the result of shard_deadline after the shard's last step */
+    bool is_turn_end_owed;
+};
+
 struct shard {
     struct store_common *store;
+    struct shard_schedule schedule;
     struct machine role; /* enum shard_role */
     uint16_t id;
     uint32_t term, version;  /* the current term and configuration version (R2) */

@@ -12,6 +12,9 @@
  *       shard's log (VERSION-5).
  *   (CLOCK-2) No snapshot is handed out from COUNTER_END on, which takes 2,000 years to reach at a
  *       million snapshots per second. The remaining values suffice for all failovers and floors.
+ *   (CLOCK-3) All SNAPSHOT requests of a turn get one value, which is taken after the last of them
+ *       has arrived (N6). A later request must not get it, because a commit above it may have been
+ *       acknowledged by then. A sole SQL daemon batches its requests itself, and does not wait.
  */
 #include "storage/system/private.h"
 
@@ -20,12 +23,19 @@
 #define FLOORS_PER_TICK 65536
 #define CLOCK_WAITS_MAX 65536
 
-/* A request for a value of the snapshot counter (SNAPSHOT, FETCH or FENCE). It waits until the log
- * record that reserves the next range of values is confirmed. */
+/* A request for a value of the snapshot counter (SNAPSHOT, FETCH or FENCE). It waits for the end of
+ * the turn, or until the log record that reserves the next range of values is confirmed. */
 struct clock_wait {
     struct list_link link;
-    struct message message; /* a shallow copy without slices */
+    struct message message;
+    struct arena copy_arena; /* holds the slices of `message` */
 };
+
+static void clock_wait_end(struct system_clock *clock, struct clock_wait *wait) {
+    list_remove(&wait->link);
+    arena_close(&wait->copy_arena);
+    pool_give(&clock->waits, wait);
+}
 
 void clock_open(struct system_clock *clock, struct chunk_source *source) {
     CHECK(source != NULL);
@@ -34,7 +44,11 @@ void clock_open(struct system_clock *clock, struct chunk_source *source) {
     list_open(&clock->waiting);
 }
 
-void clock_close(struct system_clock *clock) { pool_abandon(&clock->waits); }
+void clock_close(struct system_clock *clock) {
+    LIST_EACH(link, &clock->waiting)
+    clock_wait_end(clock, CONTAINER_OF(link, struct clock_wait, link));
+    pool_abandon(&clock->waits);
+}
 
 void clock_apply(struct system_clock *clock, uint64_t reserved_below, uint64_t fence_count) {
     clock->reserved_below = MAX(clock->reserved_below, reserved_below);
@@ -81,6 +95,7 @@ static void clock_reserve_ahead(struct shard *shard, struct effects *out) {
 uint64_t clock_floor(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(clock->is_serving);
+    clock->floor_last = clock->counter;
     if (++clock->floor_count < FLOORS_PER_TICK) return clock->counter;
     clock_reserve_ahead(shard, out);
     if (!clock_has_range(clock)) return clock->counter;
@@ -96,7 +111,7 @@ uint64_t clock_fresh(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     clock_reserve_ahead(shard, out);
     if (!clock_has_range(clock)) return 0;
-    uint64_t fresh = clock->counter++;
+    uint64_t fresh = clock->floor_last = clock->counter++;
     horizon_on_time(shard);
     return fresh;
 }
@@ -118,9 +133,22 @@ void clock_step_down(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &clock->waiting) {
         struct clock_wait *wait = CONTAINER_OF(link, struct clock_wait, link);
         shard_refuse(shard, &wait->message, STATUS_WRONG_PRIMARY, out);
-        list_remove(link);
-        pool_give(&clock->waits, wait);
+        clock_wait_end(clock, wait);
     }
+}
+
+static uint64_t clock_take_snapshot(struct system_clock *clock) {
+    if (clock->shared_snapshot == 0) clock->shared_snapshot = clock->counter++; /* T1 */
+    return clock->shared_snapshot;
+}
+
+/* Ends the requests that share a snapshot (CLOCK-3). The planted fault lets later requests have it
+ * too, until the horizon moves past it. */
+static void clock_end_sharing(struct shard *shard) {
+    struct system_shard *system = shard->system;
+    if (!store_has_fault(shard->store, FAULT_REUSE_SNAPSHOT) ||
+        system->horizon.published >= system->clock.shared_snapshot)
+        system->clock.shared_snapshot = 0;
 }
 
 static void clock_on_snapshot(struct shard *shard, const struct message *message,
@@ -134,7 +162,7 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     }
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_SNAPSHOT_REPLY, &answer);
-    uint64_t snapshot = clock->counter++; /* every snapshot is a new value (T1) */
+    uint64_t snapshot = clock_take_snapshot(clock);
     answer.snapshot_reply = (struct snapshot_reply){
         .status = STATUS_OK, .snapshot = snapshot, .fence = clock_fence(shard)};
     answer.snapshot_reply.changes =
@@ -180,8 +208,10 @@ void clock_on_request(struct shard *shard, const struct message *message, struct
     struct system_clock *clock = &shard->system->clock;
     bool has_range = clock_has_range(clock);
     clock_reserve_ahead(shard, out);
-    if (has_range) {
+    bool is_snapshot = message->header.kind == MESSAGE_SNAPSHOT;
+    if (has_range && !(is_snapshot && shard->system->horizon.daemon_count > 1)) {
         clock_give(shard, message, out);
+        clock_end_sharing(shard);
         return;
     }
     struct clock_wait *wait = pool_take(&clock->waits);
@@ -189,10 +219,14 @@ void clock_on_request(struct shard *shard, const struct message *message, struct
         shard_refuse(shard, message, STATUS_BUSY, out);
         return;
     }
-    /* The only slice of these requests is the list of copies, which the reply may ignore (E9). */
     wait->message = *message;
-    if (message->header.kind == MESSAGE_SNAPSHOT) wait->message.snapshot.copies = SLICE_EMPTY;
+    arena_open(&wait->copy_arena, shard->system->source, 0);
+    if (is_snapshot && message->snapshot.copies.size > 0) {
+        struct slice copies = slice_part(message->snapshot.copies, 0, SNAPSHOT_COPIES_MAX * 8);
+        wait->message.snapshot.copies = arena_copy(&wait->copy_arena, copies);
+    }
     list_push_last(&clock->waiting, &wait->link);
+    store_want_turn_end(shard->store);
 }
 
 void clock_begin(struct shard *shard) {
@@ -203,18 +237,18 @@ void clock_begin(struct shard *shard) {
      * read timestamp to it makes all new commits invisible to those snapshots (T9). */
     times_raise_max_read(&shard->times, clock->counter);
     clock->begun_at = shard->times.max_read_timestamp;
-    clock->counter = shard->times.max_read_timestamp + 1;
+    clock->counter = clock->floor_last = shard->times.max_read_timestamp + 1;
+    clock->shared_snapshot = 0;
     times_raise_fence(&shard->times, clock_fence(shard));
 }
 
 void clock_serve_waiting(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
-    while (clock_has_range(clock)) {
-        struct list_link *link = list_pop_first(&clock->waiting);
-        if (link == NULL) break;
+    LIST_EACH(link, &clock->waiting) {
+        if (!clock_has_range(clock)) break;
         struct clock_wait *wait = CONTAINER_OF(link, struct clock_wait, link);
-        struct message message = wait->message;
-        pool_give(&clock->waits, wait);
-        clock_give(shard, &message, out);
+        clock_give(shard, &wait->message, out);
+        clock_wait_end(clock, wait);
     }
+    clock_end_sharing(shard);
 }

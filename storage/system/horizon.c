@@ -8,10 +8,24 @@
  *
  * The horizon is also recomputed whenever the counter moves, because a workload that only writes
  * takes no snapshots but still leaves old versions.
+ *
+ *   (HORIZON-1) A new horizon is published at once only if it can free a row version. That is so if
+ *       a commit may lie above the last horizon, or if a snapshot has ended that does not see all
+ *       commits. Every other change waits until the last horizon is HORIZON_LAZY_US old.
+ *   (HORIZON-2) The storage nodes are told in turn, and at most HORIZON_NODES of them in one period.
+ *       The work of the system shard thus does not grow with the cluster (N6). A late horizon is
+ *       safe, because it only keeps old versions for longer.
+ *   (HORIZON-3) A daemon's bound never falls. If it was the counter, the daemon's next snapshot
+ *       takes its place. Otherwise a daemon that was idle would stop the horizon until its next
+ *       report, and among many daemons there would always be such a one.
  */
+#include "base/abbreviated_sort.h"
 #include "storage/system/private.h"
 
 #define HORIZON_PUBLISH_US 20000
+#define HORIZON_LAZY_US    500000
+
+enum { HORIZON_NODES = 8 };
 
 void horizon_close(struct system_shard *system) {
     struct system_horizon *horizon = &system->horizon;
@@ -26,20 +40,37 @@ void horizon_close(struct system_shard *system) {
 void horizon_reset(struct system_shard *system) {
     horizon_close(system);
     system->horizon.published = 0;
+    system->horizon.untold_count = 0;
     system->horizon.publish_us = UINT64_MAX;
     system->horizon.knows_daemons = false;
 }
 
+/* Returns the index of the first daemon whose incarnation is at least this one. */
+static uint32_t daemon_place(const struct system_horizon *horizon, uint32_t incarnation) {
+    uint32_t low = 0, high = horizon->daemon_count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (horizon->daemons[middle].incarnation < incarnation)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static struct system_daemon *daemon_find(struct system_horizon *horizon, uint32_t incarnation) {
-    for (uint32_t i = 0; i < horizon->daemon_count; i++)
-        if (horizon->daemons[i].incarnation == incarnation) return &horizon->daemons[i];
-    return NULL;
+    uint32_t place = daemon_place(horizon, incarnation);
+    bool is_known =
+        place < horizon->daemon_count && horizon->daemons[place].incarnation == incarnation;
+    return is_known ? &horizon->daemons[place] : NULL;
 }
 
 static struct system_daemon *daemon_add(struct system_horizon *horizon, uint16_t node,
                                         uint32_t incarnation) {
     if (horizon->daemon_count == SYSTEM_DAEMONS_MAX) return NULL;
-    struct system_daemon *daemon = &horizon->daemons[horizon->daemon_count++];
+    uint32_t place = daemon_place(horizon, incarnation);
+    struct system_daemon *daemon = &horizon->daemons[place];
+    memmove(daemon + 1, daemon, (horizon->daemon_count++ - place) * sizeof *daemon);
     *daemon = (struct system_daemon){.node = node, .incarnation = incarnation};
     return daemon;
 }
@@ -50,7 +81,8 @@ static void daemon_remove(struct system_shard *system, uint32_t index) {
     if (horizon->daemons[index].snapshots != NULL)
         system->source->give(system->source, horizon->daemons[index].snapshots,
                              SYSTEM_SNAPSHOTS_MAX * sizeof(uint64_t));
-    horizon->daemons[index] = horizon->daemons[--horizon->daemon_count];
+    struct system_daemon *daemon = &horizon->daemons[index];
+    memmove(daemon, daemon + 1, (--horizon->daemon_count - index) * sizeof *daemon);
 }
 
 bool horizon_is_forgotten(const struct shard *shard, const struct message *message) {
@@ -63,9 +95,11 @@ void horizon_note_given(struct shard *shard, const struct message *message, uint
     uint32_t incarnation = message->snapshot.incarnation;
     struct system_horizon *horizon = &shard->system->horizon;
     struct system_daemon *daemon = daemon_find(horizon, incarnation);
-    if (daemon == NULL) daemon = daemon_add(horizon, 0, incarnation);
+    if (daemon == NULL) daemon = daemon_add(horizon, message->header.from_node, incarnation);
     if (daemon == NULL) return; /* the table of daemons is full */
-    CHECK(snapshot > daemon->given_max || daemon->given_max == 0);
+    CHECK(snapshot >= daemon->given_max);
+    if (daemon->has_reported && daemon->complete_below > daemon->given_max)
+        daemon->complete_below = snapshot; /* HORIZON-3 */
     daemon->given_max = snapshot;
     daemon->given_id = MAX(daemon->given_id, message->snapshot.sequence);
 }
@@ -112,25 +146,23 @@ void horizon_on_live(struct shard *shard, const struct message *message, struct 
     daemon->snapshot_count = count;
     daemon->report_id = id;
     if (is_all) daemon->settled_id = id;
-    daemon->complete_below = is_all ? daemon->given_max + 1 : live->complete_below;
+    daemon->complete_below =
+        is_all ? daemon->given_max + 1 : MAX(daemon->complete_below, live->complete_below);
     daemon->has_reported = true;
     horizon_want(shard);
 }
 
-static bool incarnation_is_live(const struct cluster_configuration *configuration,
-                                uint32_t incarnation) {
-    for (uint32_t i = 0; i < configuration->node_count; i++) {
-        const struct configuration_node *node = &configuration->nodes[i];
-        if (node->incarnation == incarnation) return node->is_live;
-    }
-    return false;
+static bool daemon_is_live(const struct cluster_configuration *configuration,
+                           const struct system_daemon *daemon) {
+    const struct configuration_node *node = configuration_node_find(configuration, daemon->node);
+    return node != NULL && node->incarnation == daemon->incarnation && node->is_live;
 }
 
 void horizon_on_configuration(struct shard *shard,
                               const struct cluster_configuration *configuration) {
     struct system_horizon *horizon = &shard->system->horizon;
     for (uint32_t i = horizon->daemon_count; i > 0; i--)
-        if (!incarnation_is_live(configuration, horizon->daemons[i - 1].incarnation))
+        if (!daemon_is_live(configuration, &horizon->daemons[i - 1]))
             daemon_remove(shard->system, i - 1);
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
@@ -154,14 +186,9 @@ static uint64_t horizon_complete_below(const struct shard *shard) {
     return complete;
 }
 
-static void snapshots_sort(uint64_t *snapshots, uint32_t count) {
-    /* insertion sort, because each daemon's list is already sorted */
-    for (uint32_t i = 1; i < count; i++) {
-        uint64_t value = snapshots[i];
-        uint32_t at = i;
-        for (; at > 0 && snapshots[at - 1] > value; at--) snapshots[at] = snapshots[at - 1];
-        snapshots[at] = value;
-    }
+static int compare_as_equal(const void *a, const void *b, void *of) {
+    (void)a, (void)b, (void)of;
+    return 0;
 }
 
 /* Returns the live snapshots below `below`, packed in ascending order without duplicates. */
@@ -170,46 +197,90 @@ static struct slice horizon_snapshots(const struct system_horizon *horizon, uint
     uint32_t count = 0, kept = 0;
     for (uint32_t i = 0; i < horizon->daemon_count; i++)
         count += horizon->daemons[i].snapshot_count;
-    uint64_t *all = arena_array(arena, uint64_t, count + 1);
+    struct abbreviated_item *all = arena_array(arena, struct abbreviated_item, 2 * count + 1);
+    uint64_t *packed = arena_array(arena, uint64_t, count + 1);
     count = 0;
     for (uint32_t i = 0; i < horizon->daemon_count; i++)
         for (uint32_t j = 0; j < horizon->daemons[i].snapshot_count; j++)
             if (horizon->daemons[i].snapshots[j] < below)
-                all[count++] = horizon->daemons[i].snapshots[j];
-    snapshots_sort(all, count);
+                all[count++] = (struct abbreviated_item){horizon->daemons[i].snapshots[j], NULL};
+    abbreviated_sort(all, all + count, count, &(struct full_key_order){compare_as_equal, NULL});
     for (uint32_t i = 0; i < count; i++)
-        if (kept == 0 || all[kept - 1] != all[i]) all[kept++] = all[i];
-    return slice_of(all, kept * sizeof(uint64_t));
+        if (kept == 0 || packed[kept - 1] != all[i].head) packed[kept++] = all[i].head;
+    return slice_of(packed, kept * sizeof(uint64_t));
 }
 
-/* Sends the horizon to every live node of the shard's group. Learners need it too, because old
- * versions pile up during a long catch-up. */
-static void horizon_tell(struct shard *shard, const struct configuration_shard *entry,
-                         const struct horizon *horizon, struct effects *out) {
-    const struct cluster_configuration *configuration = shard->store->configuration;
-    for (uint32_t i = 0; i < configuration->node_count; i++) {
-        const struct configuration_node *node = &configuration->nodes[i];
-        if (node->role != ROLE_STORAGE || node->group != entry->group || !node->is_live) continue;
-        shard_message(shard, MESSAGE_HORIZON, node->node, entry->shard, out)->horizon = *horizon;
+static uint32_t snapshots_count_up_to(struct slice snapshots, uint64_t timestamp) {
+    uint32_t count = 0;
+    for (size_t at = 0; at < snapshots.size; at += sizeof(uint64_t))
+        count += load_le64(snapshots.data + at) <= timestamp;
+    return count;
+}
+
+/* Decides whether all nodes have to be told this horizon, or when to look again (HORIZON-1). */
+static void horizon_consider(struct shard *shard, const struct horizon *news) {
+    struct system_horizon *horizon = &shard->system->horizon;
+    uint32_t count = (uint32_t)(news->snapshots.size / sizeof(uint64_t));
+    /* Under an unchanged horizon the list can only shrink, because new snapshots are at or above
+     * the counter. An equal count therefore means an equal list. */
+    if (news->complete_below == horizon->published && count >= horizon->published_count) return;
+    /* A commit lies one above its floor if its shard has served a snapshot in the meantime (T3). */
+    uint64_t commit_last = shard->system->clock.floor_last + 1;
+    uint32_t holding_count = snapshots_count_up_to(news->snapshots, commit_last);
+    bool matters = horizon->published <= commit_last || holding_count != horizon->holding_count ||
+                   horizon->published_count == UINT32_MAX;
+    if (!matters && shard->store->now_us < horizon->published_us + HORIZON_LAZY_US) {
+        horizon->publish_us = horizon->published_us + HORIZON_LAZY_US;
+        return;
     }
+    horizon->published = news->complete_below;
+    horizon->published_count = count;
+    horizon->holding_count = holding_count;
+    horizon->published_us = shard->store->now_us;
+    horizon->untold_count = shard->store->configuration->node_count;
+}
+
+/* Sends the horizon to a node of a group. Learners need it too, because old versions pile up during
+ * a long catch-up. Below FORMAT_LEVEL_ELASTIC, each shard needs a message of its own. */
+static void horizon_tell(struct shard *shard, const struct configuration_node *node,
+                         const struct horizon *news, struct effects *out) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    if (configuration->format_level >= FORMAT_LEVEL_ELASTIC) {
+        shard_message(shard, MESSAGE_HORIZON, node->node, 0, out)->horizon = *news;
+        return;
+    }
+    for (uint32_t i = 0; i < configuration->shard_count; i++) {
+        const struct configuration_shard *entry = &configuration->shards[i];
+        if (entry->group != node->group) continue;
+        shard_message(shard, MESSAGE_HORIZON, node->node, entry->shard, out)->horizon = *news;
+    }
+}
+
+/* Tells the next nodes in turn (HORIZON-2). */
+static void horizon_tell_some(struct shard *shard, const struct horizon *news,
+                              struct effects *out) {
+    struct system_horizon *horizon = &shard->system->horizon;
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    for (uint32_t told_count = 0; horizon->untold_count > 0; horizon->untold_count--) {
+        uint32_t place = horizon->next_place % configuration->node_count;
+        const struct configuration_node *node = &configuration->nodes[place];
+        if (node->role == ROLE_STORAGE && node->group != 0 && node->is_live) {
+            if (told_count++ == HORIZON_NODES) break;
+            horizon_tell(shard, node, news, out);
+        }
+        horizon->next_place = place + 1;
+    }
+    if (horizon->untold_count > 0) horizon_want(shard);
 }
 
 void horizon_publish(struct shard *shard, struct effects *out) {
     CHECK(shard->system != NULL && system_is_serving(shard));
     struct system_horizon *horizon = &shard->system->horizon;
-    const struct cluster_configuration *configuration = shard->store->configuration;
     horizon->publish_us = UINT64_MAX;
-    if (!horizon->knows_daemons || configuration == NULL) return;
+    if (!horizon->knows_daemons || shard->store->configuration == NULL) return;
     uint64_t complete = horizon_complete_below(shard);
     if (complete < horizon->published || complete == 0) return;
-    struct slice snapshots = horizon_snapshots(horizon, complete, out->arena);
-    uint32_t count = (uint32_t)(snapshots.size / sizeof(uint64_t));
-    /* Under an unchanged horizon the list can only shrink, because new snapshots are at or above
-     * the counter. An equal count therefore means an equal list. */
-    if (complete == horizon->published && count >= horizon->published_count) return;
-    horizon->published = complete;
-    horizon->published_count = count;
-    const struct horizon news = {complete, snapshots};
-    for (uint32_t i = 0; i < configuration->shard_count; i++)
-        horizon_tell(shard, &configuration->shards[i], &news, out);
+    const struct horizon news = {complete, horizon_snapshots(horizon, complete, out->arena)};
+    horizon_consider(shard, &news);
+    horizon_tell_some(shard, &news, out);
 }

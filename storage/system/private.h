@@ -31,12 +31,17 @@ struct system_daemon {
 };
 
 struct system_horizon {
-    struct system_daemon daemons[SYSTEM_DAEMONS_MAX];
+    struct system_daemon daemons[SYSTEM_DAEMONS_MAX]; /* sorted by incarnation */
     uint32_t daemon_count;
     uint64_t published; /* the GC horizon that was last published */
     /* The number of live snapshots that were published with the horizon. UINT32_MAX forces the next
      * publication even if nothing has changed. */
     uint32_t published_count;
+    uint32_t holding_count; /* how many of them may not see the last commit (HORIZON-1) */
+    uint64_t published_us;
+    /* How many nodes of the configuration have not had their turn since then, and the index of the
+     * next one (HORIZON-2). */
+    uint32_t untold_count, next_place;
     uint64_t publish_us; /* when to recompute the horizon, or UINT64_MAX if nothing has changed */
     bool knows_daemons;  /* whether this primary has read the SQL daemons from a configuration */
 };
@@ -108,9 +113,12 @@ struct system_clock {
     /* How often the counter was read as a lower bound for commit timestamps since such a read last
      * raised it (CLOCK-1). */
     uint32_t floor_count;
+    uint64_t floor_last; /* the counter's value when a commit last read it */
+    /* The snapshot of the requests that are being answered together, or 0 (CLOCK-3). */
+    uint64_t shared_snapshot;
     struct log_waiter waiter;
     struct pool waits;
-    struct list waiting; /* requests that wait until the next range of counter values is reserved */
+    struct list waiting; /* requests that wait for the end of the turn, or for the next range */
     /* whether the counter is above all values of earlier primaries (SYSTEM-SHARD-1) */
     bool is_serving;
 };

@@ -138,6 +138,10 @@ void system_on_daemon_gone(struct shard *shard, uint32_t incarnation) {
     named_lock_on_disconnect(&shard->system->named, incarnation);
 }
 
+void system_turn_end(struct shard *shard, struct effects *out) {
+    if (shard->system != NULL) clock_serve_waiting(shard, out);
+}
+
 void system_on_deadline(struct shard *shard, struct effects *out) {
     if (shard->system == NULL || !system_is_serving(shard)) return;
     named_lock_on_deadline(shard, out);

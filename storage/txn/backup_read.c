@@ -322,6 +322,10 @@ static void reads_run_ready(struct shard *shard, struct effects *out) {
     if (!list_is_empty(&queue->ready)) store_want_turn_end(shard->store);
 }
 
+bool backup_read_is_at_rest(const struct shard *shard) {
+    return list_is_empty(&shard->backup_reads->queue.all);
+}
+
 void backup_read_work(struct shard *shard, struct effects *out) {
     struct backup_reads *reads = shard->backup_reads;
     if (list_is_empty(&reads->queue.all)) return;

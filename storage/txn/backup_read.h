@@ -35,6 +35,7 @@ void backup_read_on_applied(struct shard *shard);
 /* Requests a read index for new reads, runs those that are ready, and refuses those that waited too
  * long. It runs at the end of a turn and at the deadline. */
 void backup_read_work(struct shard *shard, struct effects *out);
+bool backup_read_is_at_rest(const struct shard *shard);
 uint64_t backup_read_deadline(const struct shard *shard);
 
 #endif

@@ -27,7 +27,7 @@
 #define SCAN_BATCH_ROWS 64
 #define POINTS_AHEAD    16
 /* A shared scan switches from row locks to range locks (lock escalation) when its transaction holds
- * this many times step_rows locks (RANGE-LOCK-6). */
+ * this many times even_rows locks (RANGE-LOCK-6). */
 #define ESCALATION_STEPS 4
 /* In each shard, a transaction's shared lookups of primary keys may take one row lock per this many
  * bytes of the store's memory, and then lock the whole table instead. The row locks thus use at
@@ -611,7 +611,7 @@ static bool scan_escalates(const struct position_scan *scan) {
     return scan->lock_mode == LOCK_SHARED && scan->position_kind == POSITION_RANGES &&
            !scan->is_inverted && scan_locks_range(scan) &&
            lock_count_of(scan->run->shard->locks, scan->run->txn->slot) >=
-               ESCALATION_STEPS * (uint64_t)scan->run->shard->store->step_rows;
+               ESCALATION_STEPS * (uint64_t)scan->run->shard->store->even_rows;
 }
 
 /* Looks primary keys up with shared locks. A join can look up many more keys than there are rows,
@@ -621,7 +621,7 @@ static enum scan_stop scan_shared_points(struct position_scan *scan) {
     const struct shard *shard = scan->run->shard;
     struct shard_txn *txn = scan->run->txn;
     uint64_t count_max = MAX(shard->store->options.memory_bytes / MEMORY_BYTES_PER_LOOKUP_LOCK,
-                             ESCALATION_STEPS * (uint64_t)shard->store->step_rows);
+                             ESCALATION_STEPS * (uint64_t)shard->store->even_rows);
     uint64_t count_before = lock_count_of(shard->locks, txn->slot);
     /* lookup_lock_count never decreases although locks are also released, so cap it by the number
      * of locks that the transaction holds now. */

@@ -230,6 +230,27 @@ Test(system_shard, the_published_horizon_is_resent_over_a_new_connection) {
     world_close(world);
 }
 
+static struct message *snapshot_request(struct shard_world *world, uint32_t incarnation) {
+    struct message *request = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
+    request->snapshot = (struct snapshot){
+        .incarnation = incarnation, .count = 1, .sequence = request->header.request_id};
+    return request;
+}
+
+/* CLOCK-3 */
+Test(system_shard, the_requests_of_one_turn_share_a_snapshot) {
+    struct shard_world *world = world_open(1, 1);
+    uint64_t before = world_ask(world, snapshot_request(world, 1))->snapshot_reply.snapshot;
+    struct message *one = snapshot_request(world, 1);
+    struct message *other = snapshot_request(world, WORLD_INCARNATION);
+    world_send(world, one);
+    uint64_t shared = world_ask(world, other)->snapshot_reply.snapshot;
+    cr_assert_gt(shared, before);
+    cr_assert_eq(world_answer(world, one)->snapshot_reply.snapshot, shared);
+    cr_assert_gt(world_snapshot(world), shared);
+    world_close(world);
+}
+
 Test(system_shard, other_shards_get_their_commit_timestamp_floor_from_it) {
     struct shard_world *world = world_open(1, 2);
     world_create_table(world);
