@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/version.h"
+#include "sim/census.h"
 #include "sim/run.h"
 
 /* The planted faults, which are deliberate bugs that test the checkers. A fault counts as found
@@ -46,6 +47,7 @@ static const struct {
     [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE, SCENARIO_NARROW},
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT, SCENARIO_NARROW},
     [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE, SCENARIO_NARROW},
+    [FAULT_REUSE_SNAPSHOT] = {"reuse-snapshot", FOUND_STALE, SCENARIO_NARROW},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, SCENARIO_NARROW},
     [FAULT_UNCONFIRMED_PROMISE] = {"unconfirmed-promise", FOUND_SNAPSHOT, SCENARIO_XA},
     [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, SCENARIO_XA},
@@ -393,6 +395,14 @@ static int run_one(struct run_options options) {
     return first.found != FOUND_NOTHING || first.trace_hash != second.trace_hash;
 }
 
+static int run_census(uint64_t store_count) {
+    if (store_count >= 2 && store_count <= SIM_CLUSTER_STORES_MAX && store_count % 2 == 0)
+        return census_run(1, (uint16_t)store_count) ? 0 : 1;
+    fprintf(stderr, "tessera-sim: --census needs an even number from 2 to %d.\n",
+            SIM_CLUSTER_STORES_MAX);
+    return 2;
+}
+
 /* ---- Options ---- */
 
 static int no_such(const char *kind, const char *name) {
@@ -444,6 +454,7 @@ static enum scenario world_of(const char *name) {
 static const char usage[] =
     "Usage: tessera-sim [--seeds N] [--from SEED] [options]\n"
     "       tessera-sim --seed SEED [--trace] [options]\n"
+    "       tessera-sim --census NODES\n"
     "\n"
     "Simulates a whole cluster in one thread, injects failures, and checks its guarantees.\n"
     "A seed determines a run completely. The exit status is 1 if a guarantee is violated.\n"
@@ -474,6 +485,8 @@ static const char usage[] =
     "  --move-buckets  Keep moving buckets among the shards, whatever the world is.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
+    "  --census NODES  Count the messages of 8 and of so many storage nodes, each with as many\n"
+    "                  SQL daemons. The exit status is 1 if they grow with the cluster.\n"
     "  --version       Print the version and exit.\n"
     "  -h, --help      Print this help and exit.\n";
 
@@ -497,6 +510,7 @@ int main(int argc, char **argv) {
                                           {"help", no_argument, NULL, 'h'},
                                           {"version", no_argument, NULL, 'v'},
                                           {"move-buckets", no_argument, NULL, 'm'},
+                                          {"census", required_argument, NULL, 'c'},
                                           {NULL, 0, NULL, 0}};
     uint64_t count = 100, from = 1;
     struct run_options options = {0};
@@ -519,6 +533,7 @@ int main(int argc, char **argv) {
         case 'w': options.scenario = world_of(optarg); break;
         case 'm': options.moves_buckets = true; break;
         case 't': options.prints_events = true; break;
+        case 'c': return run_census(strtoull(optarg, NULL, 10));
         case 'h': print_help(); return 0;
         case 'v': puts("tessera-sim " TESSERA_VERSION); return 0;
         default: fputs(usage, stderr); return 2;

@@ -1,4 +1,5 @@
 sim_sources = files(
+    'census.c',
     'checker.c',
     'column_client.c',
     'config_store.c',

@@ -12,6 +12,7 @@
 #include "row/text/collation.h"
 
 #define PAUSE_US_MAX    4000
+#define SPREAD_PAUSE_US 20000
 #define READY_US        200000
 #define LOCK_WAIT_MS    1000
 #define INSERT_ROWS_MAX 50
@@ -637,6 +638,24 @@ static void run_random_action(struct workload_client *client) {
     actions[random_below(&client->random, ARRAY_COUNT(actions))](client);
 }
 
+/* Reads two ledger rows at one snapshot. */
+static void read_ledger_pair(struct workload_client *client) {
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &repeatable)) return;
+    for (uint32_t i = 0; i < 2; i++) {
+        uint64_t id = random_below(&client->random, client->options.history->ledger_count + 1);
+        (void)kv_read(&kv, LEDGER, (int64_t)id, LOCK_NONE, SCAN_PART);
+    }
+    kv_close(&kv);
+}
+
+static void run_spread_action(struct workload_client *client) {
+    static void (*const actions[])(struct workload_client * client) = {insert_ledger, read_ledger,
+                                                                       read_ledger_pair};
+    actions[random_below(&client->random, ARRAY_COUNT(actions))](client);
+    rest(client, SPREAD_PAUSE_US);
+}
+
 static void client_turn(struct workload_client *client) {
     const struct workload_options *options = &client->options;
     enum status ready = cluster_wait_ready(options->cluster, &client->waiter, READY_US);
@@ -649,6 +668,8 @@ static void client_turn(struct workload_client *client) {
         audit(client);
     } else if (*options->phase == WORKLOAD_WATCH && tables_exist(client)) {
         watch_counter(client);
+    } else if (*options->phase == WORKLOAD_SPREAD) {
+        run_spread_action(client);
     } else if (*options->phase != WORKLOAD_BUSY) {
         rest(client, 50000);
     } else if (!tables_exist(client)) {

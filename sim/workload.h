@@ -9,7 +9,8 @@
 
 enum workload_phase {
     WORKLOAD_BUSY,
-    WORKLOAD_WATCH, /* Each key-value client keeps reading one counter, and SQL clients wait. */
+    WORKLOAD_WATCH,  /* Each key-value client keeps reading one counter, and SQL clients wait. */
+    WORKLOAD_SPREAD, /* The key-value clients slowly use rows by key, and none is hot. */
     WORKLOAD_QUIET,
     WORKLOAD_AUDIT,
 };

@@ -43,6 +43,8 @@ foreach seeds : [
         suite: ['simulator', 'seeds', seeds[3]], priority: 50, timeout: 600)
 endforeach
 
+test('census', sim_executable, args: ['--census', '144'], suite: ['simulator', 'seeds'], timeout: 600)
+
 # Some planted faults show in few seeds, so their search begins at a seed that has shown them. After
 # a change of the simulator, the search only takes longer.
 first_seeds = {
@@ -86,6 +88,7 @@ foreach fault : [
     'read-uncovered',
     'pass-prepares',
     'keep-published-term',
+    'reuse-snapshot',
     'old-floor',
     'unconfirmed-promise',
     'forget-branch-owner',
