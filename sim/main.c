@@ -500,18 +500,13 @@ static void print_help(void) {
 }
 
 int main(int argc, char **argv) {
-    static const struct option names[] = {{"seeds", required_argument, NULL, 'n'},
-                                          {"from", required_argument, NULL, 'f'},
-                                          {"seed", required_argument, NULL, 's'},
-                                          {"fault", required_argument, NULL, 'p'},
-                                          {"only", required_argument, NULL, 'o'},
-                                          {"world", required_argument, NULL, 'w'},
-                                          {"trace", no_argument, NULL, 't'},
-                                          {"help", no_argument, NULL, 'h'},
-                                          {"version", no_argument, NULL, 'v'},
-                                          {"move-buckets", no_argument, NULL, 'm'},
-                                          {"census", required_argument, NULL, 'c'},
-                                          {NULL, 0, NULL, 0}};
+    static const struct option names[] = {
+        {"seeds", required_argument, NULL, 'n'},  {"from", required_argument, NULL, 'f'},
+        {"seed", required_argument, NULL, 's'},   {"fault", required_argument, NULL, 'p'},
+        {"only", required_argument, NULL, 'o'},   {"world", required_argument, NULL, 'w'},
+        {"trace", no_argument, NULL, 't'},        {"help", no_argument, NULL, 'h'},
+        {"version", no_argument, NULL, 'v'},      {"move-buckets", no_argument, NULL, 'm'},
+        {"census", required_argument, NULL, 'c'}, {NULL, 0, NULL, 0}};
     uint64_t count = 100, from = 1;
     struct run_options options = {0};
     bool is_one = false;

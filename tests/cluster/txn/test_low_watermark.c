@@ -37,7 +37,7 @@ static void insert_rows(struct test_cluster_fiber *fiber) {
 
 static void setup(void) {
     test_cluster = test_cluster_open(&(struct test_cluster_options){
-        .storage_nodes = 2, .replicas = 2, .shards_per_node = SHARD_COUNT, .sql_nodes = 1});
+        .storage_nodes = 2, .replicas = 2, .shards_per_node = SHARD_COUNT / 2, .sql_nodes = 1});
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create, NULL);
     test_cluster_run_for(test_cluster, 10 * PERIOD_US);
     test_cluster->drops = note_report;
