@@ -29,6 +29,8 @@
  *       locks block the clients of other hosts. This does not apply to the controller's own host.
  *   (MEMBERSHIP-5) A spare has no peers that would report it, so the controller suspects a silent
  *       spare of another host itself. The SQL daemons of that host may hold locks too.
+ *   (MEMBERSHIP-6) The hosts of one zone count as one host for the heartbeats and the verdicts of
+ *       MEMBERSHIP-3, so that the loss of a zone is one decision too (E8).
  */
 #include "meta/controller_private.h"
 
@@ -147,19 +149,19 @@ static bool has_several_hosts(const struct placement *placement) {
     return false;
 }
 
-/* Suspects the nodes on the host of `suspect` and sends each a heartbeat, so that their timeouts
+/* Suspects the nodes in the zone of `suspect` and sends each a heartbeat, so that their timeouts
  * start together (MEMBERSHIP-3, MEMBERSHIP-4). */
 static void host_suspect(struct controller *controller, const struct meta_node *suspect) {
     const struct placement *placement = &controller->state.placement;
     if (!has_several_hosts(placement)) return;
-    bool is_remote = !slice_equal(suspect->host, controller->options.node_host);
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         struct member *member = member_find(controller, node->node);
-        bool is_sql = node->role == ROLE_SQL && is_remote;
+        bool is_sql =
+            node->role == ROLE_SQL && !slice_equal(node->host, controller->options.node_host);
         bool is_asked = (node->role == ROLE_STORAGE || is_sql) && node->is_live && member != NULL &&
                         member->is_connected && member->suspect_since_us == NEVER_US &&
-                        slice_equal(node->host, suspect->host);
+                        meta_nodes_share_zone(node, suspect);
         if (!is_asked) continue;
         member->is_suspected_with_host = is_sql;
         member->suspect_since_us = controller->now_us;
@@ -286,12 +288,12 @@ static uint64_t member_dead_at(const struct controller *controller, const struct
 /* Returns when to declare a host's storage nodes dead together (MEMBERSHIP-3). That is when the
  * last of their timeouts expires, but at most TOGETHER_US after the first. Returns NEVER_US if no
  * timeout is running. */
-static uint64_t host_verdict_at(const struct controller *controller, struct slice host) {
+static uint64_t host_verdict_at(const struct controller *controller, const struct meta_node *of) {
     const struct placement *placement = &controller->state.placement;
     uint64_t first_us = NEVER_US, last_us = 0;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        if (node->role != ROLE_STORAGE || !node->is_live || !slice_equal(node->host, host))
+        if (node->role != ROLE_STORAGE || !node->is_live || !meta_nodes_share_zone(node, of))
             continue;
         const struct member *member = member_find(controller, node->node);
         uint64_t at_us = member == NULL ? NEVER_US : member_dead_at(controller, member, node);
@@ -307,7 +309,7 @@ static uint64_t member_verdict_at(const struct controller *controller, const str
                                   const struct meta_node *node) {
     uint64_t dead_us = member_dead_at(controller, member, node);
     if (dead_us == NEVER_US || !has_several_hosts(&controller->state.placement)) return dead_us;
-    uint64_t host_us = host_verdict_at(controller, node->host);
+    uint64_t host_us = host_verdict_at(controller, node);
     if (host_us == NEVER_US) return dead_us;
     return member->closed_since_us <= controller->now_us ? host_us : MAX(dead_us, host_us);
 }

@@ -33,6 +33,7 @@ live_tests = {
     'cluster/up_clients': [],
     'cluster/upgrade': [],
     'cluster/upgrade_hosts': ['extended'],
+    'cluster/zones': ['extended'],
     'docs/user_pages': [],
     'failures/directories': [],
     'failures/durability': ['extended'],

@@ -24,6 +24,7 @@ foreach script : [
     'stalls.py',
     'three_hosts.py',
     'updates.py',
+    'zones.py',
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
         depends: [server_executables, older_executables, sim_executable], env: live_env, workdir: source_root,

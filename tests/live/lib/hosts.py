@@ -21,6 +21,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -35,6 +36,7 @@ SQL_PORT = 3306
 DISK = "/srv"  # Each host sees its own directory at this path.
 CLONE_NEWNET = 0x40000000
 SMALL_MTU_TABLE = "100"
+DELAY_TABLE = "101"
 # For each kind of daemon: the program, the first node number, and the port for other daemons.
 DAEMONS = {"meta": ("tessera-metad", 1, 7000), "store": ("tessera-stored", 11, 7100), "sql": ("tessera-sqld", 201, 7200)}
 
@@ -275,7 +277,7 @@ class Hosts:
     # ---- network faults, which last until heal() ----
 
     def add_rule(self, sender, receiver, action):
-        self.rules.append(f"from {self[sender].address} to {self[receiver].address} {action}")
+        self.rules.append(f"pref 1000 from {self[sender].address} to {self[receiver].address} {action}")
         self.router.ip(f"rule add {self.rules[-1]}")
 
     def drop(self, sender, receiver):
@@ -285,6 +287,17 @@ class Hosts:
     def drop_large(self, sender, receiver):
         """Drops only the packets of more than 1,000 bytes, like a path with a wrong MTU."""
         self.add_rule(sender, receiver, f"table {SMALL_MTU_TABLE}")
+
+    def delay(self, pairs, seconds):
+        """Delays the packets of these (sender, receiver) host numbers for good. Not every kernel has netem, so the router
+        passes them through a TUN device, and a process hands them back late. Call it once, with all hosts on."""
+        line = os.path.join(os.path.dirname(os.path.abspath(__file__)), "delay_line.py")
+        self.router.ip("tuntap add delay mode tun", "link set delay up txqueuelen 10000", f"route add default dev delay table {DELAY_TABLE}",
+                       *(f"rule add pref 32765 from {self[sender].address} to {self[receiver].address} iif {self[sender].name} table {DELAY_TABLE}"
+                         for sender, receiver in pairs))
+        output_of(self.router.command("sh", "-c", "for file in /proc/sys/net/ipv4/conf/*/rp_filter; do echo 0 > $file; done"))
+        subprocess.run(self.router.command("setsid", "--fork", sys.executable, line, "delay", str(seconds)), stdin=subprocess.DEVNULL,
+                       stdout=subprocess.DEVNULL, check=True)
 
     def cut(self, one, *others):
         for other in others:
