@@ -46,26 +46,46 @@ void test_moves_sleep(struct test_cluster_fiber *fiber, uint64_t us) {
     fiber->waiter.deadline_us = UINT64_MAX;
 }
 
-void test_moves_order(struct test_cluster_fiber *fiber, const struct bucket_set *buckets,
-                      uint16_t target) {
+static void admin_post(struct test_cluster *test_cluster, struct admin admin) {
     struct message message = {.header = {.kind = MESSAGE_ADMIN,
                                          .wire_version = WIRE_VERSION,
                                          .from_node = NODE_SQL_FIRST + 1,
                                          .to_node = NODE_META_FIRST}};
-    message.admin = (struct admin){.nonce = ++fiber->test_cluster->nonce,
-                                   .command = ADMIN_MOVE_BUCKETS,
-                                   .number = target,
-                                   .payload = bucket_set_encode(&fiber->arena, buckets)};
-    test_cluster_post(fiber->test_cluster, &message);
+    admin.nonce = ++test_cluster->nonce;
+    message.admin = admin;
+    test_cluster_post(test_cluster, &message);
+}
+
+static const struct cluster_configuration *observed(struct test_cluster *test_cluster) {
+    return cluster_configuration(test_cluster_node(test_cluster, NODE_SQL_FIRST + 1)->cluster);
+}
+
+void test_moves_order(struct test_cluster_fiber *fiber, const struct bucket_set *buckets,
+                      uint16_t target) {
+    admin_post(fiber->test_cluster,
+               (struct admin){.command = ADMIN_MOVE_BUCKETS,
+                              .number = target,
+                              .payload = bucket_set_encode(&fiber->arena, buckets)});
+}
+
+void test_moves_retire(struct test_cluster_fiber *fiber, uint16_t shard) {
+    uint8_t node[sizeof(uint16_t)];
+    store_le16(node, configuration_shard_find(observed(fiber->test_cluster), shard)->primary);
+    admin_post(fiber->test_cluster, (struct admin){.command = ADMIN_LEAVE_NODES,
+                                                   .payload = slice_of(node, sizeof node)});
+    for (uint64_t waited_us = 0;
+         !configuration_shard_is_retired(observed(fiber->test_cluster), shard);
+         waited_us += POLL_US) {
+        CHECK(waited_us < AWAIT_US);
+        test_moves_sleep(fiber, POLL_US);
+    }
 }
 
 void test_moves_await(struct test_cluster_fiber *fiber, const struct bucket_set *buckets,
                       uint16_t target) {
-    const struct cluster *observer =
-        test_cluster_node(fiber->test_cluster, NODE_SQL_FIRST + 1)->cluster;
     for (uint64_t waited_us = 0;; waited_us += POLL_US) {
         const struct bucket_set owned = bucket_set_of_shard(
-            cluster_configuration(observer)->maps[MAP_DEFAULT].shard_of_bucket, target);
+            observed(fiber->test_cluster)->maps[MAP_DEFAULT].shard_of_bucket, target);
         if (bucket_set_contains(&owned, buckets)) return;
         CHECK(waited_us < AWAIT_US);
         test_moves_sleep(fiber, POLL_US);

@@ -30,6 +30,9 @@ void test_moves_await(struct test_cluster_fiber *fiber, const struct bucket_set 
 /* Orders a move, and waits for its end. */
 void test_moves_run(struct test_cluster_fiber *fiber, const struct bucket_set *buckets,
                     uint16_t target);
+/* Makes the storage daemon of a shard without backups leave, and waits until the shard has retired.
+ */
+void test_moves_retire(struct test_cluster_fiber *fiber, uint16_t shard);
 /* Returns every `step`-th bucket from `first` on. */
 struct bucket_set test_moves_every(uint32_t first, uint32_t step);
 /* Returns the buckets of the rows with the ids from `first` to `end` - 1. */

@@ -11,6 +11,10 @@
 static const struct test_cluster_options replicated = {
     .storage_nodes = 2, .replicas = 2, .shards_per_node = 2, .sql_nodes = 2};
 
+/* Each shard has a storage daemon of its own, and retires when that leaves. */
+static const struct test_cluster_options separate = {
+    .storage_nodes = 3, .replicas = 1, .shards_per_node = 1, .sql_nodes = 2, .batch_rows = 8};
+
 static const struct table *table_of(struct test_cluster_fiber *fiber) {
     return test_cluster_table(fiber->cluster, "t");
 }
@@ -25,17 +29,20 @@ static void set_up(struct test_cluster_fiber *fiber) {
     *test_moves_of(fiber) = (struct test_moves){.hides_configuration = true};
 }
 
-static void run(void (*test)(struct test_cluster_fiber *fiber)) {
-    struct test_cluster *test_cluster = test_cluster_open(&replicated);
+static void run_in(const struct test_cluster_options *options,
+                   void (*test)(struct test_cluster_fiber *fiber)) {
+    struct test_cluster *test_cluster = test_cluster_open(options);
     struct test_moves moves = {0};
     test_moves_watch(&moves, test_cluster);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, test, NULL);
-    cr_assert_gt(moves.refusal_count, 0);
+    cr_assert(moves.refusal_count > 0 || options == &separate);
     test_cluster_run_for(test_cluster, 1000000);
     cr_assert(cluster_is_settled(test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster));
     test_cluster_close(test_cluster);
 }
+
+static void run(void (*test)(struct test_cluster_fiber *fiber)) { run_in(&replicated, test); }
 
 static void move_ids(struct test_cluster_fiber *fiber, int64_t first, int64_t end,
                      uint16_t target) {
@@ -170,3 +177,67 @@ static void prepare_branch(struct test_cluster_fiber *fiber) {
 }
 
 Test(reroute, the_name_of_an_xa_branch_follows_its_bucket) { run(prepare_branch); }
+
+/* ---- shards that retire ---- */
+
+static void scan_across_retirement(struct test_cluster_fiber *fiber) {
+    struct buffer range = buffer_of(&fiber->arena);
+    scan_add_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
+    const struct scan_spec spec = {.table = table_of(fiber),
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = buffer_slice(&range),
+                                   .position_count = 1,
+                                   .order = SCAN_INDEX_ORDER};
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    struct scan *scan;
+    struct scan_batch batch;
+    int64_t next_id = 0;
+    test_moves_of(fiber)->hides_configuration = false;
+    txn_begin_statement(txn);
+    CHECK(scan_open(txn, &spec, &fiber->arena, &scan) == STATUS_OK);
+    while (scan_next(scan, &batch) == STATUS_OK) {
+        if (next_id == 0) test_moves_retire(fiber, 2);
+        for (uint32_t i = 0; i < batch.count; i++, next_id++)
+            CHECK(test_cluster_column(fiber, spec.table, batch.rows[i].bytes, 0) == next_id);
+    }
+    scan_close(scan);
+    CHECK(next_id == ROW_COUNT && test_cluster_commit(txn) == STATUS_OK);
+}
+
+Test(reroute, a_scan_outlasts_its_shard) { run_in(&separate, scan_across_retirement); }
+
+static bool drop_requests_to_shard_2(struct test_cluster *test_cluster,
+                                     const struct message *message) {
+    const uint8_t kind = message->header.kind;
+    (void)test_cluster;
+    return message->header.shard == 2 && (kind == MESSAGE_WRITE || kind == MESSAGE_READ);
+}
+
+static void write_in_autocommit(struct test_cluster_fiber *fiber) {
+    CHECK(test_cluster_insert_now(fiber, table_of(fiber), 500, 100) == STATUS_OK);
+}
+
+static void write_in_transaction(struct test_cluster_fiber *fiber) {
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    CHECK(test_cluster_update(fiber, txn, table_of(fiber), 1, 100) == STATUS_OK);
+    CHECK(test_cluster_insert(fiber, txn, table_of(fiber), 501, 100) == STATUS_OK);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+}
+
+static void retire_under_requests(struct test_cluster_fiber *fiber) {
+    struct test_cluster *test_cluster = fiber->test_cluster;
+    test_cluster->drops = drop_requests_to_shard_2;
+    const struct test_cluster_fiber *writers[] = {
+        test_cluster_spawn(test_cluster, NODE_SQL_FIRST, write_in_autocommit, NULL),
+        test_cluster_spawn(test_cluster, NODE_SQL_FIRST, write_in_transaction, NULL)};
+    test_moves_sleep(fiber, 1000);
+    CHECK(!writers[0]->is_done && !writers[1]->is_done);
+    test_moves_retire(fiber, 2);
+    test_moves_sleep(fiber, 100000);
+    CHECK(writers[0]->is_done && writers[1]->is_done);
+    expect_rows(fiber, ROW_COUNT + 2, 100);
+}
+
+Test(reroute, requests_that_are_lost_with_a_retired_shard_abort_nothing) {
+    run_in(&separate, retire_under_requests);
+}
