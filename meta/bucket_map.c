@@ -3,7 +3,8 @@
 #include "meta/controller_private.h"
 
 /* The sizes in the status are at most about this old. */
-#define QUERY_US 1000000
+#define QUERY_US  1000000
+#define REPAIR_US 50000 /* The least time between two rounds of ASSIGN_BUCKETS. */
 
 /* ---- reports ---- */
 
@@ -83,8 +84,11 @@ static const struct shard_report *report_pending(const struct controller *contro
     const struct shard_report *report = bucket_map_report(controller, shard->shard);
     if (report == NULL || report->ownership.ownership_version == shard->ownership_version)
         return NULL;
-    bool is_old = shard->ownership_version != OWNERSHIP_UNSURE &&
-                  report->ownership.ownership_version < shard->ownership_version;
+    /* The version 0 would make a shard that has lost its moves trust the map again. */
+    bool is_old =
+        shard->ownership_version == OWNERSHIP_UNSURE
+            ? report->ownership.ownership_version == 0 && controller->state.placement.is_repair_due
+            : report->ownership.ownership_version < shard->ownership_version;
     return is_old ? NULL : report;
 }
 
@@ -156,10 +160,68 @@ static void reports_follow(struct controller *controller, struct decision *decis
     decision_put_map(decision, MAP_DEFAULT);
 }
 
+/* ---- after `tessera recover` (BUCKET-MAP-4) ---- */
+
+/* Returns whether the reports show the final sets. Without orders, only a target can still change.
+ */
+static bool reports_are_final(const struct controller *controller,
+                              const struct placement *placement) {
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        const struct shard_report *report = bucket_map_report(controller, shard->shard);
+        if (report == NULL || report->term != shard->term || report->ownership.is_importing)
+            return false;
+    }
+    return true;
+}
+
+/* A bucket stays with its holder in the map if that reports it. The map has already followed all
+ * other claims, so any other bucket has no owner, and goes where the wanted map says. */
+static const uint16_t *repair_plan(const struct controller *controller,
+                                   const struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    const uint16_t *map = proposed->maps[MAP_DEFAULT].shard_of_bucket;
+    uint16_t *owners = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
+    for (uint32_t bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+        const struct shard_report *report = bucket_map_report(controller, map[bucket]);
+        bool is_owned = report != NULL && bucket_set_has(&report->owned, bucket);
+        owners[bucket] =
+            is_owned || proposed->wanted == NULL ? map[bucket] : proposed->wanted[bucket];
+    }
+    return owners;
+}
+
+static void repair_decide(struct controller *controller, struct decision *decision) {
+    struct placement *proposed = &decision->proposed;
+    if (controller->now_us < controller->bucket_map.repair_us) return;
+    if (!reports_are_final(controller, proposed)) return;
+    controller->bucket_map.repair_us = controller->now_us + REPAIR_US;
+    const uint16_t *owners = repair_plan(controller, decision);
+    bool is_done = true;
+    for (uint32_t i = 0; i < proposed->shard_count; i++) {
+        const struct configuration_shard *shard = &proposed->shards[i];
+        const struct shard_report *report = bucket_map_report(controller, shard->shard);
+        const struct bucket_set owned = bucket_set_of_shard(owners, shard->shard);
+        if (bucket_set_equals(&owned, &report->owned) && report->ownership.is_settled &&
+            report->ownership.ownership_version == shard->ownership_version)
+            continue;
+        is_done = false;
+        controller_message_to_shard(controller, MESSAGE_ASSIGN_BUCKETS, shard)->assign_buckets =
+            (struct assign_buckets){report->ownership.ownership_version,
+                                    bucket_set_encode(controller->out->arena, &owned)};
+    }
+    if (!is_done) return;
+    proposed->is_repair_due = false;
+    proposed->wanted = NULL;
+    decision_put_shape(decision);
+    decision_put_wanted(decision);
+}
+
 void bucket_map_decide(struct controller *controller, struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     bool is_any_pending = false;
     for (uint32_t i = 0; i < proposed->shard_count && !is_any_pending; i++)
         is_any_pending = report_pending(controller, &proposed->shards[i]) != NULL;
     if (is_any_pending) reports_follow(controller, decision);
+    if (proposed->is_repair_due) repair_decide(controller, decision);
 }

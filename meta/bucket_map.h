@@ -17,7 +17,9 @@
  *   (BUCKET-MAP-3) A shard takes part in at most one order, and there are at most BUCKET_ORDERS_MAX
  *       orders. They are not stored, because they follow from the two maps.
  *   (BUCKET-MAP-4) After `tessera recover`, a log may have lost its side of a move. No move is
- *       ordered until all shards have reported, and every bucket has exactly one owner again.
+ *       ordered until all shards have reported, and every bucket has exactly one owner again. Of
+ *       two owners, the one in the map keeps the bucket. Meanwhile, the wanted map says which shard
+ *       gets a bucket that has no owner.
  */
 #ifndef META_BUCKET_MAP_H
 #define META_BUCKET_MAP_H
@@ -40,6 +42,7 @@ struct shard_report {
 struct bucket_map {
     struct shard_report **reports; /* NULL, or an array that is indexed by shard id. */
     uint64_t sent_bytes;           /* The rows that all sources have sent to their targets. */
+    uint64_t repair_us; /* The earliest time of the next attempt to repair (BUCKET-MAP-4). */
 };
 
 struct bucket_order {

@@ -141,6 +141,10 @@ void bucket_orders_decide_move(struct decision *decision, struct pending_request
                      "buckets cannot move at this format level. Run `tessera upgrade --finish`.");
         return;
     }
+    if (proposed->is_repair_due) {
+        admin_refuse(pending_request, STATUS_BUSY, "the cluster is still recovering");
+        return;
+    }
     if (bucket_set_decode(request->payload, &buckets) != STATUS_OK ||
         request->number > SHARDS_TOTAL_MAX ||
         !shard_takes_buckets(placement_shard(proposed, (uint16_t)request->number))) {

@@ -14,6 +14,9 @@
  *   (RECOVER-3) Every SQL daemon's incarnation ends, including the next SQL_NODES_MAX numbers that
  *       no directory knows. The shards then resolve the transactions that those daemons left open.
  *   (RECOVER-4) Any directory of a node that the plan does without is stale from then on (N4a).
+ *   (RECOVER-5) The newest configuration's bucket map is only a first guess. It may lag behind the
+ *       logs, and a log may lag behind it. The shards' reports correct it (BUCKET-MAP-4), because a
+ *       shard knows its buckets only when it has a primary that has applied the whole log.
  */
 #include "meta/controller_private.h"
 #include "row/json/json_build.h"
@@ -146,17 +149,22 @@ static void nodes_rebuild(struct decision *decision, const struct survey *survey
 
 static void shards_rebuild(struct decision *decision, const struct survey *survey, uint32_t term) {
     for (uint32_t i = 0; i < survey->shape->shard_count; i++) {
+        const struct configuration_shard *known = &survey->shape->shards[i];
         struct meta_node *node = proposed_node(decision, survey->chosen[i]);
+        if (node == NULL) continue; /* The shard has no log and no buckets. */
         /* The newest log may be on a node that has left the group and not erased its files (E1). */
-        node->group = survey->shape->shards[i].group;
+        node->group = known->group;
         decision_put_node(decision, node);
-        const struct configuration_shard shard = {.shard = survey->shape->shards[i].shard,
-                                                  .group = survey->shape->shards[i].group,
-                                                  .term = term,
-                                                  .version = 1,
-                                                  .durability = DURABILITY_SYNC,
-                                                  .replica_count = 1,
-                                                  .replicas = {{node->node, node->incarnation}}};
+        struct configuration_shard shard = {
+            .shard = known->shard,
+            .group = known->group,
+            .term = term,
+            .version = 1,
+            .durability = DURABILITY_SYNC,
+            .replica_count = 1,
+            .replicas = {{node->node, node->incarnation}},
+            .ownership_version = known->ownership_version == 0 ? 0 : OWNERSHIP_UNSURE};
+        (void)configuration_shard_set_stage(&shard, configuration_shard_stage(known));
         proposed_add_shard(decision, &shard);
         decision_put_shard(decision, &shard);
     }
@@ -164,6 +172,61 @@ static void shards_rebuild(struct decision *decision, const struct survey *surve
         decision->proposed.maps[i] = survey->shape->maps[i];
         decision_put_map(decision, i);
     }
+}
+
+/* Makes spares of the members of a group that has no shard left. */
+static void groups_rebuild(struct decision *decision) {
+    struct placement *proposed = &decision->proposed;
+    bool *has_shard = arena_array(decision->arena, bool, UINT16_MAX + 1);
+    for (uint32_t i = 0; i < proposed->shard_count; i++)
+        has_shard[proposed->shards[i].group] = true;
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (node->group == 0 || has_shard[node->group]) continue;
+        node->group = 0;
+        decision_put_node(decision, node);
+    }
+}
+
+/* A log from before a shard's first move names no buckets, so the shard will report none. Its rows
+ * are kept by giving it those of its original buckets that no other shard claims. The directory's
+ * own configuration tells which they are. */
+static void orphans_note(struct decision *decision, const struct register_node *report,
+                         uint16_t shard, uint16_t *wanted) {
+    struct cluster_configuration *own;
+    struct arena scratch;
+    arena_open(&scratch, decision->state->source, 0);
+    const struct configuration_shard *entry =
+        configuration_read(report->configuration, &scratch, &own) == STATUS_OK && own->map_count > 0
+            ? configuration_shard_find(own, shard)
+            : NULL;
+    for (uint32_t bucket = 0; bucket < BUCKET_COUNT && entry != NULL; bucket++)
+        if (entry->ownership_version == 0 &&
+            own->maps[MAP_DEFAULT].shard_of_bucket[bucket] == shard)
+            wanted[bucket] = shard;
+    arena_close(&scratch);
+}
+
+/* Lets the shards' logs correct the bucket map (RECOVER-5). */
+static void buckets_rebuild(struct decision *decision, const struct survey *survey) {
+    struct placement *proposed = &decision->proposed;
+    const struct cluster_configuration *shape = survey->shape;
+    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) return;
+    uint16_t *wanted = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
+    memcpy(wanted, shape->maps[MAP_DEFAULT].shard_of_bucket, BUCKET_COUNT * sizeof *wanted);
+    for (uint32_t i = 0; i < shape->shard_count; i++) {
+        const struct configuration_shard *shard = &shape->shards[i];
+        proposed->is_plan_due |=
+            shard->ownership_version != 0 || configuration_shard_stage(shard) != 0;
+        if (survey->chosen[i] != 0 && shard->ownership_version != 0)
+            orphans_note(decision, survey->nodes[node_storage_index(survey->chosen[i])].report,
+                         shard->shard, wanted);
+    }
+    proposed->wanted = wanted;
+    proposed->shard_id_max = MAX(proposed->shard_id_max, shape->shard_id_max);
+    proposed->is_repair_due = true;
+    decision_put_wanted(decision);
+    decision_put_shape(decision);
 }
 
 static void placement_rebuild(struct controller *controller, struct decision *decision,
@@ -196,6 +259,8 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     upgrade_rebuild(decision, survey->shape->format_level);
     nodes_rebuild(decision, survey);
     shards_rebuild(decision, survey, (uint32_t)term);
+    groups_rebuild(decision);
+    buckets_rebuild(decision, survey);
     registration_decide_own(controller, decision);
 }
 

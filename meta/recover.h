@@ -26,7 +26,7 @@ struct survey {
     /* The newest known configuration, which gives the node groups and the bucket maps. */
     const struct cluster_configuration *shape;
     struct survey_node nodes[NODES_MAX]; /* by node_storage_index */
-    uint16_t *chosen;                    /* For each shard of `shape`, the node to continue from. */
+    uint16_t *chosen; /* For each shard of `shape`, the node to continue from, or 0. */
     /* The highest numbers that were found anywhere. */
     uint64_t revision_max, timestamp_max;
     uint32_t term_max, incarnation_max, table_id_max;

@@ -77,7 +77,7 @@ static const struct cluster_configuration *configuration_note(struct planner *pl
     for (uint32_t i = 0; i < found->shard_count; i++)
         survey->term_max = MAX(survey->term_max, found->shards[i].term);
     bool fits = found->map_count == META_MAPS && found->shard_count > 0 &&
-                found->shard_count <= SHARDS_TOTAL_MAX && found->ended_count <= META_ENDED_MAX &&
+                found->shard_id_max <= SHARDS_TOTAL_MAX && found->ended_count <= META_ENDED_MAX &&
                 found->node_count < META_NODES_STORED_MAX && found->replicas_wanted > 0;
     return fits ? found : NULL;
 }
@@ -246,6 +246,14 @@ static void shard_judge(struct planner *planner, const struct configuration_shar
         buffer_printf(losses, "There are some if it went on serving without the other replicas.\n");
 }
 
+/* Returns whether the shard has not got its first bucket yet, or has given its last one away. */
+static bool shard_is_empty(const struct cluster_configuration *shape,
+                           const struct configuration_shard *shard) {
+    const struct bucket_set owned =
+        bucket_set_of_shard(shape->maps[MAP_DEFAULT].shard_of_bucket, shard->shard);
+    return (shard->is_loading || shard->is_retiring) && bucket_set_is_empty(&owned);
+}
+
 /* Chooses a replica for each shard. Returns false after naming a shard that has none. */
 static bool shards_plan(struct planner *planner) {
     const struct cluster_configuration *shape = planner->survey->shape;
@@ -254,6 +262,10 @@ static bool shards_plan(struct planner *planner) {
         const struct configuration_shard *shard = &shape->shards[i];
         struct member_store log;
         uint16_t chosen = planner->survey->chosen[i] = replica_choose(planner, shard->shard, &log);
+        if (chosen == 0 && shard_is_empty(shape, shard)) {
+            buffer_printf(&planner->text, "Shard %u has no rows, and is removed.\n", shard->shard);
+            continue;
+        }
         if (chosen == 0) {
             buffer_printf(&planner->text,
                           "No replica of shard %u is left. Put back a directory of one of its "
@@ -284,6 +296,8 @@ static enum recover_state plan_conclude(struct planner *planner) {
             text,
             "A lost transaction may remain in other shards. A table that a lost statement has "
             "created or altered may be unusable, and must then be dropped.\n");
+    if (planner->survey->shape->maps[MAP_DEFAULT].map_version > 1)
+        buffer_printf(text, "A shard also loses the rows that have moved to it in that time.\n");
     buffer_printf(text,
                   "Shard 1 also holds definitions, accounts and AUTO_INCREMENT counters.\n"
                   "A daemon that is not intact is rebuilt, even if its files turn up later.\n");

@@ -32,7 +32,7 @@ void shape_decide_pause(struct decision *decision, struct pending_request *pendi
     proposed->is_paused = pending_request->message->admin.command == ADMIN_PAUSE_REBALANCING;
     proposed->is_plan_due = !proposed->is_paused;
     decision_put_shape(decision);
-    if (!proposed->is_paused) return;
+    if (!proposed->is_paused || proposed->is_repair_due) return;
     proposed->wanted = NULL;
     decision_put_wanted(decision);
 }

@@ -289,6 +289,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_RANGE_OWNERS_ENDED: inherited_range_on_ended(shard, message, out); return;
     case MESSAGE_MOVE_BUCKETS:
     case MESSAGE_QUERY_OWNERSHIP:
+    case MESSAGE_ASSIGN_BUCKETS:
     case MESSAGE_IMPORT:
     case MESSAGE_IMPORTED:
     case MESSAGE_CESSION:

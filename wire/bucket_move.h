@@ -40,6 +40,11 @@
 /* QUERY_OWNERSHIP: controller -> primary. The reply is OWNERSHIP. */
 #define QUERY_OWNERSHIP_FIELDS(F) F(u16, of_shard, 3)
 
+/* ASSIGN_BUCKETS: controller -> primary, only after `tessera recover` (R9). If the shard still has
+ * the ownership version `based_on` and imports nothing, it logs that it owns exactly the set
+ * `owned`, deletes all other rows, and forgets a CEDE that is not settled. There is no reply. */
+#define ASSIGN_BUCKETS_FIELDS(F) F(u32, based_on, 3) F(bytes, owned, 3)
+
 /* The reason why a move makes no progress. */
 enum move_obstacle {
     MOVE_OBSTACLE_NONE = 0,
@@ -58,6 +63,7 @@ enum move_obstacle {
  *     bytes_owned  The memory of the rows and indexes in its buckets.
  *     bytes_free   The memory that the fullest node among its replicas could still give to rows.
  *     bytes_sent   The rows that this primary has sent to targets, for the rate of progress.
+ *     is_importing The shard is the target of a move, so it may gain buckets.
  */
 #define OWNERSHIP_FIELDS(F)                                                                        \
     F(u16, from_shard, 3)                                                                          \
@@ -65,10 +71,12 @@ enum move_obstacle {
     F(bytes, owned, 3)                                                                             \
     F(u8, is_settled, 3)                                                                           \
     F(u8, can_retire, 3)                                                                           \
-    F(u8, obstacle, 3) F(u64, bytes_owned, 3) F(u64, bytes_free, 3) F(u64, bytes_sent, 3)
+    F(u8, obstacle, 3)                                                                             \
+    F(u64, bytes_owned, 3) F(u64, bytes_free, 3) F(u64, bytes_sent, 3) F(u8, is_importing, 3)
 
 MESSAGE_STRUCT(move_buckets, MOVE_BUCKETS_FIELDS)
 MESSAGE_STRUCT(query_ownership, QUERY_OWNERSHIP_FIELDS)
+MESSAGE_STRUCT(assign_buckets, ASSIGN_BUCKETS_FIELDS)
 MESSAGE_STRUCT(ownership, OWNERSHIP_FIELDS)
 
 #endif

@@ -102,6 +102,7 @@
     M(170, MOVE_BUCKETS, move_buckets, MOVE_BUCKETS_FIELDS)                                        \
     M(171, QUERY_OWNERSHIP, query_ownership, QUERY_OWNERSHIP_FIELDS)                               \
     M(172, OWNERSHIP, ownership, OWNERSHIP_FIELDS)                                                 \
+    M(185, ASSIGN_BUCKETS, assign_buckets, ASSIGN_BUCKETS_FIELDS)                                  \
     M(173, IMPORT, import, IMPORT_FIELDS)                                                          \
     M(174, IMPORTED, imported, IMPORTED_FIELDS)                                                    \
     M(175, CESSION, cession, CESSION_FIELDS)                                                       \

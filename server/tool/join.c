@@ -64,9 +64,8 @@ static void join_settings(struct join_call *join, struct setting rows_out[JOIN_S
         tool_flag_setting(
             "witness", &join->is_witness,
             "Run only a controller, which votes but stores no rows and serves no clients."),
-        tool_size_setting(
-            TOOL_SIZE_STORAGE, &join->storage,
-            "The number of storage daemons. Default: one for each node group of the cluster."),
+        tool_size_setting(TOOL_SIZE_STORAGE, &join->storage,
+                          "The number of storage daemons. Default: see `tessera plan`."),
         tool_size_setting(TOOL_SIZE_SQL, &join->sql,
                           "The number of SQL daemons. Default: see `tessera plan`."),
         tool_size_setting(
@@ -141,7 +140,7 @@ static bool join_check_directory(const struct join_call *join) {
     return false;
 }
 
-/* Sizes the host for this machine. The controller chooses the number of storage daemons. */
+/* Sizes the host for this machine. */
 static void join_choose_layout(struct join_call *join) {
     struct deployment *deployment = &join->deployment;
     struct topology topology;
@@ -150,7 +149,7 @@ static void join_choose_layout(struct join_call *join) {
         .storage = join->storage, .sql = join->sql, .memory_bytes = join->memory_bytes};
     topology_read(&topology);
     layout_make(&topology, &options, &layout);
-    deployment->storage = join->storage;
+    deployment->storage = join->is_witness ? 0 : layout.storage;
     deployment->sql = join->is_witness ? 0 : layout.sql;
     deployment->memory_bytes = layout.memory_bytes;
     deployment->is_bound = layout.placement == LAYOUT_BOUND && !join->is_witness;
@@ -288,7 +287,7 @@ static int join_start(struct join_call *join) {
 /* Returns whether the ports for other hosts and for clients are free (TOOL-JOIN-4). */
 static bool join_check_ports(const struct join_call *join) {
     const struct deployment *deployment = &join->deployment;
-    uint64_t node_count = join->is_witness ? 0 : MAX(join->storage, 1) + deployment->sql;
+    uint64_t node_count = deployment->storage + deployment->sql;
     if (!host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count)))
         return false;
     uint64_t client_count = join->up.port == 0 ? 0 : deployment->sql + (deployment->sql > 1);

@@ -133,6 +133,7 @@ enum record_move_step {
     MOVE_STEP_ABANDON = 5, /* The import has ended, and the buckets' rows are to be purged. */
     MOVE_STEP_CEDE = 6,    /* The source gives the buckets to the target. */
     MOVE_STEP_SETTLE = 7,  /* The target has taken them, so the source may forget its CEDE. */
+    MOVE_STEP_ASSIGN = 8,  /* The shard owns just these buckets, after a lossy recovery (R9). */
 };
 /* A RESET record voids all earlier records and rows of its shard, because a full copy from the
  * primary replaces them. RESET records are numbered within one redo log, so that a checkpoint can

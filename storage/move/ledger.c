@@ -47,7 +47,9 @@ void ledger_append(struct shard *shard, struct record_move step, const struct bu
     struct bucket_set owned = ownership_owned(shard);
     if (step.step == MOVE_STEP_OWN) bucket_set_unite(&owned, buckets);
     if (step.step == MOVE_STEP_CEDE) bucket_set_subtract(&owned, buckets);
-    bool is_change = step.step == MOVE_STEP_OWN || step.step == MOVE_STEP_CEDE;
+    if (step.step == MOVE_STEP_ASSIGN) owned = *buckets;
+    bool is_change =
+        step.step == MOVE_STEP_OWN || step.step == MOVE_STEP_CEDE || step.step == MOVE_STEP_ASSIGN;
     step.ownership_version = shard->ownership.version + is_change;
     step.owned = bucket_set_encode(out->arena, &owned);
     step.buckets = bucket_set_encode(out->arena, buckets);
@@ -91,6 +93,17 @@ static enum status ledger_own(struct shard *shard, const struct record_move *ste
     return STATUS_OK;
 }
 
+/* A shard whose log has never named a set does not know of which other buckets it has rows. */
+static enum status ledger_assign(struct shard *shard, const struct bucket_set *buckets) {
+    enum status status = purge_finish(shard, buckets); /* PURGE-1 */
+    if (status != STATUS_OK) return status;
+    struct bucket_set others;
+    memset(&others, 0xff, sizeof others);
+    bucket_set_subtract(&others, buckets);
+    purge_add(shard, &others);
+    return ledger_keep_cession(&shard->move->ledger, SLICE_EMPTY);
+}
+
 static enum status ledger_take_step(struct shard *shard, const struct record_move *step,
                                     const struct bucket_set *buckets, struct slice bytes) {
     struct move_ledger *ledger = &shard->move->ledger;
@@ -116,6 +129,7 @@ static enum status ledger_take_step(struct shard *shard, const struct record_mov
         purge_add(shard, buckets);
         ownership_note_ceded(shard, buckets, step->peer);
         return ledger_keep_cession(ledger, bytes);
+    case MOVE_STEP_ASSIGN: return ledger_assign(shard, buckets);
     case MOVE_STEP_SETTLE: return ledger_keep_cession(ledger, SLICE_EMPTY);
     }
     return STATUS_CORRUPT;

@@ -116,7 +116,8 @@ static void move_fill_report(struct shard *shard, struct message *message, struc
         .obstacle = (uint8_t)(is_settled ? MOVE_OBSTACLE_NONE : export->obstacle),
         .bytes_owned = move_bucket_bytes(shard) * bucket_set_count(&owned),
         .bytes_free = move_free_bytes(shard),
-        .bytes_sent = export->bytes_sent};
+        .bytes_sent = export->bytes_sent,
+        .is_importing = move_is_importing(shard) || shard->log.applied < shard->move->position};
 }
 
 /* Reports a new ownership version at once, and then until the configuration has it. */
@@ -151,6 +152,24 @@ static void move_on_controller(struct shard *shard, const struct message *messag
     move_fill_report(shard, shard_answer(shard, message, MESSAGE_OWNERSHIP, out), out);
 }
 
+static void move_on_assign(struct shard *shard, const struct message *message,
+                           struct effects *out) {
+    const struct assign_buckets *assign = &message->assign_buckets;
+    const struct move *move = shard->move;
+    struct bucket_set owned;
+    if (!node_is_controller(message->header.from_node) || message->header.term != shard->term ||
+        shard->store->configuration->format_level < FORMAT_LEVEL_ELASTIC)
+        return;
+    if (bucket_set_decode(assign->owned, &owned) != STATUS_OK) return;
+    if (assign->based_on != shard->ownership.version || move_is_importing(shard) ||
+        move->export.machine.state != EXPORT_IDLE || !ledger_may_append(shard))
+        return;
+    bool is_needless = assign->based_on != 0 && move->ledger.cession_bytes.size == 0 &&
+                       bucket_set_equals(&owned, &shard->ownership.owned);
+    if (!is_needless)
+        ledger_append(shard, (struct record_move){.step = MOVE_STEP_ASSIGN}, &owned, out);
+}
+
 static void move_on_taken(struct shard *shard, const struct cession_taken *taken) {
     const struct record_move *cede = &shard->move->ledger.cession;
     if (taken->from_shard == cede->peer && taken->round == cede->round)
@@ -163,6 +182,7 @@ void move_on_message(struct shard *shard, const struct message *message, struct 
     switch (message->header.kind) {
     case MESSAGE_MOVE_BUCKETS:
     case MESSAGE_QUERY_OWNERSHIP: move_on_controller(shard, message, out); return;
+    case MESSAGE_ASSIGN_BUCKETS: move_on_assign(shard, message, out); return;
     case MESSAGE_IMPORT: import_on_step(shard, message, out); return;
     case MESSAGE_IMPORTED: export_on_imported(shard, &message->imported); return;
     case MESSAGE_CESSION: adopt_on_cession(shard, &message->cession, out); return;
