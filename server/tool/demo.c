@@ -148,7 +148,7 @@ static bool demo_run(struct demo *demo) {
     printf("2. Running %u clients that transfer money between %u accounts\n", LEDGER_CLIENT_COUNT,
            LEDGER_ACCOUNT_COUNT);
     demo->ledger =
-        ledger_open(demo->socket_path, 2 * (uint32_t)demo->transfer_count + SPARE_ATTEMPTS);
+        demo_ledger_open(demo->socket_path, 2 * (uint32_t)demo->transfer_count + SPARE_ATTEMPTS);
     return demo->ledger != NULL && demo_await_transfers(demo) && demo_kill(demo, &victim) &&
            demo_await_transfers(demo) && demo_audit(demo, &victim);
 }

@@ -109,7 +109,7 @@ static bool tables_create(const char *socket_path) {
     return status == STATUS_OK;
 }
 
-struct ledger *ledger_open(const char *socket_path, uint32_t attempts_max) {
+struct ledger *demo_ledger_open(const char *socket_path, uint32_t attempts_max) {
     if (!tables_create(socket_path)) return NULL;
     struct ledger *ledger = calloc(1, sizeof *ledger + attempts_max * sizeof(bool));
     if (ledger == NULL) die_no_memory("the ledger");

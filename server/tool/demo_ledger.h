@@ -11,7 +11,7 @@ struct ledger;
 
 /* Creates the tables, and starts the clients in their own threads. They stop by themselves after
  * attempts_max transfers. Returns NULL after printing a message. */
-struct ledger *ledger_open(const char *socket_path, uint32_t attempts_max);
+struct ledger *demo_ledger_open(const char *socket_path, uint32_t attempts_max);
 /* Stops the clients if they still run, and frees the ledger. */
 void ledger_close(struct ledger *ledger);
 
