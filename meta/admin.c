@@ -101,6 +101,7 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_RESUME_REBALANCING: shape_decide_pause(decision, pending_request); return;
     case ADMIN_LEAVE_NODES: moves_decide_leave_nodes(controller, decision, pending_request); return;
     case ADMIN_STAY_NODES: moves_decide_stay_nodes(decision, pending_request); return;
+    case ADMIN_SIZE_HOST: hosts_decide_size(decision, pending_request); return;
     case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
     case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;
     case ADMIN_JOIN: hosts_decide_join(controller, decision, pending_request); return;

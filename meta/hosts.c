@@ -179,15 +179,18 @@ static bool etcd_check(const struct join_access *access, struct pending_request 
     return pending_request->status == STATUS_OK;
 }
 
+static bool hosts_share_ports(const struct host_record *a, const struct host_record *b) {
+    return slice_equal(a->address, b->address) && b->port < a->port + host_port_count(&a->nodes) &&
+           a->port < b->port + host_port_count(&b->nodes);
+}
+
 /* Refuses a host whose name or ports a present host has. Two hosts may share an address. */
 static bool host_is_distinct(struct decision *decision, struct pending_request *pending_request,
                              const struct host_record *host) {
     const struct placement *proposed = &decision->proposed;
     for (uint32_t i = 0; i < proposed->host_count; i++) {
         const struct host_record *other = &proposed->hosts[i];
-        bool shares_ports = slice_equal(other->address, host->address) &&
-                            other->port < host->port + host_port_count(&host->nodes) &&
-                            host->port < other->port + host_port_count(&other->nodes);
+        bool shares_ports = hosts_share_ports(host, other);
         if (other->is_removed || (!shares_ports && !slice_equal(other->name, host->name))) continue;
         const char *name = text_of(decision, other->name);
         admin_refuse(pending_request, STATUS_INVALID,
@@ -216,37 +219,31 @@ static bool node_number_is_free(const struct placement *placement, uint16_t numb
            (host == NULL || host->is_removed);
 }
 
-struct number_run {
-    uint16_t first, count;
-};
-
 /* Chooses `wanted` consecutive node numbers among `all` (HOSTS-3). If there are not so many, it
  * returns the longest free run. */
-static struct number_run node_numbers_choose(const struct placement *placement,
-                                             struct number_run all, uint16_t wanted) {
+static struct host_run node_numbers_choose(const struct placement *placement, struct host_run all,
+                                           uint16_t wanted) {
     const uint16_t end = all.first + all.count;
     uint16_t unused = end;
     while (unused > all.first && placement_node(placement, unused - 1) == NULL &&
            host_of_node(placement->hosts, placement->host_count, unused - 1) == NULL)
         unused--;
-    if (end - unused >= wanted) return (struct number_run){unused, wanted};
-    struct number_run longest = {all.first, 0};
+    if (end - unused >= wanted) return (struct host_run){unused, wanted};
+    struct host_run longest = {all.first, 0};
     for (uint16_t node = all.first, count = 0; node < end && longest.count < wanted; node++) {
         count = node_number_is_free(placement, node) ? count + 1 : 0;
-        if (count > longest.count)
-            longest = (struct number_run){(uint16_t)(node + 1 - count), count};
+        if (count > longest.count) longest = (struct host_run){(uint16_t)(node + 1 - count), count};
     }
     return longest;
 }
 
 /* Prefers the low range of numbers, because the high one needs FORMAT_LEVEL_ELASTIC. */
-static struct number_run storage_numbers_choose(const struct placement *placement,
-                                                uint16_t wanted) {
-    const struct number_run low = node_numbers_choose(
-        placement, (struct number_run){NODE_STORAGE_FIRST, NODE_STORAGE_LOW_COUNT}, wanted);
+static struct host_run storage_numbers_choose(const struct placement *placement, uint16_t wanted) {
+    const struct host_run low = node_numbers_choose(
+        placement, (struct host_run){NODE_STORAGE_FIRST, NODE_STORAGE_LOW_COUNT}, wanted);
     if (low.count == wanted || placement->format_level < FORMAT_LEVEL_ELASTIC) return low;
-    const struct number_run high = node_numbers_choose(
-        placement, (struct number_run){NODE_STORAGE_HIGH_FIRST, NODE_STORAGE_HIGH_COUNT}, wanted);
+    const struct host_run high = node_numbers_choose(
+        placement, (struct host_run){NODE_STORAGE_HIGH_FIRST, NODE_STORAGE_HIGH_COUNT}, wanted);
     return high.count > low.count ? high : low;
 }
 
@@ -290,13 +287,14 @@ static uint16_t storage_count_default(const struct placement *placement) {
 static bool host_number(const struct placement *placement, struct pending_request *pending_request,
                         struct host_record *host) {
     struct host_nodes *nodes = &host->nodes;
+    nodes->storage_unused = nodes->sql_unused = nodes->added_count = 0;
     host->number = record_number_choose(placement);
     host->serial = serial_last(placement) + 1;
     if (nodes->storage_count == 0) nodes->storage_count = storage_count_default(placement);
     if (host->is_witness) nodes->storage_count = nodes->sql_count = 0;
-    const struct number_run storage = storage_numbers_choose(placement, nodes->storage_count);
-    const struct number_run sql = node_numbers_choose(
-        placement, (struct number_run){NODE_SQL_FIRST, SQL_NODES_MAX}, nodes->sql_count);
+    const struct host_run storage = storage_numbers_choose(placement, nodes->storage_count);
+    const struct host_run sql = node_numbers_choose(
+        placement, (struct host_run){NODE_SQL_FIRST, SQL_NODES_MAX}, nodes->sql_count);
     nodes->controller = controller_number_free(placement);
     nodes->storage_first = storage.first;
     nodes->sql_first = sql.first;
@@ -405,6 +403,76 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     if (controller->options.fault == CONTROLLER_KEEPS_REMOVED) admitted.nodes.storage_count = 0;
     moves_on_host_admitted(decision, &admitted);
     join_grant(controller, proposed, pending_request, &request.host, &session);
+}
+
+/* ---- scaling a host (HOST-2) ---- */
+
+/* Makes a host use `wanted` numbers of a role. Returns why that is impossible, or NULL. */
+static const char *nodes_resize(const struct placement *placement, struct host_nodes *nodes,
+                                enum node_role role, uint16_t wanted) {
+    uint16_t *unused = role == ROLE_STORAGE ? &nodes->storage_unused : &nodes->sql_unused;
+    const uint32_t owned = host_nodes_count(nodes, role) + *unused;
+    for (uint32_t i = wanted; i < owned; i++) {
+        const struct meta_node *node = placement_node(placement, host_nodes_at(nodes, role, i));
+        if (node != NULL && node->is_live) return "a daemon that it would give up still runs";
+    }
+    *unused = (uint16_t)(owned - MIN(owned, wanted));
+    if (wanted <= owned) return NULL;
+    const uint16_t missing = (uint16_t)(wanted - owned);
+    const struct host_run run =
+        role == ROLE_STORAGE
+            ? storage_numbers_choose(placement, missing)
+            : node_numbers_choose(placement, (struct host_run){NODE_SQL_FIRST, SQL_NODES_MAX},
+                                  missing);
+    if (run.count < missing) return "the cluster has too few consecutive node numbers left";
+    return host_nodes_add(nodes, run) ? NULL
+                                      : "it has grown in too many steps. Replace it with `tessera "
+                                        "leave` and `tessera join`";
+}
+
+static const char *host_resize(const struct placement *placement, struct host_record *host,
+                               uint16_t storage_count, uint16_t sql_count) {
+    const struct meta_node *first = placement_node(placement, host->nodes.storage_first);
+    if (placement->format_level < FORMAT_LEVEL_ELASTIC) return "the format level is too low";
+    if (host->is_witness) return "it is a witness";
+    if (first != NULL && first->departure != DEPARTURE_NONE) return "it is leaving the cluster";
+    const char *obstacle = nodes_resize(placement, &host->nodes, ROLE_STORAGE, storage_count);
+    if (obstacle == NULL) obstacle = nodes_resize(placement, &host->nodes, ROLE_SQL, sql_count);
+    if (obstacle != NULL) return obstacle;
+    if (host->port + host_port_count(&host->nodes) - 1 > UINT16_MAX)
+        return "its ports would go beyond 65535";
+    for (const struct host_record *other = placement->hosts;
+         other < placement->hosts + placement->host_count; other++)
+        if (other->number != host->number && !other->is_removed && hosts_share_ports(host, other))
+            return "another host with the same address has the next ports";
+    return NULL;
+}
+
+void hosts_decide_size(struct decision *decision, struct pending_request *pending_request) {
+    const struct placement *proposed = &decision->proposed;
+    const struct admin *request = &pending_request->message->admin;
+    struct reader reader = reader_of(request->payload);
+    const uint16_t storage_count = reader_u16(&reader);
+    const uint16_t sql_count = reader_u16(&reader);
+    const struct host_record *known =
+        host_named(proposed->hosts, proposed->host_count, request->name);
+    if (reader.failed || known == NULL || storage_count < 1 ||
+        storage_count > HOST_STORAGE_NODES_MAX || sql_count < 1 || sql_count > SQL_NODES_MAX) {
+        refuse_malformed(pending_request);
+        return;
+    }
+    struct host_record host = *known;
+    const bool grows = storage_count > host_nodes_count(&host.nodes, ROLE_STORAGE) ||
+                       sql_count > host_nodes_count(&host.nodes, ROLE_SQL);
+    const char *obstacle = host_resize(proposed, &host, storage_count, sql_count);
+    if (obstacle != NULL) {
+        admin_refuse(pending_request, STATUS_DENIED, "the host %s cannot be scaled, because %s.",
+                     text_of(decision, host.name), obstacle);
+        return;
+    }
+    decision_put_host(decision, &host);
+    if (grows) moves_on_host_admitted(decision, &host);
+    pending_request->payload = host_encode(&host, &pending_request->pending_request_arena);
 }
 
 /* ---- succeeding a voter (HOSTS-8) ---- */

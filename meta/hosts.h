@@ -18,6 +18,9 @@ void hosts_decide_invite(struct controller *controller, struct decision *decisio
 void hosts_decide_join(struct controller *controller, struct decision *decision,
                        struct pending_request *pending_request);
 
+/* Decides ADMIN_SIZE_HOST. */
+void hosts_decide_size(struct decision *decision, struct pending_request *pending_request);
+
 /* Lets a running host succeed a voter that has left, if there are both. */
 void hosts_decide_voter(const struct controller *controller, struct decision *decision);
 

@@ -273,7 +273,7 @@ bool moves_admit(struct decision *decision, struct pending_request *pending_requ
 void moves_on_host_admitted(struct decision *decision, const struct host_record *host) {
     for (uint32_t i = 0; i < decision->proposed.node_count; i++) {
         struct meta_node *node = &decision->proposed.nodes[i];
-        if (node->departure != DEPARTURE_REMOVED || !host_nodes_have(&host->nodes, node->node))
+        if (node->departure != DEPARTURE_REMOVED || !host_nodes_use(&host->nodes, node->node))
             continue;
         node->departure = DEPARTURE_NONE; /* HOSTS-6 */
         node->leaves_alone = false;

@@ -98,6 +98,8 @@ void moves_decide_stay_nodes(struct decision *decision, struct pending_request *
 
 /* Adds the member "moves" to the controller's status. */
 void moves_describe(const struct controller *controller, struct json_builder *json);
+/* Formats the time that a move still needs, such as "40 s" or "3 min". */
+const char *move_duration_text(uint64_t seconds, struct arena *arena);
 /* Logs how a decision changes the group or the departure of a node. `before` may be NULL. */
 void moves_log(struct controller *controller, const struct meta_node *before,
                const struct meta_node *after);

@@ -365,12 +365,14 @@ void moves_decide_force(struct controller *controller, const struct decision *de
     const struct placement *proposed = &decision->proposed;
     struct slice given = pending_request->message->admin.name;
     struct slice host = host_name_of(proposed, given);
+    const uint64_t number = pending_request->message->admin.number;
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         const struct meta_node *node = &proposed->nodes[i];
         bool is_meant = given.size == 0
                             ? (node->role == ROLE_STORAGE && node->departure == DEPARTURE_NONE) ||
                                   (node->leaves_alone && meta_node_is_departing(node))
                             : meta_node_is_departing(node) && slice_equal(node->host, host);
+        if (number != 0) is_meant = meta_node_is_departing(node) && node->node == number;
         struct member *member = is_meant ? member_of(controller, node->node) : NULL;
         if (member != NULL) member->move.is_forced = true;
     }

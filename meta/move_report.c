@@ -12,7 +12,7 @@ static const char *node_text(const struct meta_node *node, struct arena *arena) 
     return arena_printf(arena, "%s on %s", name, arena_text(arena, node->host));
 }
 
-static const char *duration_text(uint64_t seconds, struct arena *arena) {
+const char *move_duration_text(uint64_t seconds, struct arena *arena) {
     if (seconds < 120) return arena_printf(arena, "%llu s", (unsigned long long)seconds);
     return arena_printf(arena, "%llu min", (unsigned long long)(seconds + 30) / 60);
 }
@@ -38,7 +38,7 @@ static const char *copy_describe(const struct controller *controller, const stru
     uint64_t seconds = 1 + (uint64_t)MIN(left_s, 1e9);
     json_add_number(json, "seconds_left", seconds);
     return arena_printf(json->arena, "%s, about %s left", text,
-                        duration_text(seconds, json->arena));
+                        move_duration_text(seconds, json->arena));
 }
 
 static const char *move_text(const struct controller *controller, const struct move *move,

@@ -58,6 +58,9 @@ static const char *progress_text(const struct controller *controller, struct are
     buffer_printf(&text, "moving buckets: %u left, with about %llu MiB", progress.bucket_count,
                   (unsigned long long)((progress.bytes + MIB - 1) / MIB));
     if (rate > 0) buffer_printf(&text, ", at %.1f MiB/s", (double)rate / (double)MIB);
+    if (rate > 0 && progress.obstacle == NULL)
+        buffer_printf(&text, ", about %s left",
+                      move_duration_text(1 + progress.bytes / rate, arena));
     if (progress.obstacle != NULL) buffer_printf(&text, "; %s", progress.obstacle);
     return arena_text(arena, buffer_slice(&text));
 }

@@ -17,6 +17,7 @@ static const char usage[] =
     "  down         Stop all daemons.\n"
     "  status       Say whether the cluster is healthy, and show the state of each daemon.\n"
     "  replicas     Change the number of copies of each row, while the cluster serves.\n"
+    "  scale        Change the numbers of this host's daemons, while the cluster serves.\n"
     "  leave        Move the rows of a running or dead host elsewhere, and remove the host.\n"
     "  zone         Put a host into a zone, or choose the zone of the primaries.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
@@ -64,6 +65,7 @@ static const struct {
     {"demo", tool_demo},
     {"etcd-member", tool_etcd_member},
     {"replicas", tool_replicas},
+    {"scale", tool_scale},
     {"leave", tool_leave},
     {"zone", tool_zone},
     {"upgrade", tool_upgrade},

@@ -11,6 +11,7 @@ endforeach
 storage_lib = static_library('tessera_storage',
     'agent.c',
     'compare.c',
+    'table_sizes.c',
     'directory.c',
     'disk_watch.c',
     'drain.c',

@@ -15,6 +15,7 @@
  * Code that finds a fatal error sets stop_reason, and the step then ends with a STOP effect.
  */
 #include "storage/store_private.h"
+#include "storage/table_sizes.h"
 
 #include "row/json/json_build.h"
 #include "row/table/dictionary_table.h"
@@ -638,6 +639,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     retirement_describe(shard, &json);
     hand_over_describe(shard, &json);
     move_describe(shard, &json);
+    table_sizes_describe(shard, &json);
     json_add(&json, "in_sync", &in_sync.value);
     json_add(shards, NULL, &json.value);
 }

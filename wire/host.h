@@ -11,9 +11,12 @@
  *     port + 1    etcd, for its clients     (likewise)
  *     port + 2    etcd, for its members     (likewise)
  *     port + 3 .. the storage nodes, and after them the SQL daemons
+ *     then        the nodes that `tessera scale` has added, in the order of their addition
  *
  *   (HOST-1) The record of a removed host stays for a time, so that the host can be told why it is
  *       refused. Its name, its address and all its numbers are free for later hosts.
+ *   (HOST-2) A present host never gives up a node number or a port, so that the port of a running
+ *       node never changes. A host that shrinks leaves its last numbers of a role unused.
  */
 #ifndef WIRE_HOST_H
 #define WIRE_HOST_H
@@ -37,11 +40,23 @@ enum host_port_offset {
     HOST_PORT_NODES,
 };
 
+/* Consecutive node numbers of one role. */
+struct host_run {
+    uint16_t first, count;
+};
+#define HOST_ADDED_RUNS_MAX 30
+/* The size of a buffer for host_runs_format. */
+#define HOST_RUNS_BYTES ((2 + HOST_ADDED_RUNS_MAX) * sizeof "65535+65535")
+
 /* The node numbers of a host. A witness has only a controller. */
 struct host_nodes {
     uint16_t controller; /* 1 to HOST_CONTROLLERS_MAX, or 0 if the host runs none. */
     uint16_t storage_first, storage_count;
     uint16_t sql_first, sql_count;
+    /* These are 0 until the host is scaled, and need FORMAT_LEVEL_ELASTIC (HOST-2). */
+    uint16_t storage_unused, sql_unused;
+    uint16_t added_count;
+    struct host_run added[HOST_ADDED_RUNS_MAX];
 };
 
 struct host_record {
@@ -63,7 +78,21 @@ struct host_record {
     bool is_removed; /* HOST-1 */
 };
 
+/* The first returns whether the host has the number, and the second whether it also uses it. */
 bool host_nodes_have(const struct host_nodes *nodes, uint16_t node);
+bool host_nodes_use(const struct host_nodes *nodes, uint16_t node);
+/* Returns how many storage or SQL daemons the host runs. */
+uint32_t host_nodes_count(const struct host_nodes *nodes, enum node_role role);
+/* Returns the host's node of this role with this index, which may be an unused one, or 0. */
+uint16_t host_nodes_at(const struct host_nodes *nodes, enum node_role role, uint32_t index);
+/* Gives the host further numbers, and as many ports. Returns false if it has too many runs. */
+MUST_USE bool host_nodes_add(struct host_nodes *nodes, struct host_run run);
+/* Lists all storage and SQL numbers in the order of their ports, such as "11+2,155+1,15+2". */
+void host_runs_format(const struct host_nodes *nodes, char text_out[HOST_RUNS_BYTES]);
+/* Replaces the host's numbers by such a list, of which it uses as many as it did before. An empty
+ * text changes nothing. Returns false, and changes nothing, if the list is malformed or too short.
+ */
+MUST_USE bool host_runs_parse(const char *text, struct host_nodes *nodes_io);
 /* Returns the distance of a node's port from the host's first port. The host must have the node. */
 uint16_t host_port_offset(const struct host_nodes *nodes, uint16_t node);
 /* Returns how many consecutive ports the host uses. */

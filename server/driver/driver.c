@@ -514,9 +514,12 @@ static void describe_host(const struct host_record *host, struct json_builder *h
     json_add_number(&json, "port", host->port);
     json_add_number(&json, "controller", host->nodes.controller);
     json_add_number(&json, "first_storage", host->nodes.storage_first);
-    json_add_number(&json, "storage", host->nodes.storage_count);
+    json_add_number(&json, "storage", host_nodes_count(&host->nodes, ROLE_STORAGE));
     json_add_number(&json, "first_sql", host->nodes.sql_first);
-    json_add_number(&json, "sql", host->nodes.sql_count);
+    json_add_number(&json, "sql", host_nodes_count(&host->nodes, ROLE_SQL));
+    char *runs = arena_alloc(hosts->arena, HOST_RUNS_BYTES);
+    host_runs_format(&host->nodes, runs);
+    json_add_text(&json, "node_numbers", runs);
     json_add_bool(&json, "witness", host->is_witness);
     json_add(hosts, NULL, &json.value);
 }

@@ -25,7 +25,8 @@
 enum {
     SOCKET_PATH_MAX = 96,
     DEPLOYMENT_SETTING_COUNT = 14,
-    HOST_SETTING_COUNT = 8,
+    HOST_SETTING_COUNT = 9,
+    SCALING_SETTING_COUNT = 4,
     PORTS_TEXT_MAX = DEPLOYMENT_SQL_MAX * 6 + 1
 };
 
@@ -53,11 +54,9 @@ void deployment_name_node(struct deployment_node *node) {
     snprintf(node->name, sizeof node->name, "%s%u", kind, (unsigned)(uint16_t)(index + 1));
 }
 
-static void node_add(struct node_list *list, const struct deployment_node *base, uint64_t index) {
+static void node_add(struct node_list *list, uint8_t role, uint16_t number, uint32_t index) {
     struct deployment_node *node = &list->nodes[list->count++];
-    *node = *base;
-    node->node = (uint16_t)(base->node + index);
-    node->index = (uint32_t)index;
+    *node = (struct deployment_node){.node = number, .role = role, .index = index};
     deployment_name_node(node);
     snprintf(node->host, sizeof node->host, "%s", list->host);
     if (list->hosts > 1)
@@ -69,16 +68,13 @@ uint32_t deployment_nodes(const struct deployment *deployment,
     const struct host_nodes numbers = deployment_host_record(deployment).nodes;
     struct node_list list = {
         .nodes = nodes_out, .hosts = (uint32_t)deployment->hosts, .host = deployment->host.name};
-    struct deployment_node meta = {.node = numbers.controller, .role = ROLE_META};
-    struct deployment_node store = {.node = numbers.storage_first, .role = ROLE_STORAGE};
-    struct deployment_node sql = {.node = numbers.sql_first, .role = ROLE_SQL};
-    for (uint64_t i = 0; i < deployment->meta && !deployment->is_embedded; i++)
-        node_add(&list, &meta, i);
-    for (uint64_t i = 0; i < deployment->storage && !deployment->is_embedded; i++)
-        node_add(&list, &store, i);
-    for (uint64_t i = 0; i < deployment->sql; i++) {
-        sql.port = deployment->ports[i];
-        node_add(&list, &sql, i);
+    if (deployment->meta > 0 && !deployment->is_embedded)
+        node_add(&list, ROLE_META, numbers.controller, 0);
+    for (uint32_t i = 0; i < deployment->storage && !deployment->is_embedded; i++)
+        node_add(&list, ROLE_STORAGE, host_nodes_at(&numbers, ROLE_STORAGE, i), i);
+    for (uint32_t i = 0; i < deployment->sql; i++) {
+        node_add(&list, ROLE_SQL, host_nodes_at(&numbers, ROLE_SQL, i), i);
+        nodes_out[list.count - 1].port = deployment->ports[i];
     }
     return list.count;
 }
@@ -122,7 +118,8 @@ bool deployment_find_role(const struct deployment *deployment, enum node_role ro
     return false;
 }
 
-struct host_record deployment_host_record(const struct deployment *deployment) {
+/* Returns the record that the host would have if it had never been scaled. */
+static struct host_record record_without_runs(const struct deployment *deployment) {
     const struct deployment_host *host = &deployment->host;
     return (struct host_record){
         .name = slice_of_text(host->name),
@@ -135,6 +132,12 @@ struct host_record deployment_host_record(const struct deployment *deployment) {
                   .sql_first = first_or_lowest(host->first_sql, ROLE_SQL),
                   .sql_count = (uint16_t)deployment->sql},
         .is_witness = deployment->storage == 0};
+}
+
+struct host_record deployment_host_record(const struct deployment *deployment) {
+    struct host_record record = record_without_runs(deployment);
+    (void)!host_runs_parse(deployment->host.runs, &record.nodes); /* deployment_read checks it. */
+    return record;
 }
 
 bool deployment_controllers(const struct deployment *deployment,
@@ -246,12 +249,22 @@ bool deployment_node_is_removed(const struct deployment *deployment,
     return file_exists(path);
 }
 
-/* One removed node is enough, unless this machine simulates several hosts. */
+bool deployment_node_is_surplus(const struct deployment *deployment,
+                                const struct deployment_node *node) {
+    if (node->role == ROLE_STORAGE)
+        return node->index + deployment->scaling.surplus_storage >= deployment->storage;
+    return node->role == ROLE_SQL &&
+           node->index + deployment->scaling.surplus_sql >= deployment->sql;
+}
+
+/* One removed node is enough, unless it was surplus or this machine simulates several hosts. */
 bool deployment_is_removed(const struct deployment *deployment) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     if (deployment->hosts > 1) return false;
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
-        if (deployment_node_is_removed(deployment, &nodes[i])) return true;
+        if (!deployment_node_is_surplus(deployment, &nodes[i]) &&
+            deployment_node_is_removed(deployment, &nodes[i]))
+            return true;
     return false;
 }
 
@@ -349,6 +362,18 @@ static void host_settings(struct deployment_host *host,
         number_setting("first-sql", &host->first_sql, NODE_SQL_FIRST,
                        NODE_SQL_FIRST + SQL_NODES_MAX),
         word_setting("controllers", host->controllers, sizeof host->controllers),
+        word_setting("node-numbers", host->runs, sizeof host->runs),
+    };
+    memcpy(rows_out, rows, sizeof rows);
+}
+
+static void scaling_settings(struct deployment_scaling *scaling,
+                             struct setting rows_out[SCALING_SETTING_COUNT]) {
+    const struct setting rows[SCALING_SETTING_COUNT] = {
+        number_setting("surplus-storage", &scaling->surplus_storage, 0, HOST_STORAGE_NODES_MAX),
+        number_setting("surplus-sql", &scaling->surplus_sql, 0, DEPLOYMENT_SQL_MAX),
+        number_setting("filled-storage", &scaling->filled_storage, 0, HOST_STORAGE_NODES_MAX),
+        {.name = "splitting", .kind = SETTING_FLAG, .value = &scaling->is_splitting},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -396,13 +421,15 @@ void deployment_client_settings(struct client_options *clients,
     for (size_t i = 0; i < CLIENT_SETTING_COUNT; i++) rows_out[i].daemon_group = "sqld";
 }
 
-/* Appends a line for each option of the clients and of the host that does not have its default. */
+/* Appends a line for each optional setting that does not have its default. */
 static void optional_lines_write(const struct deployment *deployment, char *text, size_t capacity) {
-    struct setting rows[CLIENT_SETTING_COUNT + HOST_SETTING_COUNT];
+    struct setting rows[CLIENT_SETTING_COUNT + HOST_SETTING_COUNT + SCALING_SETTING_COUNT];
+    struct deployment_scaling scaling = deployment->scaling;
     struct client_options clients = deployment->clients;
     struct deployment_host host = deployment->host;
     deployment_client_settings(&clients, rows);
     host_settings(&host, rows + CLIENT_SETTING_COUNT);
+    scaling_settings(&scaling, rows + CLIENT_SETTING_COUNT + HOST_SETTING_COUNT);
     for (const struct setting *row = rows; row < rows + ARRAY_COUNT(rows); row++) {
         size_t size = strlen(text);
         if (row->kind == SETTING_FLAG && *(bool *)row->value)
@@ -455,6 +482,11 @@ bool deployment_check_for_start(const struct deployment *deployment) {
                   deployment->directory);
         return false;
     }
+    if (deployment->scaling.is_splitting) {
+        log_error("`tessera scale` was interrupted while it turned this embedded server into a "
+                  "cluster. Run that command again.");
+        return false;
+    }
     deployment_path(deployment, NULL, "secret", path);
     if (file_exists(path)) secret_free(secret_read(path));
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
@@ -464,8 +496,10 @@ bool deployment_check_for_start(const struct deployment *deployment) {
 }
 
 static bool deployment_is_complete(const struct deployment *deployment) {
-    const struct host_record host = deployment_host_record(deployment);
-    bool has_daemons = deployment->sql > 0 && deployment->storage > 0;
+    struct host_record host = record_without_runs(deployment);
+    bool has_daemons = deployment->sql > deployment->scaling.surplus_sql &&
+                       deployment->storage > deployment->scaling.surplus_storage;
+    if (!host_runs_parse(deployment->host.runs, &host.nodes)) return false;
     if (host.address.size == 0) return has_daemons && !deployment->host.is_joined;
     bool is_witness = deployment->host.is_joined && deployment->sql + deployment->storage == 0;
     return (has_daemons || is_witness) && host_name_is_valid(host.address) &&
@@ -475,7 +509,7 @@ static bool deployment_is_complete(const struct deployment *deployment) {
 enum status deployment_read(const char *directory, struct deployment *deployment_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], *ports = NULL;
     struct setting settings[DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT + HOST_SETTING_COUNT +
-                            ETCD_SETTING_COUNT];
+                            SCALING_SETTING_COUNT + ETCD_SETTING_COUNT];
     *deployment_out = (struct deployment){0};
     if (deployment_set_directory(deployment_out, directory) != STATUS_OK) return STATUS_NOT_FOUND;
     deployment_path(deployment_out, NULL, "cluster.conf", path);
@@ -491,6 +525,8 @@ enum status deployment_read(const char *directory, struct deployment *deployment
     deployment_client_settings(&deployment_out->clients, settings + DEPLOYMENT_SETTING_COUNT);
     host_settings(&deployment_out->host,
                   settings + DEPLOYMENT_SETTING_COUNT + CLIENT_SETTING_COUNT);
+    scaling_settings(&deployment_out->scaling, settings + DEPLOYMENT_SETTING_COUNT +
+                                                   CLIENT_SETTING_COUNT + HOST_SETTING_COUNT);
     etcd_options_settings(&deployment_out->etcd,
                           settings + ARRAY_COUNT(settings) - ETCD_SETTING_COUNT);
     struct program_options program = {.name = "tessera",

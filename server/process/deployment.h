@@ -36,8 +36,19 @@ struct deployment_host {
     bool is_joined; /* `tessera join` has created the directory. */
     /* The numbers of the first node of each role. 0 means the lowest number of that role. */
     uint64_t first_meta, first_storage, first_sql;
+    /* All storage and SQL node numbers (host_runs_format). It is empty until the host is scaled. */
+    char runs[HOST_RUNS_BYTES];
     /* The controllers at the time of the join, as host_controllers lists them. */
     char controllers[HOST_CONTROLLERS_BYTES];
+};
+
+/* What an unfinished `tessera scale` has left to do. */
+struct deployment_scaling {
+    uint64_t surplus_storage, surplus_sql; /* The last so many daemons of each role are to leave. */
+    /* The first so many storage daemons had all rows of the host before it grew, and still divide
+     * its memory as if they were alone (SCALE-3). Otherwise this is 0. */
+    uint64_t filled_storage;
+    bool is_splitting; /* The files of an embedded server are being moved (SCALE-EMBEDDED-1). */
 };
 
 struct deployment {
@@ -58,6 +69,7 @@ struct deployment {
     uint64_t ports[DEPLOYMENT_SQL_MAX]; /* Each SQL daemon's own port. */
     struct client_options clients;
     struct deployment_host host;
+    struct deployment_scaling scaling;
     struct etcd_options etcd; /* The operator's etcd, if the placement is kept there. */
     /* How long a command waits for daemons that make no progress, or 0 for the default. This is not
      * stored in cluster.conf. */
@@ -143,6 +155,9 @@ int deployment_node_pid(const struct deployment *deployment, const struct deploy
 /* Returns whether a node's daemon is running and has reported that it is ready. */
 bool deployment_node_serves(const struct deployment *deployment,
                             const struct deployment_node *node);
+/* Returns whether `tessera scale` is removing the node. */
+bool deployment_node_is_surplus(const struct deployment *deployment,
+                                const struct deployment_node *node);
 /* Returns whether `tessera leave` has removed the node, or all nodes of the directory. */
 bool deployment_node_is_removed(const struct deployment *deployment,
                                 const struct deployment_node *node);

@@ -42,6 +42,14 @@ static void PRINTF_LIKE(2, 3) argument_add(struct arguments *arguments, const ch
     arguments->list[arguments->count] = NULL;
 }
 
+/* Returns the number of storage daemons by which this one divides the memory for rows (SCALE-3). */
+static uint64_t memory_sharer_count(const struct deployment *deployment,
+                                    const struct deployment_node *node) {
+    const struct deployment_scaling *scaling = &deployment->scaling;
+    const uint64_t staying = deployment->storage - scaling->surplus_storage;
+    return node->index < scaling->filled_storage ? MIN(scaling->filled_storage, staying) : staying;
+}
+
 /* Adds the options for the node's memory and processors. They are computed at each start, because
  * the cluster may have moved to another machine. */
 static void arguments_of_layout(const struct deployment *deployment,
@@ -58,7 +66,9 @@ static void arguments_of_layout(const struct deployment *deployment,
     if (deployment->is_bound) topology_read(&topology);
     layout_make(&topology, &options, &layout);
     if (node->role == ROLE_STORAGE || deployment->is_embedded)
-        argument_add(arguments, "--memory=%lu", (unsigned long)layout.row_bytes);
+        argument_add(arguments, "--memory=%lu",
+                     (unsigned long)(layout.row_bytes * deployment->storage /
+                                     memory_sharer_count(deployment, node)));
     if (node->role != ROLE_STORAGE)
         argument_add(arguments, "--statement-memory=%lu", (unsigned long)layout.statement_bytes);
     if (layout.placement != LAYOUT_BOUND) return;
@@ -124,7 +134,9 @@ static void arguments_of_meta(const struct deployment *deployment, struct argume
     arguments_of_etcd(deployment->etcd, arguments);
     if (deployment->host.is_joined) return; /* Only the first host forms the cluster. */
     arguments_of_level(deployment, arguments);
-    argument_add(arguments, "--storage=%lu", (unsigned long)deployment->storage);
+    /* These options matter only for a new cluster. A scaled one may have any number of daemons. */
+    const uint64_t group_count = MAX(deployment->storage / deployment->replicas, (uint64_t)1);
+    argument_add(arguments, "--storage=%lu", (unsigned long)(group_count * deployment->replicas));
     argument_add(arguments, "--replicas=%lu", (unsigned long)deployment->replicas);
     argument_add(arguments, "--shards=%lu", (unsigned long)deployment->shards);
     argument_add(arguments, "--durability=%s", deployment->durability == 0 ? "sync" : "replicated");

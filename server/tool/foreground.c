@@ -93,7 +93,9 @@ int foreground_run(const struct deployment *deployment) {
         while (waitpid(-1, NULL, WNOHANG) > 0) continue;
     }
     service_notify("STOPPING=1");
-    return tool_end_all(deployment) ? 0 : 1;
+    struct deployment stored; /* `tessera scale` may have added daemons. */
+    bool is_read = deployment_read(deployment->directory, &stored) == STATUS_OK;
+    return tool_end_all(is_read ? &stored : deployment) ? 0 : 1;
 }
 
 /* ---- for other commands ---- */

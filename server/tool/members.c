@@ -7,15 +7,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/hash.h"
 #include "row/json/json_build.h"
 #include "server/tool/admin_request.h"
+#include "server/tool/move_watch.h"
 #include "server/tool/stop_wait.h"
 #include "server/tool/tool.h"
-
-#define LOOK_US   200000
-#define PRINT_US  2000000 /* The interval between two lines about the same step. */
-#define TIMEOUT_S 60
 
 struct watch {
     struct node_call call;
@@ -24,45 +20,14 @@ struct watch {
     uint64_t timeout_s;
     struct heap heap;
     struct arena arena;
-    uint64_t replicas;                  /* The wanted number, for `tessera replicas`. */
-    char host[HOST_CHARS_MAX + 1];      /* The host that leaves, for `tessera leave`. */
-    uint64_t steps_hash, progress_hash; /* These identify the last report. */
-    uint64_t printed_us, advanced_us;
+    uint64_t replicas;             /* The wanted number, for `tessera replicas`. */
+    char host[HOST_CHARS_MAX + 1]; /* The host that leaves, for `tessera leave`. */
 };
 
 static bool texts_have(const struct json *list, const char *text) {
     for (uint32_t i = 0; i < json_array_length(list); i++)
         if (json_is_text(&list->items[i], text)) return true;
     return false;
-}
-
-/* Prints the steps if they are new, or if they have advanced and were not printed just now. */
-static void watch_print(struct watch *watch, const struct json *moves) {
-    const struct json *steps = json_get(moves, "steps");
-    uint64_t now_us = clock_monotonic_us();
-    uint64_t steps_hash = json_array_length(json_get(moves, "exiting")), copied_bytes = 0;
-    for (uint32_t i = 0; i < json_array_length(steps); i++) {
-        const struct json *step = &steps->items[i], *name = json_get(step, "step");
-        steps_hash += json_as_number(json_get(step, "node")) << 16;
-        steps_hash += json_as_number(json_get(step, "shard")) << 32;
-        if (name != NULL && name->kind == JSON_STRING)
-            steps_hash = hash_bytes_seeded(name->text, steps_hash);
-        copied_bytes += json_as_number(json_get(step, "copied_bytes"));
-        copied_bytes -= json_as_number(json_get(step, "buckets_left"));
-    }
-    bool has_advanced = steps_hash + copied_bytes != watch->progress_hash;
-    if (has_advanced) watch->advanced_us = now_us;
-    watch->progress_hash = steps_hash + copied_bytes;
-    if (steps_hash == watch->steps_hash && (!has_advanced || now_us < watch->printed_us + PRINT_US))
-        return;
-    watch->steps_hash = steps_hash;
-    watch->printed_us = now_us;
-    for (uint32_t i = 0; i < json_array_length(steps); i++) {
-        const struct json *text = json_get(&steps->items[i], "text");
-        if (text != NULL && text->kind == JSON_STRING)
-            printf("  %s\n", arena_text(&watch->arena, text->text));
-    }
-    fflush(stdout);
 }
 
 /* Notes which nodes of this directory are removed. Those that are down cannot do so themselves. */
@@ -122,32 +87,28 @@ static enum watch_outcome watch_judge(const struct watch *watch, const struct js
 
 /* Prints the progress until the wish is fulfilled. Returns false after a message if it is not. */
 static bool watch_run(struct watch *watch) {
-    watch->advanced_us = clock_monotonic_us();
-    for (;; usleep(LOOK_US)) {
+    struct move_watch progress = move_watch_begin();
+    for (;; usleep(MOVE_WATCH_LOOK_US)) {
         arena_reset(&watch->arena);
         const struct json *status = admin_describe(&watch->call.deployment, &watch->arena);
         if (status != NULL) {
             enum watch_outcome outcome = watch_judge(watch, status);
             if (outcome == WATCH_DONE) watch_mark_removed(watch, json_get(status, "moves"));
             if (outcome != WATCH_GOES_ON) return outcome == WATCH_DONE;
-            watch_print(watch, json_get(status, "moves"));
+            move_watch_print(&progress, json_get(status, "moves"), &watch->arena);
             watch_force(watch);
             if (!watch->is_forced) stop_wait_report(&watch->stop_wait, &watch->call.deployment);
         }
         if (deployment_is_removed(&watch->call.deployment) && !watch_has_sql_daemon(watch))
             return watch->host[0] != '\0';
-        if (clock_monotonic_us() < watch->advanced_us + watch->timeout_s * 1000000) continue;
-        log_error("nothing has advanced for %lu s. The cluster goes on trying. `tessera status` "
-                  "shows what it waits for, and this command can be run again.",
-                  (unsigned long)watch->timeout_s);
-        return false;
+        if (move_watch_is_stuck(&progress, watch->timeout_s)) return false;
     }
 }
 
 /* Reads the arguments and cluster.conf. The positional argument is left in call.node_name. */
 static bool watch_read(struct watch *watch, int argument_count, char **arguments) {
     struct node_call *call = &watch->call;
-    watch->timeout_s = TIMEOUT_S;
+    watch->timeout_s = MOVE_WATCH_TIMEOUT_S;
     call->takes = CALL_WITH_ANY_NODE;
     call->own[0] = tool_timeout_setting(&watch->timeout_s);
     call->own[1] = tool_flag_setting("background", &watch->is_detached,

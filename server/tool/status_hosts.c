@@ -6,7 +6,7 @@
 
 struct host_record report_host(struct status_report *report, const struct json *host) {
     const struct json *is_witness = json_get(host, "witness");
-    return (struct host_record){
+    struct host_record record = {
         .name = slice_of_text(report_text(report, json_get(host, "name"))),
         .address = slice_of_text(report_text(report, json_get(host, "address"))),
         .zone = slice_of_text(report_text(report, json_get(host, "zone"))),
@@ -17,6 +17,8 @@ struct host_record report_host(struct status_report *report, const struct json *
                   .sql_first = (uint16_t)json_as_number(json_get(host, "first_sql")),
                   .sql_count = (uint16_t)json_as_number(json_get(host, "sql"))},
         .is_witness = is_witness != NULL && is_witness->kind == JSON_TRUE};
+    (void)!host_runs_parse(report_text(report, json_get(host, "node_numbers")), &record.nodes);
+    return record;
 }
 
 const char *report_host_state(const struct status_report *report, const char *name) {

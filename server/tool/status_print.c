@@ -264,6 +264,30 @@ static void moves_print(struct status_report *report) {
     }
 }
 
+/* Returns the leading controller's account of the moves of buckets, or NULL. */
+static const struct json *rebalancing_of(const struct status_report *report) {
+    const struct node_state *controller = report_controller(report);
+    return controller == NULL ? NULL : json_get(json_get(controller->reply, "meta"), "rebalancing");
+}
+
+static void spread_print(struct status_report *report) {
+    const char *note = report_text(report, json_get(rebalancing_of(report), "note"));
+    const struct json skewed = report_skewed_tables(report);
+    if (note[0] != '\0') printf("\nnote: %s\n", note);
+    for (uint32_t i = 0; i < json_array_length(&skewed); i++) {
+        const struct json *table = &skewed.items[i];
+        printf("\nnote: the table %s has %lu%% of its rows in shard %lu: %lu instead of about %lu.",
+               report_text(report, json_get(table, "table")),
+               (unsigned long)json_as_number(json_get(table, "percent")),
+               (unsigned long)json_as_number(json_get(table, "shard")),
+               (unsigned long)json_as_number(json_get(table, "rows")),
+               (unsigned long)json_as_number(json_get(table, "even_rows")));
+    }
+    if (json_array_length(&skewed) > 0)
+        printf(
+            "\n      Moving buckets cannot even that out. Choose a shard key with more values.\n");
+}
+
 void report_print(struct status_report *report, const struct verdict *verdict) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     const char *notes = report_notes_text(report);
@@ -280,6 +304,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     }
     if (notes[0] != '\0') printf("\n%s", notes);
     moves_print(report);
+    spread_print(report);
     for (uint32_t i = 0; i < report->count; i++) {
         const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
         for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);
@@ -363,6 +388,9 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
                           arena_printf(&report->arena, "%s:%lu", host, (unsigned long)port));
     }
     hosts_describe(report, &json);
+    const struct json skewed = report_skewed_tables(report);
+    if (rebalancing_of(report) != NULL) json_add(&json, "rebalancing", rebalancing_of(report));
+    json_add(&json, "skewed_tables", &skewed);
     if (report_zones(report) != NULL) json_add(&json, "zones", report_zones(report));
     json_add(&json, "nodes", &nodes.value);
     struct slice text = json_build_text(&json);

@@ -86,6 +86,12 @@ const struct json *report_zones(const struct status_report *report);
 /* Prints the zone that primaries prefer, and the controller's warnings about zones. */
 void report_print_zones(struct status_report *report);
 
+/* ---- status_skew.c ---- */
+
+/* Returns a list of the tables that have far more rows in one shard than its buckets explain. Each
+ * has the members `table`, `shard`, `rows`, `percent` and `even_rows`. */
+struct json report_skewed_tables(struct status_report *report);
+
 /* ---- status_upgrade.c ---- */
 
 /* Returns whether a restart would make the daemon run other programs. */

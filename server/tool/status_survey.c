@@ -289,10 +289,10 @@ static void other_hosts_add(struct status_report *report) {
         if (slice_equal(host.name, slice_of_text(report->deployment.host.name))) continue;
         if (host.nodes.controller != 0)
             host_node_add(report, &host, ROLE_META, host.nodes.controller);
-        for (uint16_t k = 0; k < host.nodes.storage_count; k++)
-            host_node_add(report, &host, ROLE_STORAGE, host.nodes.storage_first + k);
-        for (uint16_t k = 0; k < host.nodes.sql_count; k++)
-            host_node_add(report, &host, ROLE_SQL, host.nodes.sql_first + k);
+        for (uint32_t k = 0; k < host_nodes_count(&host.nodes, ROLE_STORAGE); k++)
+            host_node_add(report, &host, ROLE_STORAGE, host_nodes_at(&host.nodes, ROLE_STORAGE, k));
+        for (uint32_t k = 0; k < host_nodes_count(&host.nodes, ROLE_SQL); k++)
+            host_node_add(report, &host, ROLE_SQL, host_nodes_at(&host.nodes, ROLE_SQL, k));
     }
 }
 
@@ -311,12 +311,13 @@ static void other_controllers_ask(struct status_report *report, const char *list
     }
 }
 
-/* Lists the directory's nodes, without those of a simulated host that has left. */
+/* Lists the directory's nodes, without those that have left while others stay. */
 static uint32_t local_nodes(const struct deployment *deployment,
                             struct deployment_node *nodes_out) {
     uint32_t count = deployment_nodes(deployment, nodes_out), kept = 0;
     for (uint32_t i = 0; i < count; i++)
-        if (deployment->hosts <= 1 || !deployment_node_is_removed(deployment, &nodes_out[i]))
+        if (deployment_is_removed(deployment) ||
+            !deployment_node_is_removed(deployment, &nodes_out[i]))
             nodes_out[kept++] = nodes_out[i];
     return kept;
 }

@@ -21,6 +21,7 @@ int tool_demo(int argument_count, char **arguments);
 int tool_reset_root(int argument_count, char **arguments);
 int tool_recover(int argument_count, char **arguments);
 int tool_replicas(int argument_count, char **arguments);
+int tool_scale(int argument_count, char **arguments);
 int tool_leave(int argument_count, char **arguments);
 int tool_zone(int argument_count, char **arguments);
 int tool_upgrade(int argument_count, char **arguments);
@@ -56,7 +57,7 @@ void tool_data_option(const char *given, char option_out[TOOL_DATA_OPTION_BYTES_
 
 /* ---- commands for an existing cluster: "tessera COMMAND [NODE] [--data DIR]" ---- */
 
-enum { CALL_OWN_MAX = 4 };
+enum { CALL_OWN_MAX = 9 };
 struct node_call {
     const char *name, *usage;
     enum { CALL_WITHOUT_NODE, CALL_WITH_ANY_NODE, CALL_WITH_NODE } takes;

@@ -7,7 +7,7 @@
  *   (TOOL-UP-2) If a node exits before it serves, the command stops all nodes that it has started.
  *       A failed first `up` also removes the files that it created. It therefore refuses a
  *       directory in which any of those names already exists.
- *   (TOOL-UP-3) A cluster keeps the nodes, shards and durability mode of its first `up`.
+ *   (TOOL-UP-3) A later `up` changes neither the nodes and shards nor the durability mode.
  *       Conflicting options are refused.
  *   (TOOL-UP-4) The command holds DIR/up.lock until the nodes serve, so only one `up` runs at a
  *       time.
@@ -109,7 +109,10 @@ static int up_compare(const struct up *up, const struct deployment *kept) {
         log_error("%s holds a cluster that was created with other options, which its cluster.conf "
                   "lists. Omit the options that differ, or choose another --data.%s",
                   kept->directory,
-                  up->gave_replicas ? " `tessera replicas` changes the number of copies." : "");
+                  up->gave_replicas ? " `tessera replicas` changes the number of copies."
+                  : up->gave_storage || up->gave_sql
+                      ? " `tessera scale` changes the numbers of daemons."
+                      : "");
         return 1;
     }
     return 0;
@@ -140,7 +143,7 @@ static int up_choose_host(struct up *up) {
     if (host.address[0] == '\0') return up_refuse("--name and --cluster-port need --address");
     if (deployment->is_embedded || deployment->hosts > 1)
         return up_refuse("a cluster with --embedded or --hosts cannot have further hosts. Omit "
-                         "--address, or load a dump into a cluster without that option.");
+                         "--address. `tessera scale` turns an embedded server into a cluster.");
     if (!up->is_new && deployment_controllers(deployment, controllers))
         return up_refuse("--address, --name and --cluster-port cannot change, because other hosts "
                          "depend on them. Omit these options. To move this host, remove it with "

@@ -34,7 +34,7 @@ static void up_choose_ports(struct up *up) {
     struct deployment *deployment = &up->deployment;
     uint32_t first_sql = up->node_count - (uint32_t)deployment->sql;
     uint64_t first = up->port == 0 ? 0 : up->port + (deployment->sql > 1);
-    if (deployment->sql > 1 && up_starts_all_sql(up)) deployment->port = up->port;
+    if (up_starts_all_sql(up)) deployment->port = deployment->sql > 1 ? up->port : 0;
     for (uint64_t i = 0; i < deployment->sql; i++)
         if (up->needs[first_sql + i] == START_NODE)
             deployment->ports[i] = first == 0 ? 0 : first + i;
@@ -42,7 +42,8 @@ static void up_choose_ports(struct up *up) {
 
 bool up_bind_ports(struct up *up) {
     uint32_t first_sql = up->node_count - (uint32_t)up->deployment.sql;
-    bool is_shared = up->deployment.sql > 1 && (up->is_new || up->deployment.port != 0);
+    bool is_shared =
+        up->deployment.sql > 1 && (up->is_new || up->gave_port || up->deployment.port != 0);
     if (up->is_new || up->gave_port) up_choose_ports(up);
     for (uint64_t i = 0; i < up->deployment.sql; i++) up->port_fds[i] = -1;
     up->shared_port_fd = -1;

@@ -24,6 +24,7 @@ live_tests = {
     'cluster/programs': [],
     'cluster/ready': [],
     'cluster/recovery_progress': ['extended'],
+    'cluster/scale': ['extended'],
     'cluster/service': [],
     'cluster/shared_listener': ['alone'],
     'cluster/shared_settings': [],

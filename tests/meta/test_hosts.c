@@ -5,6 +5,7 @@
 #include "tests/meta/meta_world.h"
 #include "wire/admin_command.h"
 #include "wire/join.h"
+#include "wire/pack.h"
 
 enum { NOW_S = 1000, EXPIRY_S = 2000 };
 #define TOKEN SLICE_LITERAL("0123456789abcdef")
@@ -37,7 +38,11 @@ static struct host_record host_at(const char *address, uint8_t key) {
 static uint8_t found(const char *address) {
     struct host_record host = host_at(address, 1);
     host.number = 1;
-    host.nodes = (struct host_nodes){1, NODE_STORAGE_FIRST, 4, NODE_SQL_FIRST, 2};
+    host.nodes = (struct host_nodes){.controller = 1,
+                                     .storage_first = NODE_STORAGE_FIRST,
+                                     .storage_count = 4,
+                                     .sql_first = NODE_SQL_FIRST,
+                                     .sql_count = 2};
     return command(ADMIN_FOUND, 0, host_encode(&host, &world.kept))->status;
 }
 
@@ -256,8 +261,10 @@ static struct host_record host_add(uint32_t key, uint16_t storage_count, uint16_
     const char *name = arena_printf(&world.kept, "h%u", key);
     struct host_record host = host_at(name, 9);
     memcpy(host.key_fingerprint + 1, &key, sizeof key);
-    host.nodes =
-        (struct host_nodes){0, NODE_STORAGE_FIRST, storage_count, NODE_SQL_FIRST, sql_count};
+    host.nodes = (struct host_nodes){.storage_first = NODE_STORAGE_FIRST,
+                                     .storage_count = storage_count,
+                                     .sql_first = NODE_SQL_FIRST,
+                                     .sql_count = sql_count};
     cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
     return admitted(host).host;
 }
@@ -384,4 +391,71 @@ Test(hosts, a_list_of_controllers_may_have_gaps_and_commas_in_paths) {
     cr_assert(slice_equal(host_controllers_entry(list, 2), SLICE_LITERAL("unix:/a,b/peer.sock")));
     cr_assert(slice_equal(host_controllers_entry(list, 3), SLICE_LITERAL("[::1]:7400")));
     cr_assert_eq(host_controllers_entry(SLICE_EMPTY, 1).size, 0);
+}
+
+/* ---- scaling a host ---- */
+
+static const struct admin_reply *resize(const char *name, uint16_t storage_count,
+                                        uint16_t sql_count) {
+    struct buffer counts = buffer_of(&world.kept);
+    struct message message = {.header = {.kind = MESSAGE_ADMIN, .from_node = NODE_TOOL_FIRST}};
+    pack_u16(&counts, storage_count);
+    pack_u16(&counts, sql_count);
+    message.admin = (struct admin){
+        .command = ADMIN_SIZE_HOST, .name = slice_of_text(name), .payload = buffer_slice(&counts)};
+    meta_world_send(&world, &message);
+    return &world.last[MESSAGE_ADMIN_REPLY].admin_reply;
+}
+
+static const struct host_nodes *first_nodes(void) { return &world.configuration->hosts[0].nodes; }
+
+Test(hosts, a_host_that_grows_and_shrinks_keeps_its_numbers_and_ports) {
+    char runs[HOST_RUNS_BYTES];
+    const uint16_t sql_port = host_port_offset(first_nodes(), NODE_SQL_FIRST + 1);
+    admitted(host_at("10.0.0.2", 2));
+    cr_assert_eq(resize("10.0.0.1", 6, 3)->status, STATUS_OK);
+    cr_assert_eq(resize("10.0.0.1", 5, 1)->status, STATUS_OK);
+    const uint16_t unused = host_nodes_at(first_nodes(), ROLE_STORAGE, 5);
+    cr_assert_eq(host_nodes_count(first_nodes(), ROLE_STORAGE), 5);
+    cr_assert(host_nodes_have(first_nodes(), unused) && !host_nodes_use(first_nodes(), unused));
+    cr_assert_gt(admitted(host_at("10.0.0.3", 3)).host.nodes.storage_first, unused);
+    meta_world_restart(&world);
+    register_first_nodes();
+    cr_assert_eq(resize("10.0.0.1", 7, 3)->status, STATUS_OK);
+    cr_assert(host_nodes_use(first_nodes(), unused));
+    cr_assert_eq(host_port_offset(first_nodes(), NODE_SQL_FIRST + 1), sql_port);
+    cr_assert_eq(host_port_offset(first_nodes(), unused), sql_port + 2);
+    cr_assert_eq(host_port_count(first_nodes()), HOST_PORT_NODES + 7 + 3);
+
+    struct host_nodes parsed = {.storage_first = NODE_STORAGE_FIRST, .storage_count = 6};
+    host_runs_format(first_nodes(), runs);
+    cr_assert(host_runs_parse(runs, &parsed));
+    cr_assert(parsed.storage_unused == 1 && parsed.sql_unused == 3);
+    cr_assert_eq(host_nodes_at(&parsed, ROLE_STORAGE, 5), unused);
+}
+
+Test(hosts, a_host_cannot_give_up_a_running_node_or_take_the_ports_of_another) {
+    struct host_record neighbour = host_at("10.0.0.1", 2);
+    neighbour.name = SLICE_LITERAL("neighbour");
+    neighbour.port = (uint16_t)(HOST_PORT_DEFAULT + host_port_count(first_nodes()) + 1);
+    admitted(neighbour);
+    cr_assert(is_refused(resize("10.0.0.1", 3, 2), "still runs"));
+    cr_assert(is_refused(resize("10.0.0.1", 6, 2), "has the next ports"));
+    cr_assert_eq(resize("10.0.0.1", 0, 2)->status, STATUS_INVALID);
+    cr_assert_eq(resize("nowhere", 4, 2)->status, STATUS_INVALID);
+    cr_assert_eq(first_nodes()->added_count, 0);
+    cr_assert_eq(resize("10.0.0.1", 5, 2)->status, STATUS_OK);
+}
+
+Test(hosts, the_runs_of_a_host_are_bounded) {
+    const uint16_t steps = HOST_ADDED_RUNS_MAX / 2;
+    for (uint16_t i = 1; i <= steps; i++)
+        cr_assert_eq(resize("10.0.0.1", 4 + i, 2 + i)->status, STATUS_OK);
+    cr_assert(is_refused(resize("10.0.0.1", 5 + steps, 2 + steps), "too many steps"));
+    const char *const malformed[] = {"11+2",       "11+2,155",   "11+2,155+1,9+1",
+                                     "11+1,155+1", "11+2;155+1", "65547+2,155+1"};
+    for (size_t i = 0; i < ARRAY_COUNT(malformed); i++) {
+        struct host_nodes nodes = {.storage_first = NODE_STORAGE_FIRST, .storage_count = 2};
+        cr_assert_not(host_runs_parse(malformed[i], &nodes), "%s", malformed[i]);
+    }
 }

@@ -1,0 +1,159 @@
+"""Tests `tessera scale`, and what `tessera status` shows of moving and skewed rows."""
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+
+import ledger
+from cluster.test_join import Machine
+from live import EMBEDDED, TOOL, Cluster, wait_until
+
+ROW_COUNT = 4096
+NUMBERS = ("CREATE DATABASE s; USE s; CREATE TABLE n (i INT PRIMARY KEY);"
+           "INSERT INTO n WITH RECURSIVE s(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM s WHERE i < 63) SELECT i FROM s;")
+TABLES = NUMBERS + "CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE); INSERT INTO t SELECT a.i * 64 + b.i, a.i + b.i * 64 FROM n a, n b"
+
+
+def report(cluster):
+    return json.loads(cluster.tool("status", "--json"))
+
+
+def names(cluster):
+    return [node["name"] for node in report(cluster)["nodes"]]
+
+
+def has_all_rows(cluster):
+    return cluster.mysql("SELECT COUNT(*), COUNT(DISTINCT u) FROM s.t", "-N").split() == [str(ROW_COUNT)] * 2
+
+
+def rows_by_daemon(cluster):
+    return [sum(shard["rows"] for shard in node["detail"]["store"]["shards"]) for node in cluster.status() if node["role"] == "storage"]
+
+
+def is_healthy(cluster):
+    return wait_until(lambda: report(cluster)["health"] == "healthy", 60)
+
+
+@contextlib.contextmanager
+def writers(port, check):
+    ledger.create(port)
+    clients = [ledger.Client(port, number, pause=0.02) for number in (1, 2)]
+    for client in clients:
+        client.start()
+    try:
+        yield
+    finally:
+        ledger.verify(port, clients, check)
+    check("scaling aborts nothing", not any(client.refused for client in clients))
+
+
+def test_a_cluster_grows_and_shrinks_under_load(check):
+    with Cluster("--memory", "1G", "--shards", "1") as cluster:
+        cluster.mysql(TABLES)
+        with writers(cluster.port, check):
+            output = cluster.tool("scale", "--storage", "4", "--sql", "2")
+        assert "runs 4 storage daemons and 2 SQL daemons" in output and "only on its own port" in output
+        assert wait_until(lambda: min(rows := rows_by_daemon(cluster)) > 0.8 * max(rows)), rows_by_daemon(cluster)
+        cluster.tool("down")
+        cluster.tool("up", "--background", "--port", str(cluster.port))
+        assert names(cluster) == ["meta1", "store1", "store2", "store3", "store4", "sql1", "sql2"]
+        assert "shared port" in cluster.tool("status") and has_all_rows(cluster)
+
+        assert is_healthy(cluster)
+        cluster.mysql("DROP DATABASE ledger")
+        with writers(cluster.sql_ports()[0], check):
+            assert "removed store4" in cluster.tool("scale", "--storage", "2", "--sql", "1")
+        assert cluster.nodes() == sorted(names(cluster)) == ["meta1", "sql1", "store1", "store2"]
+        assert is_healthy(cluster) and has_all_rows(cluster)
+
+        assert "store3 is a spare" in cluster.tool("scale", "--storage", "3", "--sql", "2")
+        cluster.tool("down")
+        cluster.up()
+        assert is_healthy(cluster) and has_all_rows(cluster)
+
+
+def test_an_interrupted_change_is_withdrawn_or_completed():
+    with Cluster("--replicas", "1", "--memory", "1G") as cluster:
+        cluster.mysql(TABLES)
+        cluster.tool("pause", "store2")
+        with subprocess.Popen([TOOL, "scale", "--storage", "1", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as command:
+            assert "goes on if this command ends" in command.stdout.readline()
+            assert "another `tessera scale`" in cluster.tool("scale", "--sql", "2", check=False)
+            command.kill()
+        cluster.tool("scale", "--storage", "2", "--background")
+        cluster.tool("resume", "store2")
+        assert "runs 2 storage daemons" in cluster.tool("scale", "--storage", "2")
+        assert min(rows_by_daemon(cluster)) > 0
+
+        cluster.tool("scale", "--storage", "1", "--background")
+        assert wait_until(lambda: "store2" not in names(cluster), 60), cluster.tool("status")
+        cluster.tool("down")
+        cluster.up()
+        assert is_healthy(cluster) and has_all_rows(cluster)
+        assert "removed store2" in cluster.tool("scale", "--storage", "2")
+        assert min(rows_by_daemon(cluster)) > 0 and has_all_rows(cluster)
+
+
+def test_a_refused_change_leaves_the_host_as_it_was():
+    with Cluster("--memory", "1G") as cluster:
+        configuration = pathlib.Path(cluster.data, "cluster.conf")
+        before = configuration.read_text()
+        assert "error" in cluster.tool("scale", "--storage", "1", check=False).lower()
+        os.mkdir(os.path.join(cluster.data, "store3"), 0o700)
+        assert "must start empty" in cluster.tool("scale", "--storage", "4", check=False)
+        assert configuration.read_text() == before and is_healthy(cluster)
+        cluster.tool("scale", "--pause")
+        assert report(cluster)["rebalancing"]["is_paused"]
+        cluster.tool("scale", "--resume")
+        assert not report(cluster)["rebalancing"]["is_paused"]
+
+
+def test_scaling_needs_the_format_level():
+    with Cluster(*EMBEDDED, "--format-level", "2") as cluster:
+        assert "tessera upgrade --finish" in cluster.tool("scale", "--storage", "2", check=False)
+        assert "embedded" in cluster.tool("scale")
+
+
+def test_an_embedded_server_becomes_a_replicated_cluster():
+    with Cluster(*EMBEDDED, "--memory", "1G") as cluster:
+        cluster.mysql(TABLES)
+        obstacle = pathlib.Path(cluster.data, "store1")
+        obstacle.mkdir(0o700)
+        assert "cannot move" in cluster.tool("scale", "--storage", "2", "--replicas", "2", check=False)
+        assert "was interrupted" in cluster.tool("up", "--background", check=False)
+        obstacle.rmdir()
+        cluster.tool("scale", "--storage", "2", "--replicas", "2")
+        assert is_healthy(cluster) and "2 copies" in report(cluster)["reason"]
+        cluster.tool("kill", "store1")
+        assert has_all_rows(cluster)
+
+
+def test_a_host_grows_beyond_the_numbers_of_a_later_host():
+    with Machine("first") as first, Machine("second") as second:
+        invitation = first.found().invite()
+        second.join(invitation, "--storage", "1", "--sql", "1")
+        before = {node["name"] for node in second.report()["nodes"]}
+
+        def added_nodes():
+            nodes = [node for node in second.report()["nodes"] if node["name"] not in before]
+            return sorted(node["name"] for node in nodes if node["host"] == "first" and node["state"] in ("serving", "spare"))
+
+        first.tool("scale", "--storage", "3", "--sql", "2")
+        assert wait_until(lambda: added_nodes() == ["sql3", "store4"]), second.tool("status")
+        first.tool("scale", "--sql", "1")
+        assert wait_until(lambda: "sql3" not in second.tool("status")), second.tool("status")
+        first.tool("scale", "--sql", "2")
+        assert wait_until(lambda: added_nodes() == ["sql3", "store4"]), second.tool("status")
+        assert wait_until(lambda: second.report()["health"] == "healthy"), second.tool("status")
+
+
+def test_status_names_a_table_with_a_bad_shard_key():
+    rows = "SELECT IF(a.i < 56, 0, a.i), (a.i * 64 + b.i) * 8 + c.i FROM n a, n b, n c WHERE c.i < 8"
+    with Cluster("--shards", "4", "--durability", "replicated") as cluster:
+        cluster.mysql(NUMBERS + f"""CREATE TABLE even (tenant INT, id INT, PRIMARY KEY (tenant, id)); INSERT INTO even {rows};
+            CREATE TABLE copied LIKE even; ALTER TABLE copied COMMENT='NDB_TABLE=FULLY_REPLICATED=1'; INSERT INTO copied {rows};
+            CREATE TABLE uneven LIKE even; ALTER TABLE uneven PARTITION BY KEY (tenant); INSERT INTO uneven {rows}""")
+        (skewed,) = report(cluster)["skewed_tables"]
+        assert skewed["table"] == "s.uneven" and skewed["percent"] >= 87
+        assert f"s.uneven has {skewed['percent']}% of its rows in shard {skewed['shard']}" in cluster.tool("status")
