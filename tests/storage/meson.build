@@ -35,6 +35,7 @@ shard_world_lib = static_library('shard_world', 'shard_world.c', dependencies: s
 shard_tests = {
     'hand_over': 'test_hand_over.c',
     'restart': 'test_restart.c',
+    'move/retirement': 'move/test_retirement.c',
     'shard': 'test_shard.c',
     'move/cut_over': 'move/test_cut_over.c',
     'move/export': 'move/test_export.c',

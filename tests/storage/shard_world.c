@@ -313,6 +313,7 @@ static struct slice world_configuration(struct shard_world *world, struct arena 
                                                   .durability = (uint8_t)world->durability,
                                                   .replicas_wanted = (uint8_t)world->node_count,
                                                   .format_level = world->format_level,
+                                                  .shard_id_max = world->shard_id_max,
                                                   .node_count = count,
                                                   .shard_count = world->shard_count,
                                                   .map_count = 1,

@@ -58,6 +58,7 @@ struct shard_world {
     struct configuration_shard shards[WORLD_SHARDS_MAX];
     enum durability durability;
     uint8_t format_level;
+    uint16_t shard_id_max;
     bool is_formed, daemon_is_ended, is_verbose;
     /* An optional filter that sees each message. It returns true to drop the message. */
     bool (*drops)(struct shard_world *world, const struct message *message);
