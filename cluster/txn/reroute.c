@@ -73,5 +73,7 @@ void txn_leave_unused_shards(struct txn *txn) {
         else
             txn->shards[kept_count++] = *entry;
     }
+    /* If an ABORT is lost, the low watermark ends the transaction in that shard. */
+    if (kept_count < txn->shard_count) txn->watermark_entry.has_dropped_shard = true;
     txn->shard_count = kept_count;
 }

@@ -99,6 +99,7 @@ foreach fault : [
     'keep-tentative',
     'forget-escalation',
     'skip-last-run',
+    'forget-buckets',
     'skip-mirror',
     'skip-row-counts',
     'abandon-job',
