@@ -125,6 +125,7 @@ static void fill_add_confirmed(struct redo *redo, struct redo_fill *fill) {
         fill_add_note(fill, &note);
         slot->noted = slot->applied;
     }
+    redo->has_applied = false;
 }
 
 /* Removes from the buffer the shard's records above `position`, because the shard's log is being
@@ -183,6 +184,9 @@ void redo_close(struct redo *redo) {
 
 struct redo_slot *redo_slot_of(const struct redo *redo, uint16_t shard) {
     CHECK(redo->slot_count <= REDO_SLOTS_MAX);
+    uint32_t hint = redo->slot_hints[(uint8_t)shard];
+    if (hint < redo->slot_count && redo->slots[hint].shard == shard)
+        return (struct redo_slot *)&redo->slots[hint];
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         if (redo->slots[i].shard == shard) return (struct redo_slot *)&redo->slots[i];
     }
@@ -197,6 +201,7 @@ struct disk_file redo_file(uint64_t file_number) {
 enum status redo_shard_add(struct redo *redo, uint16_t shard) {
     if (redo_slot_of(redo, shard) != NULL) return STATUS_OK;
     if (redo->slot_count == REDO_SLOTS_MAX) return STATUS_BUSY;
+    redo->slot_hints[(uint8_t)shard] = (uint8_t)redo->slot_count;
     struct redo_slot *slot = &redo->slots[redo->slot_count++];
     *slot = (struct redo_slot){.shard = shard, .durability = DURABILITY_SYNC};
     if (redo->writer.state != REDO_RECOVERING) slot->readable_from = 1;
@@ -271,6 +276,7 @@ enum status redo_append(struct redo *redo, struct slice record) {
     /* Shard 0 holds the store's own records. They are not replicated, so they count as applied at
      * once. */
     if (slot->shard == 0) slot->applied = position;
+    redo->has_applied |= slot->shard == 0;
     return STATUS_OK;
 }
 
@@ -278,6 +284,7 @@ void redo_applied(struct redo *redo, uint16_t shard, uint64_t position) {
     struct redo_slot *slot = redo_slot_of(redo, shard);
     CHECK(slot != NULL);
     CHECK(position <= slot->appended);
+    redo->has_applied |= position > slot->applied;
     slot->applied = MAX(slot->applied, position);
 }
 
@@ -391,7 +398,7 @@ static bool redo_is_unsynced(const struct redo *redo) {
 static bool redo_has_note(const struct redo *redo) {
     if (redo->record_lsn > redo->header_synced_lsn && redo->synced_lsn >= redo->record_lsn)
         return true;
-    for (uint32_t i = 0; i < redo->slot_count; i++) {
+    for (uint32_t i = 0; redo->has_applied && i < redo->slot_count; i++) {
         if (redo->slots[i].noted < redo->slots[i].applied) return true;
     }
     return false;

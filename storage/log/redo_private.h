@@ -83,6 +83,8 @@ struct redo {
     struct machine writer; /* enum redo_writer_state */
     struct redo_slot slots[REDO_SLOTS_MAX];
     uint32_t slot_count;
+    uint8_t slot_hints[256]; /* where the slot of a shard probably is, by the low byte of its id */
+    bool has_applied;        /* false only if no slot has `noted` below `applied` */
     struct redo_fill fills[2];
     uint32_t filling; /* index of the active buffer; the other may be being written */
     uint32_t epoch;

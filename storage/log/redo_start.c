@@ -214,5 +214,6 @@ void redo_start(struct redo *redo, uint64_t lsn, uint32_t epoch, struct effects 
          * exist only in the page cache (REDO-START-3). */
         slot->syncing = slot->synced = slot->noted = 0;
     }
+    redo->has_applied = true;
     redo_settle(redo, out);
 }
