@@ -393,17 +393,19 @@ enum status index_lookup_open(struct txn *txn, const struct scan_spec *spec,
     const struct split_spec keys = scan_split_spec(spec);
     struct lookup lookup;
     /* An uncommitted row and its entry are written in parallel, so a dirty read could miss it. */
-    if (txn_reads_dirty(txn) || !lookup_open(&lookup, txn, &keys, arena))
-        return scan_open_targets(txn, spec, all, arena, scan_out);
+    bool is_usable = !txn_reads_dirty(txn) && lookup_open(&lookup, txn, &keys, arena);
     /* The reply of an aggregate does not tell whether the shard has found a row. */
-    if (scan_spec_may_be_newest(txn, spec) && lookup_is_one_unique_key(&lookup) &&
+    if (is_usable && scan_spec_may_be_newest(txn, spec) && lookup_is_one_unique_key(&lookup) &&
         !spec->is_collected) {
         enum status status = lookup_newest(&lookup, spec, scan_out);
         if (status != STATUS_END) return status;
     }
     struct scan_targets targets = *all;
-    enum status status = lookup_at_snapshot(&lookup, &targets);
-    return status == STATUS_OK ? scan_open_targets(txn, spec, &targets, arena, scan_out) : status;
+    enum status status = is_usable ? lookup_at_snapshot(&lookup, &targets) : STATUS_OK;
+    if (status != STATUS_OK) return status;
+    if (targets.splits == NULL && targets.count > 0)
+        targets = scan_targets_everywhere(all->map, &keys, arena);
+    return scan_open_targets(txn, spec, &targets, arena, scan_out);
 }
 
 enum status index_lookup_guess(struct txn *txn, const struct split_spec *spec, struct arena *arena,

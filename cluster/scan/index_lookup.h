@@ -9,7 +9,8 @@
 
 /* Opens a non-locking scan of a secondary index that asks only the shards which the index table
  * names. `all` has the targets of the same scan without the index table, and is used if the index
- * table cannot help. They must come from the newest bucket map, which the caller must hold. */
+ * table cannot help. They must come from the newest bucket map, which the caller must hold.
+ * Their `splits` may be NULL, which stands for scan_targets_everywhere. */
 MUST_USE enum status index_lookup_open(struct txn *txn, const struct scan_spec *spec,
                                        const struct scan_targets *all, struct arena *arena,
                                        struct scan **scan_out);

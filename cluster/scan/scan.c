@@ -491,10 +491,13 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     const struct split_spec split_spec = scan_split_spec(spec);
     struct scan_split one;
     struct scan_targets all = {.map = route_map_of(&cluster->route, spec->table)};
-    all.splits = scan_split(cluster, &split_spec, arena, &one, &all.count);
-    bool has_lookup = spec->index != 0 && all.count > 1 && scan_lock_mode(txn, spec) == LOCK_NONE &&
+    all.count = all.map->shard_count;
+    bool has_lookup = spec->index != 0 && scan_lock_mode(txn, spec) == LOCK_NONE &&
                       cluster_uses_index_table(cluster, spec->table, spec->index);
-    if (!has_lookup) return scan_open_targets(txn, spec, &all, arena, scan_out);
+    /* A lookup lists all shards only if it has to ask them, so that its cost does not grow. */
+    if (!has_lookup || !scan_split_is_everywhere(&split_spec, arena))
+        all.splits = scan_split(cluster, &split_spec, arena, &one, &all.count);
+    if (!has_lookup || all.count <= 1) return scan_open_targets(txn, spec, &all, arena, scan_out);
     route_map_hold(all.map);
     enum status status = index_lookup_open(txn, spec, &all, arena, scan_out);
     route_map_release(all.map);

@@ -338,6 +338,11 @@ struct scan_targets {
      * transaction's own writes (INDEX-LOOKUP-3). */
     const struct split_spec *entries_of;
 };
+/* Returns true if scan_split would give the whole list to every shard, whatever the keys are. */
+bool scan_split_is_everywhere(const struct split_spec *spec, struct arena *arena);
+/* Returns that split, by a map that need not be the newest. */
+struct scan_targets scan_targets_everywhere(struct route_map *map, const struct split_spec *spec,
+                                            struct arena *arena);
 /* Works like scan_open, but asks the given shards. The table must not be temporary. */
 MUST_USE enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
                                        const struct scan_targets *targets, struct arena *arena,

@@ -192,6 +192,19 @@ static bool router_open(struct router *router, const struct cluster *cluster,
     return true;
 }
 
+bool scan_split_is_everywhere(const struct split_spec *spec, struct arena *arena) {
+    struct shard_search search;
+    return spec->table->partitions == NULL &&
+           !search_open(&search, spec->table, spec->index, arena);
+}
+
+struct scan_targets scan_targets_everywhere(struct route_map *map, const struct split_spec *spec,
+                                            struct arena *arena) {
+    const struct scan_split *splits =
+        split_everywhere(map, spec, arena, arena_new(arena, struct scan_split));
+    return (struct scan_targets){.splits = splits, .count = map->shard_count, .map = map};
+}
+
 static const struct scan_split *split_shards(struct cluster *cluster, const struct split_spec *spec,
                                              struct arena *arena, struct scan_split *one,
                                              uint32_t *count_out) {
