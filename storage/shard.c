@@ -392,7 +392,7 @@ bool shard_is_at_rest(const struct shard *shard) {
     if (log->synced != log->appended || log->applied != log->appended) return false;
     if (shard->participants->pool.count > 0 || !participant_has_left(shard)) return false;
     if (shard->is_collect_due && shard->horizon.complete_below > 0) return false;
-    if (!hand_over_is_idle(shard)) return false;
+    if (!hand_over_is_idle(shard) || !move_is_at_rest(shard)) return false;
     if (shard_is_primary(shard)) return replica_is_at_rest(shard);
     return shard->role.state == SHARD_BACKUP && backup_is_complete(shard) &&
            backup_read_is_at_rest(shard);

@@ -64,6 +64,8 @@ bool move_on_counter(struct shard *shard, const struct message *message);
 void move_work(struct shard *shard, struct effects *out);
 /* Measures the latency of the log. A primary calls it when the confirmed position has advanced. */
 void move_on_confirmed(struct shard *shard);
+/* Returns whether the shard takes no part in a move now (SCHEDULE-2). */
+bool move_is_at_rest(const struct shard *shard);
 uint64_t move_deadline(const struct shard *shard);
 void move_on_deadline(struct shard *shard);
 /* Returns whether the primary takes part in no move, and owes no other shard an answer. */
