@@ -19,6 +19,7 @@ live_tests = {
     'cluster/leave': ['extended'],
     'cluster/load_balancer': ['extended'],
     'cluster/logs': [],
+    'cluster/many_daemons': ['extended'],
     'cluster/members': [],
     'cluster/orderly_restart': [],
     'cluster/programs': [],
