@@ -214,8 +214,10 @@ void host_model_open(struct host_model *model, struct sim_cluster *sim_cluster) 
     first->stage = HOST_GRANTED;
     first->record.number = 1;
     first->record.serial = 1;
-    first->record.nodes = (struct host_nodes){NODE_META_FIRST, NODE_STORAGE_FIRST,
-                                              options->founder_count, NODE_SQL_FIRST, 0};
+    first->record.nodes = (struct host_nodes){.controller = NODE_META_FIRST,
+                                              .storage_first = NODE_STORAGE_FIRST,
+                                              .storage_count = options->founder_count,
+                                              .sql_first = NODE_SQL_FIRST};
     processes_assign(model, first);
     for (uint16_t node = NODE_META_FIRST; node < node_end(model); node++)
         if (process_of(model, node) != NO_PROCESS && host_model_owner(model, node) == NULL)

@@ -18,8 +18,8 @@
 #define LOAD_ROWS_MAX  8192
 /* Loading a table again and again moves at most 8 MB per second (TABLE-COPY-4). */
 #define RELOAD_BYTES_PER_US 8
-/* A copy that was not used for this long is evicted for another. A shorter time would let two tables
- * that do not fit together evict each other all the time. */
+/* A copy that was not used for this long is evicted for another. With a shorter time, two
+ * tables that do not fit together would evict each other all the time. */
 #define IDLE_US 60000000
 /* The work of adding a row to an index, in the bytes that waiter_count expects. */
 #define ENTRY_WORK_BYTES 256
