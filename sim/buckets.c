@@ -33,7 +33,8 @@ enum scenario buckets_choose(uint64_t seed, enum bucket_mode *mode_out) {
                                   *mode_out == BUCKETS_CALM ? CALM_COUNT : ARRAY_COUNT(scenarios))];
 }
 
-void buckets_draw_calm(struct sim_cluster_options *options) {
+/* Removes all random faults from a seed, and the limits that would delay clients on purpose. */
+static void buckets_draw_calm(struct sim_cluster_options *options) {
     options->has_link_cuts = false;
     options->dictionary_part_bytes = 0;
     options->log_held_bytes = 0;
@@ -52,6 +53,10 @@ void buckets_draw(struct sim_cluster_options *options, enum bucket_mode mode) {
     random_open(&random, options->seed ^ 0xb0c5);
     options->bucket_mode = mode;
     if (!options->is_elastic) options->shards_per_group = MAX(options->shards_per_group, 2);
+    /* A smaller memory has no free page for an import, because each size class keeps one. */
+    options->memory_bytes = MAX(options->memory_bytes, (size_t)4 * MIB);
+    if (options->bulk_client_count > 0 && options->part_bytes != 0)
+        options->part_bytes = MAX(options->part_bytes, (uint32_t)(options->memory_bytes / 1024));
     if (mode == BUCKETS_CALM) buckets_draw_calm(options);
     /* These clients need their tables, so they bear neither a full memory nor lost commits. */
     options->has_bucket_clients =
@@ -181,6 +186,8 @@ static void buckets_observe(void *context, uint16_t node, const struct message *
         const struct message *sent = effects->list[i].message;
         const enum move_step step = step_of(buckets, sent);
         if (step != MOVE_STEP_COUNT) step_note(buckets, step, &sent->header);
+        if (sent->header.kind == MESSAGE_IMPORTED && sent->imported.status == STATUS_FULL)
+            buckets->is_target_full = true;
         if (sent->header.kind == MESSAGE_MOVE_BUCKETS)
             buckets->steps[STEP_ORDERED].nodes[MOVE_TARGET] =
                 checker_of(buckets)->shards[sent->move_buckets.target].primary;
@@ -201,6 +208,8 @@ void buckets_begin(struct buckets *buckets) {
     if (options->bucket_mode == BUCKETS_STAY || options->is_elastic) return;
     buckets->gives_orders = true;
     buckets->nonce = 1;
+    /* The bulk clients will soon leave no target any room. */
+    if (options->bulk_client_count > 0) buckets_await_cut_overs(buckets, 1);
 }
 
 bool buckets_aim(struct buckets *buckets, uint32_t *process_out) {
@@ -261,18 +270,33 @@ void buckets_await_cut_overs(struct buckets *buckets, uint32_t count) {
                           "no bucket has moved while the clients worked");
 }
 
+/* Orders all buckets to stay where they are, because a target has no room for the earlier orders. */
+static void orders_withdraw(struct buckets *buckets) {
+    for (uint16_t shard = SHARD_SYSTEM; shard < SIM_SHARDS_MAX; shard++) {
+        const struct bucket_shard *known = &checker_of(buckets)->shards[shard];
+        if (!known->is_configured || bucket_set_is_empty(&known->owned)) continue;
+        buckets->target = shard;
+        buckets->wanted = known->owned;
+        buckets->nonce++;
+        order_send(buckets);
+    }
+    buckets->is_target_full = false;
+}
+
 void buckets_finish(struct buckets *buckets) {
     const struct bucket_history *clients = sim_cluster_bucket_history(buckets->sim_cluster);
     const uint64_t end_us = sim_now(buckets->sim) + SETTLE_US;
     if (sim_cluster_options(buckets->sim_cluster)->bucket_mode == BUCKETS_STAY) return;
-    buckets->gives_orders = false;
+    const bool may_fill = sim_cluster_options(buckets->sim_cluster)->bulk_client_count > 0;
+    buckets->gives_orders = buckets->is_target_full = false;
     char buffer[128];
     const char *flaw = NULL;
     /* An earlier order may still be waiting for its turn, so the calm has to last. */
     for (uint64_t calm_us = 0; calm_us < 3 * REPEAT_US && sim_now(buckets->sim) < end_us;) {
         outage_wait(buckets->sim_cluster, POLL_US);
-        flaw = order_is_done(buckets) ? bucket_checker_flaw(checker_of(buckets), buffer)
-                                      : "the last order is not carried out";
+        if (buckets->is_target_full && may_fill) orders_withdraw(buckets);
+        flaw = bucket_checker_flaw(checker_of(buckets), buffer);
+        if (flaw == NULL && !order_is_done(buckets)) flaw = "the last order is not carried out";
         calm_us = flaw == NULL ? calm_us + POLL_US : 0;
     }
     if (flaw != NULL) history_violation(history_of(buckets), FOUND_BUCKETS, "%s", flaw);

@@ -6,6 +6,7 @@
  *
  *   (BUCKETS-1) Buckets do move. A seed in which no cut-over has happened is a violation.
  *   (BUCKETS-2) After the faults have stopped, the last order is carried out, and all moves end.
+ *       If a target is full, the operator withdraws the orders instead.
  *   (BUCKETS-3) In a seed without faults, no client sees an abort, an unknown outcome, an ended
  *       snapshot or unavailable data, and no request that needs no lock takes more than 100 ms.
  */
@@ -38,6 +39,7 @@ struct buckets {
     struct sim *sim;
     struct random random;
     bool gives_orders;
+    bool is_target_full; /* Some target has refused rows for lack of memory. */
     /* The present order, when to repeat it, and when to replace it although it is not done. */
     struct bucket_set wanted;
     uint16_t target;
@@ -56,8 +58,6 @@ struct buckets {
 enum scenario buckets_choose(uint64_t seed, enum bucket_mode *mode_out);
 /* Gives a seed at least two shards, and what its mode needs. It must be the last of the draws. */
 void buckets_draw(struct sim_cluster_options *options, enum bucket_mode mode);
-/* Removes all random faults from a seed, and the limits that would delay clients on purpose. */
-void buckets_draw_calm(struct sim_cluster_options *options);
 
 /* Begins to watch the moves. It does nothing in a seed without a bucket mode. */
 void buckets_open(struct buckets *buckets, struct sim_cluster *sim_cluster);
