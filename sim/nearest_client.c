@@ -105,6 +105,15 @@ static void read_twice(struct nearest_client *client, const struct target *targe
     sql_roll_back(&answer);
 }
 
+/* Reads a value that is stored in parts, if the seed's rows are limited to less than its size. */
+static void read_long_value(struct nearest_client *client) {
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    if (sql_run(&answer, "SELECT body = REPEAT('x', %d) FROM longs", NEAREST_LONG_BYTES) &&
+        (answer.row_count != 1 || answer.numbers[0] != 1))
+        history_violation(history_of(client), FOUND_LOST,
+                          "a nearest read of a long value is wrong");
+}
+
 static void write_and_read(struct nearest_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     const struct target target = target_choose(client, client->sql_node);
@@ -127,6 +136,10 @@ static void client_set_up(struct nearest_client *client) {
     memset(client->seen, 0, sizeof client->seen);
     if (client->sql_client.options.common.makes_tables &&
         sql_run(&answer, "CREATE DATABASE IF NOT EXISTS nearest") &&
+        sql_run(&answer,
+                "CREATE TABLE IF NOT EXISTS nearest.longs (id INT PRIMARY KEY, body BLOB)") &&
+        sql_run(&answer, "REPLACE INTO nearest.longs VALUES (1, REPEAT('x', %d))",
+                NEAREST_LONG_BYTES) &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS nearest.stamps (id INT PRIMARY KEY, n INT)"))
         (void)sql_run(&answer,
                       "INSERT IGNORE INTO nearest.stamps WITH RECURSIVE ids (id) AS (SELECT 0 "
@@ -151,6 +164,8 @@ static void nearest_turn(struct sql_client *sql_client) {
         write_and_read(client);
     else if (random_chance(&sql_client->random, 0.1))
         read_twice(client, &target);
+    else if (random_chance(&sql_client->random, 0.02))
+        read_long_value(client);
     else
         read_once(client, &target);
 }

@@ -17,6 +17,7 @@
 
 #define NEAREST_CLIENT_COUNT 3 /* The clients in each SQL daemon, of which the first writes. */
 #define NEAREST_WRITERS_MAX  5
+#define NEAREST_LONG_BYTES   (15 << 10) /* The size of the one long value. */
 #define NEAREST_VALUE_END    4096
 
 enum nearest_rows { NEAREST_GROUP, NEAREST_SINGLE, NEAREST_ROWS_COUNT };

@@ -32,6 +32,9 @@ void sim_zones_draw(struct sim_cluster_options *options) {
     for (uint32_t i = 0; i < options->store_count; i++)
         options->store_hosts[i] = (uint8_t)(i / groups);
     options->shards_per_group = (uint16_t)random_range(&random, 1, 4u / groups);
+    options->row_bytes_max = NEAREST_LONG_BYTES - KIB;
+    options->value_part_bytes = NEAREST_LONG_BYTES / 2;
+    options->part_bytes *= 8; /* The long row must not make checkpoints too slow. */
     options->client_count = 1;
     options->oltp_client_count = 0;
     options->faults.delay_us_max = 300;
@@ -120,15 +123,23 @@ static const char *cluster_flaw(const struct sim_zones *zones) {
     return NULL;
 }
 
-/* Waits until the cluster is spread, and its configuration has not changed for `stable_us`. */
+/* Returns a number that rises whenever a primary or an in-sync set changes. */
+static uint64_t shard_versions(const struct sim_zones *zones) {
+    const struct members_checker *seen = sim_cluster_members(cluster_of(zones));
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < seen->shard_count; i++) sum += seen->shards[i].version;
+    return sum;
+}
+
+/* Waits until the cluster is spread, and its replicas have not changed for `stable_us`. */
 static bool settle(struct sim_zones *zones, uint64_t stable_us) {
     const struct host_model *model = &zones->hosts->model;
     uint64_t end_us = sim_now(model->sim) + SETTLE_US, changed_us = sim_now(model->sim);
     sim_cluster_quiet(cluster_of(zones));
     while (sim_now(model->sim) < end_us) {
-        uint64_t revision = model->revision;
+        uint64_t versions = shard_versions(zones);
         run_for(zones, POLL_US);
-        if (model->revision != revision) changed_us = sim_now(model->sim);
+        if (shard_versions(zones) != versions) changed_us = sim_now(model->sim);
         if (cluster_flaw(zones) == NULL && sim_now(model->sim) >= changed_us + stable_us)
             return true;
     }
@@ -189,7 +200,10 @@ static void calm_reads_check(struct sim_zones *zones) {
     struct nearest_history *nearest = sim_cluster_nearest_history(cluster_of(zones));
     clients_work(zones);
     run_for(zones, WARM_UP_US);
-    nearest->calm_read_us_max = zones->replica_count == ZONE_COUNT ? zones->delay_us : SETTLE_US;
+    /* A read leaves a zone that lacks a replica, or whose replica lacks the latest move. */
+    bool stays_in_zone = zones->replica_count == ZONE_COUNT &&
+                         sim_cluster_options(cluster_of(zones))->bucket_mode == BUCKETS_STAY;
+    nearest->calm_read_us_max = stays_in_zone ? zones->delay_us : SETTLE_US;
     run_for(zones, CALM_US);
     nearest->calm_read_us_max = 0;
 }

@@ -15,6 +15,7 @@ cluster_tests = [
     'temp_table/temp_table',
     'txn/low_watermark',
     'txn/named_lock',
+    'txn/nearest',
     'number_limits',
     'scan/overflow',
     'scan/scan_divide',

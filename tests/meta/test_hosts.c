@@ -14,6 +14,7 @@ enum { NOW_S = 1000, EXPIRY_S = 2000 };
 
 static struct meta_world world;
 static struct slice origin; /* The field `origin` of the next commands other than ADMIN_JOIN. */
+static struct slice name_of_command;
 
 static const struct admin_reply *command(enum admin_command kind, uint64_t number,
                                          struct slice payload) {
@@ -21,6 +22,7 @@ static const struct admin_reply *command(enum admin_command kind, uint64_t numbe
     struct message message = {.header = {.kind = MESSAGE_ADMIN, .from_node = NODE_TOOL_FIRST}};
     message.admin = (struct admin){
         .nonce = ++nonce, .command = (uint8_t)kind, .number = number, .payload = payload};
+    message.admin.name = name_of_command;
     message.admin.origin = kind == ADMIN_JOIN ? BINDING : origin;
     meta_world_send(&world, &message);
     cr_assert_eq(world.last[MESSAGE_ADMIN_REPLY].admin_reply.nonce, nonce);
@@ -109,6 +111,40 @@ static void open_world(void) {
 static void close_world(void) { meta_world_close(&world); }
 
 TestSuite(hosts, .init = open_world, .fini = close_world);
+
+static const struct admin_reply *zone_command(enum admin_command kind, const char *name,
+                                              const char *zone) {
+    name_of_command = slice_of_text(name);
+    return command(kind, 0, slice_of_text(zone));
+}
+
+Test(hosts, a_zone_label_outlasts_restarts_and_a_repeated_founding) {
+    cr_assert(is_refused(zone_command(ADMIN_LABEL_ZONE, "nobody", "a"), "no such host"));
+    cr_assert(is_refused(zone_command(ADMIN_LABEL_ZONE, "10.0.0.1", "a b"), "letters, digits"));
+    cr_assert(is_refused(zone_command(ADMIN_PREFER_ZONE, "a", ""), "no host with storage"));
+    cr_assert_eq(zone_command(ADMIN_LABEL_ZONE, "10.0.0.1", "a")->status, STATUS_OK);
+    cr_assert_eq(found("10.0.0.9"), STATUS_OK);
+    meta_world_restart(&world);
+    cr_assert_eq(zone_command(ADMIN_PREFER_ZONE, "a", "")->status, STATUS_OK);
+    struct host_record host = host_at("10.0.0.2", 2);
+    host.zone = SLICE_LITERAL("b");
+    cr_assert(slice_equal(admitted(host).host.zone, host.zone));
+}
+
+Test(zone_level, a_lower_format_level_admits_no_zone, .fini = close_world) {
+    meta_world_open(&world, 4, 2, DURABILITY_SYNC);
+    world.options.format_level = FORMAT_LEVEL_ROUTING;
+    fake_store_close(&world.store);
+    fake_store_open(&world.store);
+    meta_world_restart(&world);
+    register_first_nodes();
+    cr_assert_eq(found("10.0.0.1"), STATUS_OK);
+    cr_assert(is_refused(zone_command(ADMIN_LABEL_ZONE, "10.0.0.1", "a"), "upgrade --finish"));
+    struct host_record host = host_at("10.0.0.2", 2);
+    host.zone = SLICE_LITERAL("b");
+    cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
+    cr_assert(is_refused(join(TOKEN, NOW_S, host), "upgrade --finish"));
+}
 
 Test(hosts, one_token_admits_several_hosts_with_new_numbers) {
     struct join_grant second = admitted(host_at("10.0.0.2", 2));
