@@ -51,7 +51,6 @@ enum controller_fault {
     CONTROLLER_TRUSTS_ERASE,
     CONTROLLER_KEEPS_REMOVED,
     CONTROLLER_SKIPS_LOADING,
-    CONTROLLER_RETIRES_EARLY,
 };
 
 struct controller_options {

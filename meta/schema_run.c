@@ -29,9 +29,7 @@ static bool run_covers(const struct controller *controller, const struct schema_
                        const struct configuration_shard *shard) {
     bool is_served = shard->is_loading && shard->shard <= controller->changes.load.last_shard;
     switch (run->scope) {
-    case RUN_TO_ALL: /* SHARD-LOAD-1 */
-        return !shard->is_loading ||
-               (is_served && controller->options.fault != CONTROLLER_SKIPS_LOADING);
+    case RUN_TO_ALL: return !shard->is_loading || is_served; /* SHARD-LOAD-1 */
     case RUN_TO_SYSTEM: return shard->shard == SHARD_SYSTEM;
     case RUN_TO_LOADING: return is_served;
     }

@@ -173,7 +173,7 @@ static void group_remove(struct decision *decision, uint16_t group) {
 static bool shard_may_go(const struct controller *controller,
                          const struct configuration_shard *shard) {
     if (!shard->is_retiring) return false;
-    if (shard->is_loading || controller->options.fault == CONTROLLER_RETIRES_EARLY) return true;
+    if (shard->is_loading) return true;
     const struct shard_report *report = bucket_map_report(controller, shard->shard);
     return report != NULL && report->term == shard->term && report->ownership.can_retire;
 }

@@ -92,7 +92,9 @@ static void run_next(struct controller *controller) {
     run_begin(controller, &load->run, RUN_TO_LOADING);
     load->run_id_count = load->run_id_capacity = 0;
     load->run_version = dictionary->version;
-    if (load->machine.state == SENDING && load->pass_id_count == 0) pass_begin(load, dictionary);
+    if (load->machine.state == SENDING && load->pass_id_count == 0 &&
+        controller->options.fault != CONTROLLER_SKIPS_LOADING)
+        pass_begin(load, dictionary);
     if (load->pass_id_count == 0) {
         if (load->machine.state == SENDING) machine_move(&load->machine, SYNCING);
         run_add(&load->run,

@@ -142,6 +142,7 @@ enum planted_fault {
     FAULT_TRUST_ERASE,          /* a node counts as empty once it is told to erase (E1) */
     FAULT_RETIRE_EARLY,         /* a shard retires although transactions need its outcomes (E10) */
     FAULT_RETIRE_UNASKED,       /* a shard retires with the commits of a dead SQL daemon (E10) */
+    FAULT_SKIP_LOADING,         /* a new shard takes buckets without the table definitions (E13) */
     FAULT_KEEP_REMOVED,         /* a reused node number still counts as removed (N4d) */
     FAULT_COUNT
 };

@@ -421,6 +421,11 @@ static void fiber_wait_ready(struct test_cluster_fiber *fiber) {
     CHECK(status == STATUS_OK);
 }
 
+void test_cluster_add_store(struct test_cluster *test_cluster, uint16_t node) {
+    test_cluster_add(test_cluster, node, TEST_CLUSTER_STORE);
+    test_cluster_start(test_cluster, node);
+}
+
 struct test_cluster *test_cluster_open(const struct test_cluster_options *options) {
     struct test_cluster *test_cluster = calloc(1, sizeof *test_cluster);
     test_cluster->options = *options;

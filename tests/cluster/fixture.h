@@ -99,6 +99,8 @@ struct test_cluster_node *test_cluster_node(struct test_cluster *test_cluster, u
 /* Crashes a node and closes its connections. Its disk and the configuration store survive. */
 void test_cluster_kill(struct test_cluster *test_cluster, uint16_t node);
 void test_cluster_start(struct test_cluster *test_cluster, uint16_t node);
+/* Starts a further storage daemon, which begins as a spare. */
+void test_cluster_add_store(struct test_cluster *test_cluster, uint16_t node);
 /* Closes and reopens the connection between two live nodes, and loses the messages in flight. */
 void test_cluster_reconnect(struct test_cluster *test_cluster, uint16_t one, uint16_t other);
 /* Sends a message as if its from_node had sent it. */

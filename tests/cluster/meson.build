@@ -11,6 +11,7 @@ cluster_tests = [
     'dictionary/exchange',
     'dictionary/index_check',
     'dictionary/jobs',
+    'dictionary/new_shard',
     'rpc/sql_peer',
     'temp_table/temp_table',
     'txn/low_watermark',

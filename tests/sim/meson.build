@@ -166,6 +166,7 @@ foreach fault : [
     'keep-old-group',
     'erase-unserved',
     'trust-erase',
+    'skip-loading',
     'raise-while-down',
     'admit-old-program',
     'show-hidden',
