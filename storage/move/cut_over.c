@@ -180,6 +180,8 @@ static void cut_over_finish_round(struct shard *shard, struct effects *out) {
     bucket_use_open(shard);
     machine_move(&export->machine, EXPORT_FOLLOWING);
     bucket_set_subtract(&export->remaining, &export->closed);
+    /* The order may outlive the controller's wish, and must not concern buckets that return. */
+    bucket_set_subtract(&export->ordered, &export->closed);
     export->ceded_count += bucket_set_count(&export->closed);
     export->obstacle = MOVE_OBSTACLE_NONE;
     export->promise_failure_count -= MIN(export->promise_failure_count, 1u);

@@ -120,7 +120,10 @@ static inline void move_assert_rows(struct move_world *test, uint16_t shard, uin
     for (uint32_t node = 0; node < test->world->node_count; node++) {
         if (test->world->nodes[node].store == NULL) continue;
         const struct fragment *fragment = move_fragment(test, node, shard);
-        inspect_fragment_verify(fragment, &test->world->arena);
+        struct arena scratch;
+        arena_open(&scratch, &test->world->chunks, 0);
+        inspect_fragment_verify(fragment, &scratch);
+        arena_close(&scratch);
         cr_assert_eq(fragment_row_count(fragment), count, "node %u, shard %u", node, shard);
     }
 }
