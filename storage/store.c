@@ -458,7 +458,11 @@ static void store_on_message(struct store *store, const struct message *message,
         store_refuse(message, out);
         return;
     }
-    if (message_is_for_client(message)) store->common.client_request_us = store->common.now_us;
+    if (message_is_for_client(message)) {
+        store->common.client_request_us = store->common.now_us;
+        if (message->header.kind != MESSAGE_APPEND)
+            store->common.client_rows_us = store->common.now_us;
+    }
     schedule_enter(store, shard);
     shard_on_message(shard, message, out);
     if (shard_leads(shard)) participant_run(shard, out);

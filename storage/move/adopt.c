@@ -1,4 +1,4 @@
-/* adopt.c: the target's side of the transfer of ownership, from READY to OWN (E5).
+/* adopt.c: the target's side of the transfer of ownership, from READY to OWN (E4a).
  *
  *     idle -> asking --yes--> fetching --counter--> owning --OWN is applied--> idle
  *               '-----no----> refused --RESUME is applied--> idle

@@ -1,4 +1,4 @@
-/* cut_over.c: the source's side of the transfer of ownership (E5).
+/* cut_over.c: the source's side of the transfer of ownership (E4a).
  *
  *     wait for old snapshots -> close free buckets -> READY -> CEDE -> announce it -> SETTLE
  *                                      ^                                                |

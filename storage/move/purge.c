@@ -44,7 +44,9 @@ void purge_forget(struct shard *shard) {
 
 static void purge_wait(struct shard *shard) {
     machine_move(&shard->move->purge.machine, PURGE_WAITING);
-    shard->move->purge.resume_us = shard->store->now_us + PURGE_DELAY_US;
+    /* The planted fault needs buckets that return before their purge. */
+    uint64_t factor = store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS) ? 20 : 1;
+    shard->move->purge.resume_us = shard->store->now_us + factor * PURGE_DELAY_US;
     store_want_turn_end(shard->store);
 }
 
@@ -98,8 +100,7 @@ static enum status purge_slice(struct shard *shard) {
 
 /* While a full copy arrives, stale rows could still come after the pass. */
 static bool purge_may_work(const struct shard *shard) {
-    return move_has_stale_rows(shard) && backup_follows_log(shard) &&
-           !store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS);
+    return move_has_stale_rows(shard) && backup_follows_log(shard);
 }
 
 bool move_make_room(struct shard *shard) {
@@ -110,6 +111,7 @@ enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) 
     if (!bucket_set_overlaps(&shard->move->purge.stale, buckets)) return STATUS_OK;
     if (store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS)) {
         bucket_set_subtract(&shard->move->purge.stale, buckets);
+        bucket_set_subtract(&shard->move->purge.passing, buckets);
         return STATUS_OK;
     }
     return purge_slice(shard) == STATUS_FULL ? STATUS_FULL : STATUS_END;

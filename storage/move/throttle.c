@@ -39,7 +39,7 @@ void move_on_confirmed(struct shard *shard) {
 enum move_pressure throttle_pressure(const struct shard *shard) {
     const struct store_common *store = shard->store;
     const struct move_throttle *throttle = &shard->move->throttle;
-    if (store->now_us >= store->client_request_us + CLIENT_RECENT_US) return MOVE_PRESSURE_NONE;
+    if (store->now_us >= store->client_rows_us + CLIENT_RECENT_US) return MOVE_PRESSURE_NONE;
     bool is_late = throttle->latency_us > 2 * throttle->latency_us_min + LATENCY_SLACK_US &&
                    store->now_us < throttle->sample_us + throttle->latency_us + ADJUST_US;
     bool is_high = is_late || store->busy_percent >= BUSY_PERCENT_HIGH;

@@ -33,6 +33,9 @@ struct store_common {
     uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
     /* When a client's read or write last arrived, directly or as a primary's log records. */
     uint64_t client_request_us;
+    /* The same, but counting only the log records of commits. A move of buckets must not take its
+     * own records for a sign of clients. */
+    uint64_t client_rows_us;
     uint64_t import_reserved_bytes; /* memory that running imports still expect to take (E4) */
     bool is_recovered;
     bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */

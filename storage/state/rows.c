@@ -7,6 +7,7 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     CHECK(timestamp > 0 && position > 0);
     bool omits = store_has_fault(shard->store, FAULT_DIVERGE) && position % 256 == 0 &&
                  shard->role.state == SHARD_BACKUP;
+    shard->store->client_rows_us = shard->store->now_us;
     struct reader reader = reader_of(omits ? SLICE_EMPTY : ops);
     struct record_op op;
     while (record_op_next(&reader, &op)) {

@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "storage/log/record.h"
 #include "tests/base/chunks.h"
+#include "wire/bucket_set.h"
 
 static struct chunks chunks;
 static struct arena arena;
@@ -55,7 +56,9 @@ static const uint8_t kinds[] = {RECORD_RANGES_RELEASED,
                                 RECORD_OPENED,
                                 RECORD_NAMED_LOCK,
                                 RECORD_IDENTITY,
-                                RECORD_HAND_OVER};
+                                RECORD_HAND_OVER,
+                                RECORD_IMPORT,
+                                RECORD_MOVE};
 
 static struct record random_record(struct random *random, uint8_t kind) {
     static const uint8_t shards[] = {1, 0, 2, 0, 9, 0},
@@ -80,6 +83,19 @@ static struct record random_record(struct random *random, uint8_t kind) {
     } else if (kind == RECORD_LOW_WATERMARK) {
         record.low_watermark = (struct record_low_watermark){
             .low_watermark = 9, .exceptions = slice_of(numbers, sizeof(numbers))};
+    } else if (kind == RECORD_IMPORT) {
+        const struct record_row row = {7, random_range(random, 1, UINT64_MAX), SLICE_LITERAL("key"),
+                                       random_slice(random, 300)};
+        record_row_append(&ops, &row);
+        record.import.rows = buffer_slice(&ops);
+    } else if (kind == RECORD_MOVE) {
+        const struct slice set =
+            bucket_set_encode(&arena, &(struct bucket_set){{random_u64(random)}});
+        record.move = (struct record_move){.step = MOVE_STEP_CEDE,
+                                           .peer = 2,
+                                           .buckets = set,
+                                           .owned = set,
+                                           .ranges = random_slice(random, 100)};
     } else if (kind == RECORD_REVISION) {
         record.revision =
             (struct record_revision){.revision = 8, .configuration = random_slice(random, 100)};

@@ -1,4 +1,4 @@
-/* test_cut_over.c: tests for the transfer of ownership, with failures between its steps (E5). */
+/* test_cut_over.c: tests for the transfer of ownership, with failures between its steps (E4a). */
 #include "tests/storage/move/move_world.h"
 
 enum { HOLDER = 5 };
