@@ -3,6 +3,7 @@
  *     strip     It always has the same rows, and the sum of their amounts is 0.
  *     latches   Each of its few rows has a counter that only rises.
  *     nights    Intruders insert into one range of it, and holders empty that range.
+ *     stays     It is sharded by room, and holders lock the range of one empty room.
  */
 #include "sim/bucket_client.h"
 
@@ -160,7 +161,7 @@ static void hold_range(struct bucket_client *client) {
                             : "SELECT COUNT(*) FROM nights FORCE INDEX (night) "
                               "WHERE night BETWEEN 1 AND 9 FOR UPDATE";
     int64_t counts[2] = {0};
-    client->history->held_row = 0;
+    client->history->held_row = client->history->held_room = 0;
     const bool is_whole = sql_run(&answer, "BEGIN") &&
                           read_across(client, query, LOCK_US_MAX, counts) &&
                           sql_run(&answer, "DELETE FROM nights WHERE id > 0") &&
@@ -168,6 +169,26 @@ static void hold_range(struct bucket_client *client) {
     if (holder_end(&answer, &is_whole) && counts[0] != counts[1])
         history_violation(history_of(client), FOUND_TWICE,
                           "a locked range had %ld rows, and then %ld", (long)counts[0],
+                          (long)counts[1]);
+}
+
+/* Checks BUCKET-CLIENT-3 with a range that is locked in one shard only, so that the target of a move
+ * has no lock of its own that would hide the loss of the source's. */
+static void hold_room(struct bucket_client *client) {
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    const uint32_t room = some_number(client, 1, NIGHT_ID_END);
+    const char *query =
+        arena_printf(&client->sql_client.arena,
+                     "SELECT COUNT(*) FROM stays WHERE room = %u AND night > 0 FOR UPDATE", room);
+    int64_t counts[2] = {0};
+    client->history->held_row = 0;
+    client->history->held_room = room;
+    const bool is_whole = sql_run(&answer, "BEGIN") &&
+                          read_across(client, query, LOCK_US_MAX, counts) &&
+                          sql_run(&answer, "INSERT IGNORE INTO stays VALUES (%u, 1)", room);
+    if (holder_end(&answer, &is_whole) && counts[0] != counts[1])
+        history_violation(history_of(client), FOUND_TWICE,
+                          "the locked room %u had %ld stays, and then %ld", room, (long)counts[0],
                           (long)counts[1]);
 }
 
@@ -195,6 +216,9 @@ static void intrude(struct bucket_client *client) {
     } else if (client->history->held_row != 0) {
         (void)sql_run(&answer, "UPDATE latches SET n = n + 1 WHERE id = %u",
                       client->history->held_row);
+    } else if (client->history->held_room != 0) {
+        (void)sql_run(&answer, "INSERT IGNORE INTO stays VALUES (%u, 2)",
+                      client->history->held_room);
     } else {
         (void)sql_run(&answer, "INSERT INTO nights VALUES (%u, 5)",
                       some_number(client, 1, NIGHT_ID_END));
@@ -211,6 +235,8 @@ static bool make_tables(struct sql_client_answer *answer) {
     return sql_run(answer, "CREATE DATABASE IF NOT EXISTS moves") &&
            sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.nights (id INT PRIMARY KEY, "
                            "night INT, KEY (night))") &&
+           sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.stays (room INT, night INT, "
+                           "PRIMARY KEY (room, night)) PARTITION BY KEY (room)") &&
            sql_run(answer,
                    "CREATE TABLE IF NOT EXISTS moves.latches (id INT PRIMARY KEY, n INT)") &&
            sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.strip (id INT PRIMARY KEY, "
@@ -235,7 +261,7 @@ static void find_tables(struct sql_client *client) {
 static void bucket_turn(struct sql_client *sql_client) {
     static void (*const actions[BUCKET_ROLE_COUNT][5])(struct bucket_client *) = {
         [BUCKET_SCANNER] = {scan_rows, scan_rows, scan_rows, scan_aggregates, scan_aggregates},
-        [BUCKET_HOLDER] = {hold_row, hold_row, hold_range, hold_range, hold_snapshot},
+        [BUCKET_HOLDER] = {hold_row, hold_room, hold_room, hold_range, hold_snapshot},
         [BUCKET_INTRUDER] = {intrude, intrude, intrude, intrude, intrude}};
     struct bucket_client *client = CONTAINER_OF(sql_client, struct bucket_client, sql_client);
     if (*sql_client->options.common.phase == WORKLOAD_AUDIT) return;

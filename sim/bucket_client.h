@@ -26,6 +26,7 @@ enum bucket_role { BUCKET_SCANNER, BUCKET_HOLDER, BUCKET_INTRUDER, BUCKET_ROLE_C
 struct bucket_history {
     uint64_t cut_over_count; /* How often a shard has gained buckets (sim/bucket_checker.h). */
     uint32_t held_row;       /* The row that a holder has read last, or 0 if it was a range. */
+    uint32_t held_room;      /* The room of that range, or 0 if it is a range of nights. */
     /* The scans and the holders' transactions that have spanned a cut-over and succeeded. */
     uint64_t scan_count, hold_count;
 };
