@@ -12,7 +12,8 @@ from live import EMBEDDED, TOOL, Cluster, wait_until
 ROW_COUNT = 4096
 NUMBERS = ("CREATE DATABASE s; USE s; CREATE TABLE n (i INT PRIMARY KEY);"
            "INSERT INTO n WITH RECURSIVE s(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM s WHERE i < 63) SELECT i FROM s;")
-TABLES = NUMBERS + "CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE); INSERT INTO t SELECT a.i * 64 + b.i, a.i + b.i * 64 FROM n a, n b"
+TABLES = NUMBERS + """CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE); INSERT INTO t SELECT a.i * 64 + b.i, a.i + b.i * 64 FROM n a, n b;
+CREATE TABLE r (i INT PRIMARY KEY, u INT UNIQUE) COMMENT='NDB_TABLE=FULLY_REPLICATED=1'; INSERT INTO r SELECT i, i FROM n"""
 
 
 def report(cluster):
@@ -24,7 +25,8 @@ def names(cluster):
 
 
 def has_all_rows(cluster):
-    return cluster.mysql("SELECT COUNT(*), COUNT(DISTINCT u) FROM s.t", "-N").split() == [str(ROW_COUNT)] * 2
+    counts = cluster.mysql("SELECT COUNT(*), COUNT(DISTINCT t.u) FROM s.t JOIN s.r ON r.i = t.id % 64", "-N").split()
+    return counts == [str(ROW_COUNT)] * 2 and "Duplicate entry" in cluster.mysql("INSERT INTO s.r VALUES (99, 7)", check=False)
 
 
 def rows_by_daemon(cluster):
@@ -55,6 +57,7 @@ def test_a_cluster_grows_and_shrinks_under_load(check):
             output = cluster.tool("scale", "--storage", "4", "--sql", "2")
         assert "runs 4 storage daemons and 2 SQL daemons" in output and "only on its own port" in output
         assert wait_until(lambda: min(rows := rows_by_daemon(cluster)) > 0.8 * max(rows)), rows_by_daemon(cluster)
+        cluster.mysql("ALTER TABLE s.r COMMENT='NDB_TABLE=FULLY_REPLICATED=0'; ALTER TABLE s.r COMMENT='NDB_TABLE=FULLY_REPLICATED=1'")
         cluster.tool("down")
         cluster.tool("up", "--background", "--port", str(cluster.port))
         assert names(cluster) == ["meta1", "store1", "store2", "store3", "store4", "sql1", "sql2"]
@@ -95,11 +98,24 @@ def test_an_interrupted_change_is_withdrawn_or_completed():
         assert min(rows_by_daemon(cluster)) > 0 and has_all_rows(cluster)
 
 
+def test_a_surplus_sql_daemon_waits_for_its_transaction_unless_forced():
+    with Cluster("--sql", "2", "--memory", "1G") as cluster:
+        ledger.create(cluster.port)
+        with ledger.connect(cluster.sql_ports()[1]).cursor() as cursor:
+            cursor.execute("BEGIN")
+            cursor.execute("INSERT INTO pair VALUES (1, 1)")
+            assert "nothing has advanced" in cluster.tool("scale", "--sql", "1", "--timeout", "1", check=False)
+            cursor.execute("INSERT INTO pair VALUES (2, 1)")
+            assert "has left" not in report(cluster)["reason"]
+            assert "removed sql2" in cluster.tool("scale", "--sql", "1", "--force")
+        assert cluster.mysql("SELECT COUNT(*) FROM ledger.pair", "-N") == "0\n"
+
+
 def test_a_refused_change_leaves_the_host_as_it_was():
     with Cluster("--memory", "1G") as cluster:
         configuration = pathlib.Path(cluster.data, "cluster.conf")
         before = configuration.read_text()
-        assert "error" in cluster.tool("scale", "--storage", "1", check=False).lower()
+        assert "would have only 1" in cluster.tool("scale", "--storage", "1", check=False)
         os.mkdir(os.path.join(cluster.data, "store3"), 0o700)
         assert "must start empty" in cluster.tool("scale", "--storage", "4", check=False)
         assert configuration.read_text() == before and is_healthy(cluster)
