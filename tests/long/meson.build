@@ -3,6 +3,7 @@
 foreach script : [
     'catchup.py',
     'differential.sh',
+    'elastic.py',
     'ends.py',
     'failover.sh',
     'fuzz.sh',

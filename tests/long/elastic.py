@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""elastic.py [SECONDS] [SCENARIO...]: a cluster on namespace hosts grows and shrinks under load. It needs root.
+
+The limit on delays applies to the figure in brackets, which leaves out the time in which the machine was overloaded.
+Without names, all scenarios run. SECONDS is ignored. The last line is "N passed, M failed".
+"""
+import collections
+import os
+import re
+import shutil
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live", "lib"))
+import bank  # noqa: E402
+from hosts import Hosts, has_namespaces  # noqa: E402
+from live import Cases, Cluster, expect, wait_until  # noqa: E402
+
+DELAY_SECONDS_MAX = 0.1
+ARCHIVE_ROWS = 12 * bank.ACCOUNT_COUNT
+ALL_CLIENTS = (bank.Teller, bank.Teller, bank.Booker, bank.Rival, bank.Auditor, bank.Migrator)
+
+
+def is_at_rest(status):
+    return status["health"] == "healthy" and status["rebalancing"]["is_complete"] and not status["moves"]["steps"]
+
+
+def bytes_of_hosts(status):
+    sizes, totals = {shard["id"]: shard.get("bytes", 0) for shard in status["shards"]}, collections.Counter()
+    for node in status["nodes"]:
+        for shard in node["shards"]:
+            totals[node["host"]] += sizes[shard]
+    return totals
+
+
+def await_even(observer, host_count):
+    """Waits until nothing moves and every host has its share of the rows, within a tenth."""
+    def is_even():
+        status = observer.status()
+        sizes = bytes_of_hosts(status).values()
+        return (is_at_rest(status) and len(sizes) == host_count and
+                all(abs(size * host_count / sum(sizes) - 1) <= 0.1 for size in sizes)) or time.sleep(0.5)
+
+    expect(wait_until(is_even, 300), "the rows do not become even:\n" + observer.tool("status", check=False))
+    return " ".join(f"{size / 2**20:.1f}" for size in bytes_of_hosts(observer.status()).values())
+
+
+def found(host):
+    host.found("--shards", "1")
+    with host.connect() as connection:
+        bank.create(connection, ARCHIVE_ROWS)
+
+
+def join(host, inviter):
+    host.tool("join", *inviter.invite(), "--address", host.address, "--sql", "1", "--memory", "384M")
+
+
+def grow_and_shrink():
+    """One host becomes five, and then three. No client notices."""
+    with Hosts(5) as hosts:
+        first, longest = hosts[1], []
+        found(first)
+
+        def finish(name, host_count):
+            sizes = await_even(first, host_count)
+            load.expect_progress()
+            real, own = map(max, zip(*load.take_waits()))
+            print(f"     {name}: {sizes} MiB; the longest request took {real:.3f} s ({own:.3f} s)", flush=True)
+            expect(not load.errors(), f"clients got errors: {load.errors()[:5]}")
+            longest.append(own)
+
+        with bank.Load() as load:
+            load.start(first.connect, *ALL_CLIENTS)
+            for number in range(2, 6):
+                join(hosts[number], first)
+                if number in (3, 5):
+                    load.start(hosts[number].connect, bank.Teller)
+                finish(f"host {number} has joined", number)
+            for host_count, number in ((4, 2), (3, 4)):
+                first.tool("leave", hosts[number].address)
+                finish(f"host {number} has left", host_count)
+        load.verify(first.query, ARCHIVE_ROWS)
+        expect(max(longest) <= DELAY_SECONDS_MAX, f"a request took more than {DELAY_SECONDS_MAX} s")
+
+
+def address_of_party(observer, party):
+    """Returns the address of the host that has this part in a move of buckets, or None if no buckets are moving."""
+    status = observer.status()
+    for move in status.get("rebalancing", {}).get("moves", ()):
+        if party == "controller":
+            return re.search(r"^(\S+) .* meta\d+\*", observer.tool("status", check=False), re.M)[1]
+        for node in status["nodes"]:
+            shards = (node["detail"] or {}).get("store", {}).get("shards", ())
+            if any(shard["id"] == move[party] and shard["role"] == "primary" for shard in shards):
+                return node["host"]
+    return None
+
+
+def lose_power_in_mid_move(hosts, observer, party):
+    """An old snapshot keeps the move from finishing before the power fails."""
+    expect(wait_until(lambda: address_of_party(observer, party) or time.sleep(0.2), 120), "no buckets move")
+    address = address_of_party(observer, party)
+    victim = next(host for host in hosts if host.address == address)
+    print(f"     the power fails on {victim.name}, which has the {party}", flush=True)
+    victim.power_off()
+    time.sleep(3)
+    victim.power_on()
+    victim.tool("up", "--background")
+
+
+def power_fails_in_mid_move():
+    """The source, the target and the leading controller lose power. The clients run on a host without rows."""
+    with Hosts(6) as hosts:
+        first, observer = hosts[1], hosts[6]
+        found(first)
+        for number in (2, 3):
+            join(hosts[number], first)
+        observer.tool("join", *first.invite(), "--address", observer.address, "--storage", "0", "--sql", "1")
+        await_even(observer, 3)
+        with bank.Load() as load:
+            load.start(observer.connect, *ALL_CLIENTS)
+            for number, parties in ((4, ("source", "controller")), (5, ("target",))):
+                with observer.connect() as reader:
+                    reader.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+                    join(hosts[number], first)
+                    for party in parties:
+                        lose_power_in_mid_move(hosts, observer, party)
+                        load.expect_progress()
+                print(f"     {await_even(observer, number)} MiB", flush=True)
+        load.verify(observer.query, ARCHIVE_ROWS)
+        # A fail-over aborts transactions, and a replica that was restarted lacks the versions of old snapshots.
+        unexpected = [error for error in load.errors() if error[1] not in (bank.DEADLOCK, 1412)]
+        expect(not unexpected, f"clients got errors: {unexpected[:5]}")
+
+
+def p99_ms(waits):
+    return sorted(real for real, _ in waits)[len(waits) * 99 // 100] * 1000
+
+
+def move_a_gigabyte():
+    """Prints the rate at which half of 2 GB moves to a new node group, and the latency of transfers meanwhile."""
+    row_count = 480 * bank.ACCOUNT_COUNT
+    with Cluster("--storage", "2", "--shards", "1", "--sql", "1", "--memory", "8G") as cluster:
+        with cluster.connect() as connection:
+            bank.create(connection, row_count)
+        with bank.Load() as load:
+            load.start(cluster.connect, bank.Teller, bank.Teller)
+            time.sleep(20)  # The checkpoints of the loaded rows end.
+            load.take_waits()
+            time.sleep(10)
+            resting, start = load.take_waits(), time.monotonic()
+            cluster.tool("scale", "--storage", "4", timeout=900)
+            seconds, moving = time.monotonic() - start, load.take_waits()
+        megabytes = row_count / 2 / 1000
+        print(f"     {megabytes:.0f} MB in {seconds:.1f} s, or {megabytes / seconds:.0f} MB/s; "
+              f"the p99 was {p99_ms(resting):.1f} ms at rest and {p99_ms(moving):.1f} ms during the move", flush=True)
+        expect(not load.errors(), f"clients got errors: {load.errors()[:5]}")
+        with cluster.connect() as connection, connection.cursor() as cursor:
+            load.verify(lambda sql: (cursor.execute(sql), cursor.fetchall())[1], row_count)
+
+
+SCENARIOS = {function.__name__: function for function in (grow_and_shrink, power_fails_in_mid_move, move_a_gigabyte)}
+
+
+def main():
+    names = [argument for argument in sys.argv[1:] if not argument.isdigit()] or list(SCENARIOS)
+    if not set(names) <= SCENARIOS.keys():
+        sys.exit("The scenarios are: " + " ".join(SCENARIOS))
+    cases = Cases()
+    if not has_namespaces() or not shutil.which("etcd"):
+        print("skipped: test hosts need root, network namespaces and etcd")
+        cases.end()
+    for name in names:
+        cases.run(name, SCENARIOS[name])
+    cases.end()
+
+
+if __name__ == "__main__":
+    main()
