@@ -24,8 +24,8 @@
  *   (FOREIGN-KEY-7) While a statement waits for a parent, the child's primary key is locked but the
  *       child is not written. InnoDB has not entered the child into the foreign key's index at that
  *       point, so the transaction that holds the parent can search that index without a deadlock.
- *       An update therefore locks its parents first. An insert is written at once, and is undone
- *       before it waits for a parent (X16).
+ *       A row is therefore undone before it waits for a parent (X16). It is written first, because
+ *       InnoDB waits for the row's keys and its old index entries before it locks the parent.
  *   (FOREIGN-KEY-8) If the referenced key is not unique, a child needs and locks any one parent.
  *       Deleting or changing a parent acts on all children with its key, even if another parent
  *       has that key too. Both are InnoDB's rules, and together they leave no child without a
@@ -538,12 +538,9 @@ static enum status send_children(const struct dml_sending *sending, const struct
         dml_is_self_referencing(sending->foreign_keys))
         return check_all_parents(sending, spec, spec);
     if (spec->count > 1 || spec->writes[0].kind == ROW_INSERT) txn_begin_optimistic_locking(txn);
-    if (spec->writes[0].kind == ROW_UPDATE) {
-        enum status status = check_all_parents(sending, spec, NULL);
-        return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
-    }
-    if (spec->count > 1 || !txn_is_row_by_row(txn)) return check_all_parents(sending, spec, spec);
-    enum status status = try_row(sending, spec);
+    if (spec->writes[0].kind != ROW_UPDATE && (spec->count > 1 || !txn_is_row_by_row(txn)))
+        return check_all_parents(sending, spec, spec);
+    enum status status = spec->count == 1 ? try_row(sending, spec) : STATUS_LOCK_NOWAIT;
     if (status != STATUS_LOCK_NOWAIT) return status;
     status = check_all_parents(sending, spec, NULL);
     return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;

@@ -741,6 +741,16 @@ def deadlocks_at_later_row(divergence, number):
     return False
 
 
+def is_same_deadlock_later(divergence):
+    """Returns whether two statements were woken together, and the next statement of the one that won on MySQL deadlocks with
+    the other. MySQL then has the cycle between the same transactions, and only closes it one statement later."""
+    steps, mysql, at = divergence.case.steps, divergence.mysql, divergence.at
+    woken = {steps[number].connection for number in mysql.blocked_after(at)}
+    return len(woken) == 2 and any(
+        {steps[number].connection for number in event.outcomes} == woken and DEADLOCK in event.outcomes.values()
+        for event in mysql.events[at + 1:at + 2])
+
+
 def is_deadlock_of_timing(divergence):
     """Returns the name of the rule that explains a deadlock that only Tessera has reported, or None. There are three
     explanations:
@@ -775,6 +785,8 @@ def is_deadlock_of_timing(divergence):
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
         if divergence.deadlocks_on_mysql([*(number for number in sent if number != late), late]):
             return "wake-order"
+    if is_same_deadlock_later(divergence):
+        return "wake-order"
     return "wake-order" if deadlocks_in_other_wake_order(divergence) else None
 
 
