@@ -675,8 +675,7 @@ def with_pause(divergence, at, table, key):
 def ending_after(divergence, steps):
     """Returns a case that has these steps in place of those up to the divergence. After them it only ends the transactions,
     so that a later, unrelated deadlock cannot count as proof."""
-    sent = {event.step for event in divergence.mysql.events[:divergence.at + 1]}
-    endings = (step for number, step in enumerate(divergence.case.steps) if number not in sent and step.is_control)
+    endings = (step for step in divergence.case.steps if step.is_control and not any(step is taken for taken in steps))
     return dataclasses.replace(divergence.case, steps=(*steps, *endings))
 
 
