@@ -11,6 +11,8 @@ import shutil
 import sys
 import time
 
+import pymysql
+
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live", "lib"))
 import bank  # noqa: E402
 from hosts import Hosts, has_namespaces  # noqa: E402
@@ -46,7 +48,7 @@ def await_even(observer, host_count):
 
 
 def found(host):
-    host.found("--shards", "1")
+    host.found("--shards", "1", rebalances=True)
     with host.connect() as connection:
         bank.create(connection, ARCHIVE_ROWS)
 
@@ -141,10 +143,13 @@ def move_a_gigabyte():
     """Prints the rate at which half of 2 GB moves to a new node group, and the latency of transfers meanwhile."""
     row_count = 480 * bank.ACCOUNT_COUNT
     with Cluster("--storage", "2", "--shards", "1", "--sql", "1", "--memory", "8G") as cluster:
-        with cluster.connect() as connection:
+        def connect(**options):
+            return pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True, **options)
+
+        with connect() as connection:
             bank.create(connection, row_count)
         with bank.Load() as load:
-            load.start(cluster.connect, bank.Teller, bank.Teller)
+            load.start(connect, bank.Teller, bank.Teller)
             time.sleep(20)  # The checkpoints of the loaded rows end.
             load.take_waits()
             time.sleep(10)
@@ -155,7 +160,7 @@ def move_a_gigabyte():
         print(f"     {megabytes:.0f} MB in {seconds:.1f} s, or {megabytes / seconds:.0f} MB/s; "
               f"the p99 was {p99_ms(resting):.1f} ms at rest and {p99_ms(moving):.1f} ms during the move", flush=True)
         expect(not load.errors(), f"clients got errors: {load.errors()[:5]}")
-        with cluster.connect() as connection, connection.cursor() as cursor:
+        with connect() as connection, connection.cursor() as cursor:
             load.verify(lambda sql: (cursor.execute(sql), cursor.fetchall())[1], row_count)
 
 
