@@ -385,7 +385,7 @@ static void voter_replace(struct hosts *hosts) {
     (void)settle(hosts);
 }
 
-/* Uses up the low storage node numbers with a host that never starts. Returns false if that fails. */
+/* Uses up the low storage numbers with a host that never starts. Returns false if that fails. */
 static bool numbers_exhaust(struct hosts *hosts) {
     struct host_model *model = &hosts->model;
     uint32_t unused = NODE_STORAGE_FIRST;

@@ -468,7 +468,7 @@ static void store_on_message(struct store *store, const struct message *message,
     if (shard_leads(shard)) participant_run(shard, out);
 }
 
-/* Tells the active shards how far the disk has stored its log, if the redo log has advanced (STORE-2). */
+/* Tells the active shards how far the disk has stored their logs, if that has changed (STORE-2). */
 static void store_on_log_moved(struct store *store, struct effects *out) {
     CHECK(redo_written_lsn(store->common.redo) >= store->written_lsn);
     uint64_t written = redo_written_lsn(store->common.redo),

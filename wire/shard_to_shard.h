@@ -35,7 +35,7 @@
 
 /* HORIZON: system shard -> every shard. Below the GC horizon `complete_below`, only the listed
  * snapshots (packed u64) are in use, so shards may remove the row versions that none of them needs
- * (V1). */
+ * (V1). From FORMAT_LEVEL_ELASTIC on, one message for shard 0 serves all shards of a node. */
 #define HORIZON_FIELDS(F) F(u64, complete_below) F(bytes, snapshots)
 
 /* FENCE: a new primary -> system shard. It reads the snapshot counter and increments the fence,

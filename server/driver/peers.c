@@ -392,8 +392,8 @@ static void peers_tick(struct peers *peers, uint64_t now_us) {
     }
 }
 
-/* Closes the links of hosts that are no longer admitted (PEERS-11), and outdated ones. The search starts over after
- * each, because the state machines may react by closing other links. */
+/* Closes the links of hosts that are no longer admitted (PEERS-11), and outdated ones. The
+ * search starts over after each, because the state machines may react by closing other links. */
 static void peers_review(struct peers *peers) {
     peers->review_us = UINT64_MAX;
     for (;;) {

@@ -53,7 +53,7 @@ static inline bool store_prepares_to_stop(const struct store_common *store) {
     return store->now_us < store->prepares_until_us;
 }
 
-/* Requests that shard_turn_end runs for the calling shard once this turn's messages are delivered. */
+/* Requests that shard_turn_end runs for the caller once this turn's messages are delivered. */
 static inline void store_want_turn_end(struct store_common *store) {
     store->is_turn_end_wanted = true;
 }

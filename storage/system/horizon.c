@@ -12,7 +12,7 @@
  *   (HORIZON-1) A new horizon is published at once only if it can free a row version. That is so if
  *       a commit may lie above the last horizon, or if a snapshot has ended that does not see all
  *       commits. Every other change waits until the last horizon is HORIZON_LAZY_US old.
- *   (HORIZON-2) The storage nodes are told in turn, and at most HORIZON_NODES of them in one period.
+ *   (HORIZON-2) The storage nodes are told in turn, and at most HORIZON_NODES in one period.
  *       The work of the system shard thus does not grow with the cluster (N6). A late horizon is
  *       safe, because it only keeps old versions for longer.
  *   (HORIZON-3) A daemon's bound never falls. If it was the counter, the daemon's next snapshot
