@@ -225,8 +225,7 @@ static enum status load_batches(struct copy_load *load, struct scan *scan) {
     return status;
 }
 
-/* Reads the next part of the table into `rows`. The scan goes to the shard like any other scan that
- * finds the copy in the state `loading`. */
+/* Reads the next part of the table into `rows`. */
 static enum status load_part(struct txn *txn, const struct table *table, struct copy_rows *rows) {
     struct call_arena *call = call_arena_take(txn->cluster);
     struct copy_load load = {txn, copy_builder_of(rows, table, &call->arena), LOAD_BYTES_MAX,
@@ -237,7 +236,7 @@ static enum status load_part(struct txn *txn, const struct table *table, struct 
                                    .position_count = 1,
                                    .order = SCAN_INDEX_ORDER};
     struct scan *scan;
-    enum status status = scan_open(txn, &spec, &call->arena, &scan);
+    enum status status = scan_open_in_shards(txn, &spec, &call->arena, &scan);
     if (status == STATUS_OK) {
         status = load_batches(&load, scan);
         scan_close(scan);

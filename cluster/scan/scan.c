@@ -472,18 +472,9 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     return STATUS_OK;
 }
 
-enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
-                      struct scan **scan_out) {
+enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
+                                struct scan **scan_out) {
     struct cluster *cluster = txn->cluster;
-    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    if (table_is_temporary(spec->table)) return scan_open_local(txn, spec, NULL, arena, scan_out);
-    if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
-    if (table_is_replicated(spec->table->definition)) {
-        struct copy_rows *copy;
-        enum status status = table_copy_take(txn, spec, &copy);
-        if (status != STATUS_OK) return status;
-        if (copy != NULL) return scan_open_local(txn, spec, copy, arena, scan_out);
-    }
     if (spec->lock_mode != LOCK_NONE) {
         enum status writable = txn_check_writable(spec->table);
         if (writable != STATUS_OK) return writable;
@@ -502,6 +493,20 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     enum status status = index_lookup_open(txn, spec, &all, arena, scan_out);
     route_map_release(all.map);
     return status;
+}
+
+enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
+                      struct scan **scan_out) {
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    if (table_is_temporary(spec->table)) return scan_open_local(txn, spec, NULL, arena, scan_out);
+    if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    if (table_is_replicated(spec->table->definition)) {
+        struct copy_rows *copy;
+        enum status status = table_copy_take(txn, spec, &copy);
+        if (status != STATUS_OK) return status;
+        if (copy != NULL) return scan_open_local(txn, spec, copy, arena, scan_out);
+    }
+    return scan_open_in_shards(txn, spec, arena, scan_out);
 }
 
 void scan_unlock_rejected(struct scan *scan) {

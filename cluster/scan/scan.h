@@ -343,6 +343,10 @@ bool scan_split_is_everywhere(const struct split_spec *spec, struct arena *arena
 /* Returns that split, by a map that need not be the newest. */
 struct scan_targets scan_targets_everywhere(struct route_map *map, const struct split_spec *spec,
                                             struct arena *arena);
+/* Works like scan_open, but never reads the copy of a fully replicated table. The table must not be
+ * temporary, and the daemon must have a configuration. */
+MUST_USE enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec,
+                                         struct arena *arena, struct scan **scan_out);
 /* Works like scan_open, but asks the given shards. The table must not be temporary. */
 MUST_USE enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
                                        const struct scan_targets *targets, struct arena *arena,
