@@ -577,6 +577,7 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "commits", cluster->commit_count);
     json_add_number(json, "aborts", cluster->abort_count);
     json_add_number(json, "requests", cluster->request_count);
+    json_add_number(json, "reroutes", cluster->reroute_count);
     json_add_number(json, "table_copy_bytes", cluster->table_copies.bytes);
     json_add_number(json, "table_copy_loads", cluster->table_copies.load_count);
     json_add_number(json, "nearest_snapshots_shared", cluster->nearest.shared_count);

@@ -76,6 +76,7 @@ struct cluster {
     /* The number of temporary tables created so far, from which their ids are derived. */
     uint64_t temp_table_count;
     uint64_t commit_count, abort_count, request_count;
+    uint64_t reroute_count; /* The requests that were repeated because buckets had moved. */
 };
 
 /* Queues a message to a node, with the header's addresses filled in. No reply is tracked, so use

@@ -45,6 +45,7 @@ static void txn_restart_if_unused(struct txn *txn) {
 enum status txn_await_route(struct txn *txn, struct reroute *reroute) {
     struct cluster *cluster = txn->cluster;
     txn_restart_if_unused(txn);
+    cluster->reroute_count++;
     const uint32_t count = ++reroute->refusal_count;
     if (count == 1) reroute->first_us = cluster->now_us;
     if (count > TRIES_MIN &&

@@ -16,6 +16,7 @@ foreach script : [
     'mariadb.py',
     'mediawiki.py',
     'memory.py',
+    'moving_buckets.py',
     'online_alter.py',
     'package.py',
     'plans.py',

@@ -1,9 +1,7 @@
 """Sends malformed requests to join, and floods of connections, to a controller's network port."""
 import contextlib
 import os
-import pathlib
 import random
-import re
 import socket
 import ssl
 import struct
@@ -11,9 +9,9 @@ import struct
 import pytest
 
 from cluster.test_join import Machine
+from frames import WIRE_VERSION, crc32c, sized
 from live import wait_until
 
-WIRE_VERSION = int(re.search(r"define WIRE_VERSION (\d+)", (pathlib.Path(__file__).parents[3] / "wire/message.h").read_text())[1])
 ADMIN, ADMIN_REPLY, ADMIN_JOIN, STRANGERS_MAX = 130, 131, 12, 256
 CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
@@ -23,20 +21,6 @@ CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
 def first():
     with Machine("first") as machine:
         yield machine.found()
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
-    return crc ^ 0xFFFFFFFF
-
-
-def sized(data):
-    size = len(data)
-    return (bytes([size]) if size < 128 else bytes([size & 127 | 128, size >> 7])) + data
 
 
 def frame(payload, command=ADMIN_JOIN, number=0, header=bytes(62)):

@@ -13,8 +13,9 @@ import pymysql
 from cluster.test_etcd_members import connection_to, has_whole_etcd
 from cluster.test_join import Machine
 from etcd import needs_etcd
+from frames import WIRE_VERSION, crc32c, sized
 from live import TOOL, wait_until
-from security.test_guests import ADMIN_REPLY, WIRE_VERSION, ask, crc32c, sized
+from security.test_guests import ADMIN_REPLY, ask
 from security.test_host_certificates import make_certificate
 
 

@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""moving_buckets.py [SECONDS]: statements give the same results while buckets move all the time (E3a).
+
+For half of the time, clients repeat statements that reach the shards in different ways, and compare the results with
+those from before the first move. For the other half, random files of the SQL suite run. The last line is "N passed, M failed".
+"""
+import os
+import pathlib
+import random
+import re
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+
+LIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live")
+sys.path[:0] = [os.path.join(LIVE, "lib"), LIVE]
+from bucket_mover import BucketMover  # noqa: E402
+from live import Cases, Cluster, expect  # noqa: E402
+from sqltests import FILES, SHARDED_SETTINGS, Runner  # noqa: E402
+
+SHARD_COUNT = 6
+CLIENT_COUNT = 3
+# Estimates count the rows of a moving bucket in both shards, so files that depend on them are left out.
+ESTIMATES = re.compile(rb"TABLE_ROWS|CARDINALITY|DATA_LENGTH|TABLE STATUS|SHOW (INDEX|KEYS)|EXPLAIN|Tessera_shard_requests", re.IGNORECASE)
+TABLES = (
+    "CREATE TABLE n (i INT PRIMARY KEY)",
+    "INSERT INTO n WITH RECURSIVE s(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM s WHERE i < 49) SELECT i FROM s",
+    "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, u INT UNIQUE, g INT, k INT, words TEXT, tags JSON, KEY (g) GLOBAL, KEY (k),"
+    " FULLTEXT (words), KEY ((CAST(tags AS UNSIGNED ARRAY))))",
+    "INSERT INTO t SELECT a.i * 50 + b.i + 1, b.i * 50 + a.i, (a.i * 50 + b.i) DIV 2, b.i,"
+    " CONCAT('word', a.i % 3, ' term', b.i % 5, REPEAT(' padding', 60)), JSON_ARRAY(a.i % 4, 4 + b.i % 4) FROM n a, n b",
+    "CREATE TABLE p (a INT, b INT, v INT, PRIMARY KEY (a, b)) PARTITION BY HASH (b) PARTITIONS 4",
+    "INSERT INTO p SELECT a.i, b.i, a.i * b.i FROM n a, n b",
+    "CREATE TABLE l (id INT PRIMARY KEY, body LONGBLOB)",
+    "INSERT INTO l SELECT i, REPEAT(CHAR(65 + i), 1500000) FROM n WHERE i < 2",
+)
+READS = (
+    "SELECT * FROM t",
+    "SELECT id, words FROM t ORDER BY id DESC LIMIT 1500",
+    "SELECT id, words FROM t FORCE INDEX (k) WHERE k > 3 ORDER BY k, id",
+    "SELECT COUNT(*) FROM t",
+    "SELECT k, COUNT(*), SUM(u) FROM t GROUP BY k ORDER BY k",
+    "SELECT id FROM t ORDER BY u * 7 % 1009, id LIMIT 20",
+    "SELECT id FROM t WHERE u = 77",
+    "SELECT id FROM t WHERE g IN (5, 600, 601) ORDER BY id",
+    "SELECT u FROM t WHERE id BETWEEN 250 AND 270",
+    "SELECT id, words FROM t WHERE MATCH (words) AGAINST ('+word1' IN BOOLEAN MODE) ORDER BY id",
+    "SELECT id, words FROM t WHERE JSON_OVERLAPS(tags, '[1, 5]') ORDER BY id",
+    "SELECT a.id, b.id FROM t a JOIN t b ON b.u = a.id WHERE a.k < 9 ORDER BY a.id",
+    "SELECT * FROM p",
+    "SELECT * FROM p WHERE a IN (3, 4, 9) AND b IN (1, 2, 7) ORDER BY a, b",
+    "SELECT id, MD5(body) FROM l",
+)
+# Each of these runs in a transaction that is rolled back. The pause lets buckets move between two statements.
+TRANSACTIONS = (
+    ("SELECT id, words FROM t WHERE id < 900 FOR UPDATE",),
+    ("SELECT id FROM t WHERE k = 7 ORDER BY id LIMIT 5 FOR SHARE", "DO SLEEP(0.02)", "SELECT id FROM t WHERE u = 9999 FOR UPDATE"),
+    ("UPDATE p SET v = v + 1", "SELECT SUM(v) FROM p"),
+    ("UPDATE p SET v = -1 WHERE a > 10 LIMIT 30", "SELECT a, b FROM p WHERE v < 0"),
+    ("UPDATE t SET k = 99 WHERE u = 5", "DO SLEEP(0.02)", "SELECT id, k FROM t WHERE u = 5"),
+    ("INSERT INTO t (id, u, g) SELECT 5000 + i, 5000 + i, 1 FROM n", "DO SLEEP(0.02)", "SELECT id FROM t WHERE g = 1 ORDER BY id"),
+    ("DELETE FROM p WHERE b = 3", "SELECT COUNT(*) FROM p"),
+    ("CHECK TABLE t",),
+)
+
+
+def connect(port):
+    return pymysql.connect(host="127.0.0.1", port=port, user="root", database="moving", autocommit=True, read_timeout=120)
+
+
+def results_of(connection, statements):
+    with connection.cursor() as cursor:
+        return [(cursor.execute(statement), cursor.fetchall()) for statement in statements]
+
+
+def repeat(port, expected, seconds, seed):
+    chance, until = random.Random(seed), time.monotonic() + seconds
+    with connect(port) as connection:
+        while time.monotonic() < until:
+            statements = chance.choice(list(expected))
+            expect(results_of(connection, statements) == expected[statements], f"{statements} has another result")
+
+
+def same_results(cluster, seconds):
+    cluster.mysql("CREATE DATABASE moving")
+    with connect(cluster.port) as connection:
+        results_of(connection, TABLES)
+        reads = {(read,): results_of(connection, (read,)) for read in READS}
+        writes = {statements: results_of(connection, statements)
+                  for statements in (("BEGIN", *transaction, "ROLLBACK") for transaction in TRANSACTIONS)}
+    # Only one client locks rows, so a deadlock or a timeout is always an error.
+    with BucketMover(cluster, SHARD_COUNT), ThreadPoolExecutor(CLIENT_COUNT) as pool:
+        clients = [pool.submit(repeat, cluster.port, reads if number > 0 else writes, seconds, number) for number in range(CLIENT_COUNT)]
+        for client in clients:
+            client.result()
+    cluster.mysql("DROP DATABASE moving")
+    expect(reroute_count(cluster) > 0, "no request has met a move")
+
+
+def reroute_count(cluster):
+    return sum(node["detail"]["cluster"]["reroutes"] for node in cluster.status() if node["role"] == "sql")
+
+
+def suite_file(runner, path):
+    _, failed, failures = runner.run(path)
+    expect(failed == 0, failures)
+
+
+def main():
+    seconds, cases = int(sys.argv[1]) if len(sys.argv) > 1 else 60, Cases()
+    with Cluster("--shards", str(SHARD_COUNT), "--durability", "replicated") as cluster, tempfile.TemporaryDirectory() as directory:
+        cluster.mysql(SHARDED_SETTINGS)
+        cases.run("the same results", same_results, cluster, seconds / 2)
+        runner, until = Runner(directory, cluster.port), time.monotonic() + seconds / 2
+        with BucketMover(cluster, SHARD_COUNT):
+            for path in random.sample(FILES, len(FILES)):
+                if time.monotonic() < until and not ESTIMATES.search(pathlib.Path(path).read_bytes()):
+                    cases.run(os.path.basename(path), suite_file, runner, path)
+        print(f"{reroute_count(cluster)} requests were rerouted")
+    cases.end()
+
+
+if __name__ == "__main__":
+    main()
