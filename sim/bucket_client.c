@@ -4,6 +4,7 @@
  *     latches   Each of its few rows has a counter that only rises.
  *     nights    Intruders insert into one range of it, and holders empty that range.
  *     stays     It is sharded by room, and holders lock the range of one empty room.
+ *     tokens    It has a constant number of rows, which keep changing their primary keys.
  */
 #include "sim/bucket_client.h"
 
@@ -15,6 +16,7 @@
 #define LOCK_US_MAX     250000
 #define INTRUSION_US    12000 /* The time that a holder gives the intruders after a cut-over. */
 #define LATCH_COUNT     4
+#define TOKEN_COUNT     16
 #define NIGHT_ID_END    1000000
 
 static struct history *history_of(const struct bucket_client *client) {
@@ -94,6 +96,19 @@ static void scan_aggregates(struct bucket_client *client) {
     if (answer.numbers[0] != BUCKET_CLIENT_ROWS || answer.numbers[1] != 0)
         history_violation(history_of(client), FOUND_ROUTING, "strip has %ld rows with the sum %ld",
                           (long)answer.numbers[0], (long)answer.numbers[1]);
+}
+
+/* Checks BUCKET-CLIENT-5. Changing a row's primary key deletes the old row. */
+static void scan_tokens(struct bucket_client *client) {
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    const uint32_t id = some_number(client, 1, NIGHT_ID_END);
+    (void)sql_run(&answer, "UPDATE IGNORE tokens SET id = %u WHERE slot = %u", id,
+                  some_number(client, 1, TOKEN_COUNT));
+    count_outcome(&client->sql_client, sql_outcome_of(&answer));
+    if (sql_run(&answer, "SELECT COUNT(*) FROM tokens FORCE INDEX (PRIMARY) WHERE id > 0") &&
+        answer.numbers[0] > TOKEN_COUNT)
+        history_violation(history_of(client), FOUND_GHOST, "%ld deleted tokens exist again",
+                          (long)answer.numbers[0] - TOKEN_COUNT);
 }
 
 /* ---- The holder ---- */
@@ -241,6 +256,10 @@ static bool make_tables(struct sql_client_answer *answer) {
                    "CREATE TABLE IF NOT EXISTS moves.latches (id INT PRIMARY KEY, n INT)") &&
            sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.strip (id INT PRIMARY KEY, "
                            "spot INT, amount INT, KEY (spot))") &&
+           sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.tokens (id INT PRIMARY KEY, "
+                           "slot INT, UNIQUE KEY (slot))") &&
+           sql_run(answer, "INSERT IGNORE INTO moves.tokens %s %u) SELECT id, id FROM ids", numbers,
+                   TOKEN_COUNT) &&
            sql_run(answer, "INSERT IGNORE INTO moves.latches %s %u) SELECT id, 0 FROM ids", numbers,
                    LATCH_COUNT) &&
            sql_run(answer,
@@ -260,7 +279,7 @@ static void find_tables(struct sql_client *client) {
 
 static void bucket_turn(struct sql_client *sql_client) {
     static void (*const actions[BUCKET_ROLE_COUNT][5])(struct bucket_client *) = {
-        [BUCKET_SCANNER] = {scan_rows, scan_rows, scan_rows, scan_aggregates, scan_aggregates},
+        [BUCKET_SCANNER] = {scan_rows, scan_rows, scan_rows, scan_aggregates, scan_tokens},
         [BUCKET_HOLDER] = {hold_row, hold_room, hold_room, hold_range, hold_snapshot},
         [BUCKET_INTRUDER] = {intrude, intrude, intrude, intrude, intrude}};
     struct bucket_client *client = CONTAINER_OF(sql_client, struct bucket_client, sql_client);

@@ -13,6 +13,7 @@
  *       written it, and that write is not lost (E5).
  *   (BUCKET-CLIENT-3) No row enters a range that such a transaction has locked (E6).
  *   (BUCKET-CLIENT-4) A snapshot does not change (E4, E5).
+ *   (BUCKET-CLIENT-5) A deleted row stays deleted, also when its bucket returns to a shard (E4).
  */
 #ifndef SIM_BUCKET_CLIENT_H
 #define SIM_BUCKET_CLIENT_H
