@@ -11,7 +11,8 @@ static_assert(4 * REPEAT_US < MOVE_ORDER_US, "an order survives a few lost messa
 uint32_t bucket_orders_count_left(const struct placement *placement) {
     const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;
     uint32_t count = 0;
-    for (uint32_t bucket = 0; bucket < BUCKET_COUNT && placement->wanted != NULL; bucket++)
+    if (placement->wanted == NULL || placement->is_repair_due) return 0;
+    for (uint32_t bucket = 0; bucket < BUCKET_COUNT; bucket++)
         count += map[bucket] != placement->wanted[bucket];
     return count;
 }

@@ -121,7 +121,7 @@ static bool rows_are_whole(struct slice rows) {
 }
 
 static bool move_is_sound(const struct record_move *move) {
-    return move->step >= MOVE_STEP_BEGIN && move->step <= MOVE_STEP_SETTLE && move->peer != 0 &&
+    return move->step >= MOVE_STEP_BEGIN && move->step <= MOVE_STEP_ASSIGN && move->peer != 0 &&
            move->buckets.size == BUCKET_SET_BYTES && move->owned.size == BUCKET_SET_BYTES;
 }
 

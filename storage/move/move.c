@@ -173,7 +173,8 @@ static void move_on_assign(struct shard *shard, const struct message *message,
     bool is_needless = assign->based_on != 0 && move->ledger.cession_bytes.size == 0 &&
                        bucket_set_equals(&owned, &shard->ownership.owned);
     if (!is_needless)
-        ledger_append(shard, (struct record_move){.step = MOVE_STEP_ASSIGN}, &owned, out);
+        ledger_append(shard, (struct record_move){.step = MOVE_STEP_ASSIGN, .peer = shard->id},
+                      &owned, out);
 }
 
 static void move_on_taken(struct shard *shard, const struct cession_taken *taken) {

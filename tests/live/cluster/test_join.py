@@ -21,12 +21,15 @@ class Machine(Cluster):
         return self
 
     def join(self, invitation, *options, check=True):
-        output = self.tool("join", *invitation, *self.host, "--port", str(self.port), "--memory", "256M", *options, check=False)
+        size = () if "--witness" in options else ("--storage", "1")
+        output = self.tool("join", *invitation, *self.host, "--port", str(self.port), "--memory", "256M", *size, *options, check=False)
         assert not check or "see all hosts with" in output, output
         return output
 
     def found(self):
+        """Creates a cluster in which spares stay spares. At an old format level, they do so without the pause."""
         self.tool("up", "--background", "--port", str(self.port), "--memory", "256M", *self.options, *self.host)
+        self.tool("scale", "--pause", check=False)
         return self
 
     def invite(self, *options):

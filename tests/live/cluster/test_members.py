@@ -69,6 +69,7 @@ def newcomer(cluster, number, host, memory):
 @pytest.mark.parametrize("durability", ["sync", "replicated"])
 def test_the_number_of_replicas_changes_online(check, durability):
     with Cluster("--storage", "3", "--replicas", "3", "--hosts", "3", "--memory", "768M", "--durability", durability) as cluster:
+        cluster.tool("scale", "--pause")
         with load(cluster, check):
             refused(cluster, "replicas", "4", saying="4 storage daemons, but the cluster would have only 3")
             refused(cluster, "replicas", "5", saying="from 1 to 4")
@@ -88,6 +89,7 @@ def test_the_number_of_replicas_changes_online(check, durability):
 
 def test_a_running_and_a_dead_host_leave(check):
     with Cluster("--storage", "4", "--replicas", "4", "--sql", "2", "--hosts", "4", "--memory", "1G") as cluster:
+        cluster.tool("scale", "--pause")
         with load(cluster, check):
             refused(cluster, "leave", "host9", saying="no host host9")
             refused(cluster, "leave", "host1", saying="cannot leave")
@@ -114,6 +116,7 @@ def test_a_running_and_a_dead_host_leave(check):
 
 def test_replicas_spread_to_a_new_host_whose_memory_then_limits_the_rows():
     with Cluster("--memory", "768M") as cluster:
+        cluster.tool("scale", "--pause")
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) SHARD_RUN_LENGTH = 1")
         insert = "INSERT INTO d.t (v) VALUES " + ", ".join(["(REPEAT('x', 8000))"] * 125) + ";"
         cluster.mysql(insert * 30)
@@ -130,6 +133,7 @@ def test_replicas_spread_to_a_new_host_whose_memory_then_limits_the_rows():
 
 def test_the_last_copy_does_not_leave():
     with Cluster("--storage", "2", "--replicas", "1", "--hosts", "2", "--memory", "512M") as cluster:
+        cluster.tool("scale", "--pause")
         with newcomer(cluster, 3, "host3", "128M"):
             cluster.tool("kill", "store2")
             assert wait_until(lambda: 12 not in cluster.status()[0]["detail"]["live"])
@@ -137,3 +141,28 @@ def test_the_last_copy_does_not_leave():
             cluster.tool("start", "store2")
             run(cluster, "leave", "host2", saying="host2 has left")
             assert groups(cluster) == {"store1": 1, "store3": 2}
+
+
+def test_a_host_leaves_without_a_replacement_only_if_the_rows_fit():
+    with Cluster("--storage", "2", "--replicas", "1", "--hosts", "2", "--memory", "128M") as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) SHARD_RUN_LENGTH = 1")
+        memory = cluster.status()[1]["detail"]["store"]["memory_bytes"]
+        cluster.mysql(("INSERT INTO d.t (v) VALUES " + ", ".join(["(REPEAT('x', 8000))"] * 125) + ";") * (memory // 10**6))
+        time.sleep(1)  # The controller learns the size of the rows from the next heartbeat.
+        refused(cluster, "leave", "host2", saying="have room for only")
+        cluster.mysql("DELETE FROM d.t WHERE id > 500")
+        cluster.tool("scale", "--pause")
+        refused(cluster, "leave", "host2", saying="tessera scale --resume")
+        cluster.tool("scale", "--resume")
+        assert wait_until(lambda: "host2 has left" in cluster.tool("leave", "host2", check=False), 60)
+        assert groups(cluster) == {"store1": 1}
+        assert cluster.mysql("SELECT COUNT(*) FROM d.t", "-N") == "500\n"
+
+
+def test_more_replicas_take_the_daemons_of_another_group_and_fewer_form_one(check):
+    with Cluster("--storage", "2", "--replicas", "1", "--hosts", "2", "--memory", "512M") as cluster:
+        with load(cluster, check):
+            run(cluster, "replicas", "2", saying="all rows have 2 copies")
+            assert groups(cluster) == {"store1": 1, "store2": 1}
+            run(cluster, "replicas", "1", saying="all rows have 1 copy")
+            assert wait_until(lambda: [shard["buckets"] for shard in cluster.status()[0]["detail"]["meta"]["shards"]] == [1920] * 2, 60)

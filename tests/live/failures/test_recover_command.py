@@ -115,6 +115,42 @@ def test_other_groups_keep_their_rows_when_the_system_shard_goes_back():
         assert cluster.mysql("CREATE TABLE d.fresh (id INT PRIMARY KEY); SELECT COUNT(*) FROM d.fresh", "-N") == "0\n"
 
 
+def recover_from_a_copy_before_scaling(cluster, node, storage):
+    """Lets a storage daemon go back to before its buckets have moved. Returns the ids that the table had then."""
+    before = cluster.ids()
+    cluster.tool("down")
+    old = cluster.copy(node)
+    cluster.up()
+    cluster.tool("scale", "--storage", str(storage))
+    cluster.insert()
+    cluster.tool("down")
+    cluster.put(old, node)
+    assert "rows that have moved" in cluster.tool("recover", "--accept-loss")
+    cluster.up()
+    assert wait_until(lambda: cluster.node("meta1")["detail"]["meta"]["rebalancing"]["is_complete"], 60)
+    return before
+
+
+def assert_takes_the_lost_rows(cluster):
+    cluster.mysql("INSERT IGNORE INTO d.t (id) VALUES " + ", ".join(f"({i + 1})" for i in range(cluster.row_count)))
+    assert cluster.has_all_rows()
+
+
+def test_an_old_copy_of_a_source_gives_up_the_buckets_that_have_moved():
+    with Directories("--storage", "1", "--replicas", "1") as cluster:
+        before = recover_from_a_copy_before_scaling(cluster, "store1", 2)
+        ids = cluster.ids()
+        assert ids[:len(before)] == before and len(before) < len(ids) < cluster.row_count
+        assert_takes_the_lost_rows(cluster)
+
+
+def test_an_old_copy_of_a_target_owns_the_buckets_that_it_has_lost():
+    with Directories("--storage", "3", "--replicas", "1") as cluster:
+        before = recover_from_a_copy_before_scaling(cluster, "store2", 2)
+        assert 0.7 * len(before) < len(set(before) & set(cluster.ids())) < len(before)
+        assert_takes_the_lost_rows(cluster)
+
+
 def test_a_shard_without_any_replica_cannot_be_recovered():
     with Directories("--storage", "2", "--replicas", "1") as cluster:
         cluster.tool("down")

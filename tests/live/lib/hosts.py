@@ -119,17 +119,21 @@ class Host:
         assert run.returncode == 0 or not check, f"tessera {arguments[0]} on {self.name}:\n{run.stdout}"
         return run.stdout
 
-    def found(self, *options):
-        """Creates a cluster with two storage daemons and one SQL daemon, which other hosts can join."""
-        return self.tool("up", "--background", "--address", self.address, "--storage", "2", "--sql", "1", "--memory", "384M",
-                         *options)
+    def found(self, *options, rebalances=False):
+        """Creates a cluster with two storage daemons and one SQL daemon, which other hosts can join.
+        Unless it `rebalances`, it keeps its one node group, and further storage daemons stay spares."""
+        output = self.tool("up", "--background", "--address", self.address, "--storage", "2", "--sql", "1", "--memory", "384M",
+                           *options)
+        if not rebalances:
+            self.tool("scale", "--pause")
+        return output
 
     def invite(self, *options):
         """Returns the arguments HOST --token TOKEN of the command that `tessera invite` prints."""
         return self.tool("invite", *options).split()[2:5]
 
     def join(self, invitation, *options, check=True):
-        size = () if "--witness" in options else ("--sql", "1", "--memory", "192M")
+        size = () if "--witness" in options else ("--storage", "1", "--sql", "1", "--memory", "192M")
         return self.tool("join", *invitation, "--address", self.address, *size, *options, check=check)
 
     def status(self):
