@@ -258,6 +258,42 @@ static void shard_on_read(struct shard *shard, const struct message *message, st
         shard_on_request(shard, message, out);
 }
 
+/* Returns whether only a primary serves this kind of message, through shard_on_request. */
+static bool kind_needs_primary(uint8_t kind) {
+    switch (kind) {
+    case MESSAGE_QUERY_UNDECIDED:
+    case MESSAGE_LOCK_WAITS:
+    case MESSAGE_READ_INDEX:
+    case MESSAGE_WRITE:
+    case MESSAGE_CHANGE:
+    case MESSAGE_ROLL_BACK:
+    case MESSAGE_UNLOCK:
+    case MESSAGE_COMMIT:
+    case MESSAGE_PREPARE:
+    case MESSAGE_COMPLETE:
+    case MESSAGE_ABORT:
+    case MESSAGE_BRANCH:
+    case MESSAGE_BRANCH_TABLES:
+    case MESSAGE_BRANCHES:
+    case MESSAGE_DECIDE:
+    case MESSAGE_QUERY_OUTCOME:
+    case MESSAGE_INQUIRE:
+    case MESSAGE_SNAPSHOT:
+    case MESSAGE_SEQUENCE:
+    case MESSAGE_LIVE:
+    case MESSAGE_EDGES:
+    case MESSAGE_NAMED_LOCK:
+    case MESSAGE_FETCH:
+    case MESSAGE_FENCE:
+    case MESSAGE_LOW_WATERMARK:
+    case MESSAGE_STATISTICS:
+    case MESSAGE_DICTIONARY_WRITE:
+    case MESSAGE_DICTIONARY_READ:
+    case MESSAGE_SCHEMA: return true;
+    default: return false;
+    }
+}
+
 void shard_on_message(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(message->header.shard == shard->id);
     switch (message->header.kind) {
@@ -307,36 +343,9 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
     case MESSAGE_UNDECIDED: retirement_on_undecided(shard, message, out); return;
-    case MESSAGE_QUERY_UNDECIDED:
-    case MESSAGE_LOCK_WAITS:
-    case MESSAGE_READ_INDEX:
-    case MESSAGE_WRITE:
-    case MESSAGE_CHANGE:
-    case MESSAGE_ROLL_BACK:
-    case MESSAGE_UNLOCK:
-    case MESSAGE_COMMIT:
-    case MESSAGE_PREPARE:
-    case MESSAGE_COMPLETE:
-    case MESSAGE_ABORT:
-    case MESSAGE_BRANCH:
-    case MESSAGE_BRANCH_TABLES:
-    case MESSAGE_BRANCHES:
-    case MESSAGE_DECIDE:
-    case MESSAGE_QUERY_OUTCOME:
-    case MESSAGE_INQUIRE:
-    case MESSAGE_SNAPSHOT:
-    case MESSAGE_SEQUENCE:
-    case MESSAGE_LIVE:
-    case MESSAGE_EDGES:
-    case MESSAGE_NAMED_LOCK:
-    case MESSAGE_FETCH:
-    case MESSAGE_FENCE:
-    case MESSAGE_LOW_WATERMARK:
-    case MESSAGE_STATISTICS:
-    case MESSAGE_DICTIONARY_WRITE:
-    case MESSAGE_DICTIONARY_READ:
-    case MESSAGE_SCHEMA: shard_on_request(shard, message, out); return;
-    default: return; /* a shard serves no other kind of message */
+    default: /* A shard ignores every other kind of message. */
+        if (kind_needs_primary(message->header.kind)) shard_on_request(shard, message, out);
+        return;
     }
 }
 
