@@ -23,28 +23,41 @@ ARCHIVE_ROWS = 12 * bank.ACCOUNT_COUNT
 ALL_CLIENTS = (bank.Teller, bank.Teller, bank.Booker, bank.Rival, bank.Auditor, bank.Migrator)
 
 
+def replicas_of(node):
+    return (node["detail"] or {}).get("store", {}).get("shards", ())
+
+
+def leader_report(status):
+    """Returns the leading controller's part of the status, or {} if no controller leads."""
+    reports = ((node["detail"] or {}).get("meta", {}) for node in status["nodes"])
+    return next((report for report in reports if "rebalancing" in report), {})
+
+
 def is_at_rest(status):
-    return status["health"] == "healthy" and status["rebalancing"]["is_complete"] and not status["moves"]["steps"]
+    report = leader_report(status)
+    return status["health"] == "healthy" and report and report["rebalancing"]["is_complete"] and not report["moves"]["steps"]
 
 
-def bytes_of_hosts(status):
-    sizes, totals = {shard["id"]: shard.get("bytes", 0) for shard in status["shards"]}, collections.Counter()
+def rows_of_hosts(status):
+    totals = collections.Counter()
     for node in status["nodes"]:
-        for shard in node["shards"]:
-            totals[node["host"]] += sizes[shard]
-    return totals
+        for replica in replicas_of(node):
+            totals[node["host"]] += replica["rows"]
+    return list(totals.values())
 
 
 def await_even(observer, host_count):
-    """Waits until nothing moves and every host has its share of the rows, within a tenth."""
+    """Waits until nothing moves and every host has its share of the rows, within a tenth. Returns their numbers."""
+    counts = []
+
     def is_even():
         status = observer.status()
-        sizes = bytes_of_hosts(status).values()
-        return (is_at_rest(status) and len(sizes) == host_count and
-                all(abs(size * host_count / sum(sizes) - 1) <= 0.1 for size in sizes)) or time.sleep(0.5)
+        counts[:] = rows_of_hosts(status)
+        return (is_at_rest(status) and len(counts) == host_count and
+                all(abs(count * host_count / sum(counts) - 1) <= 0.1 for count in counts)) or time.sleep(0.5)
 
-    expect(wait_until(is_even, 300), "the rows do not become even:\n" + observer.tool("status", check=False))
-    return " ".join(f"{size / 2**20:.1f}" for size in bytes_of_hosts(observer.status()).values())
+    expect(wait_until(is_even, 300), f"the hosts keep {counts} rows:\n" + observer.tool("status", check=False))
+    return counts
 
 
 def found(host):
@@ -64,10 +77,10 @@ def grow_and_shrink():
         found(first)
 
         def finish(name, host_count):
-            sizes = await_even(first, host_count)
+            counts = await_even(first, host_count)
             load.expect_progress()
             real, own = map(max, zip(*load.take_waits()))
-            print(f"     {name}: {sizes} MiB; the longest request took {real:.3f} s ({own:.3f} s)", flush=True)
+            print(f"     {name}: {counts} rows; the longest request took {real:.3f} s ({own:.3f} s)", flush=True)
             expect(not load.errors(), f"clients got errors: {load.errors()[:5]}")
             longest.append(own)
 
@@ -88,12 +101,11 @@ def grow_and_shrink():
 def address_of_party(observer, party):
     """Returns the address of the host that has this part in a move of buckets, or None if no buckets are moving."""
     status = observer.status()
-    for move in status.get("rebalancing", {}).get("moves", ()):
+    for move in leader_report(status).get("rebalancing", {}).get("moves", ()):
         if party == "controller":
             return re.search(r"^(\S+) .* meta\d+\*", observer.tool("status", check=False), re.M)[1]
         for node in status["nodes"]:
-            shards = (node["detail"] or {}).get("store", {}).get("shards", ())
-            if any(shard["id"] == move[party] and shard["role"] == "primary" for shard in shards):
+            if any(shard["id"] == move[party] and shard["role"] == "primary" for shard in replicas_of(node)):
                 return node["host"]
     return None
 
@@ -128,7 +140,7 @@ def power_fails_in_mid_move():
                     for party in parties:
                         lose_power_in_mid_move(hosts, observer, party)
                         load.expect_progress()
-                print(f"     {await_even(observer, number)} MiB", flush=True)
+                print(f"     {await_even(observer, number)} rows", flush=True)
         load.verify(observer.query, ARCHIVE_ROWS)
         # A fail-over aborts transactions, and a replica that was restarted lacks the versions of old snapshots.
         unexpected = [error for error in load.errors() if error[1] not in (bank.DEADLOCK, 1412)]
