@@ -28,12 +28,6 @@ static void shard_deactivate(struct store *store, struct shard *shard) {
     store->schedule.active_count--;
 }
 
-void schedule_forget(struct store *store, struct shard *shard) {
-    shard_deactivate(store, shard);
-    if (list_holds(&shard->schedule.entered)) list_remove(&shard->schedule.entered);
-    deadline_disarm(&store->schedule.deadlines, &shard->schedule.deadline);
-}
-
 void schedule_enter(struct store *store, struct shard *shard) {
     if (list_holds(&shard->schedule.entered)) return;
     shard_activate(store, shard);

@@ -30,8 +30,6 @@ struct schedule {
 
 void schedule_open(struct schedule *schedule, struct chunk_source *source);
 void schedule_close(struct schedule *schedule);
-/* Call it before a shard is closed. */
-void schedule_forget(struct store *store, struct shard *shard);
 /* These make one shard or all shards active, and let them take part in this step (SCHEDULE-1). */
 void schedule_enter(struct store *store, struct shard *shard);
 void schedule_enter_all(struct store *store);
