@@ -6,7 +6,7 @@
  * The machine follows the ledger's READY record, so a new primary continues a round of its
  * predecessor in the same way.
  *
- *   (ADOPT-1) A target that is READY neither serves nor drops the rows until the source has decided.
+ *   (ADOPT-1) A READY target neither serves nor drops the rows until the source has decided.
  *   (ADOPT-2) The target reads the snapshot counter after it has learned of CEDE. Every snapshot
  *       that the source has served is below that value, so no later commit is visible to it (T2).
  *   (ADOPT-3) The target confirms a cession only from a log that has passed the round's READY. A

@@ -6,8 +6,8 @@
  *
  *   (EXPORT-1) Nothing of a move is logged in the source before CEDE, so a failover or any doubt
  *       simply ends it. The controller repeats its order, and the portion starts again.
- *   (EXPORT-2) Each portion costs one pass over the shard's keys. A portion is as large as its share
- *       of the memory allows, so one order takes about twenty passes at most, whatever its size.
+ *   (EXPORT-2) Each portion costs one pass over the shard's keys. It is as large as its share of
+ *       the memory allows, so an order of any size takes about twenty passes at most.
  *   (EXPORT-3) The size of a portion is estimated from an average bucket. If the copy outgrows its
  *       share, the source starts again with half as many buckets.
  */
@@ -30,7 +30,7 @@ static const struct machine_state states[] = {
                           TO(EXPORT_DRAINING) | TO(EXPORT_PROMISING) | TO(EXPORT_IDLE)},
     [EXPORT_DRAINING] = {"draining", TO(EXPORT_PROMISING) | TO(EXPORT_FOLLOWING) | TO(EXPORT_IDLE)},
     [EXPORT_PROMISING] = {"promising", TO(EXPORT_CEDING) | TO(EXPORT_FOLLOWING) | TO(EXPORT_IDLE)},
-    /* Only a step down leads to `idle`. The next primary finds out from the log what was decided. */
+    /* Only a step down leads to `idle`. The log tells the next primary what was decided. */
     [EXPORT_CEDING] = {"ceding", TO(EXPORT_FOLLOWING) | TO(EXPORT_IDLE)},
 };
 

@@ -6,7 +6,7 @@
  * Every replica applies these records from their bytes, including the primary. An import ends with
  * the OWN of its last buckets, or with ABANDON.
  *
- *   (LEDGER-1) Every MOVE record lists all owned buckets. A shard thus stops depending on the bucket
+ *   (LEDGER-1) Every MOVE record lists all owned buckets. A shard thus stops depending on the
  *       map with its first record, also during recovery, when it has no configuration.
  *   (LEDGER-2) An imported version keeps its commit timestamp, and gets the position of its IMPORT
  *       record. The versions of a row arrive in order, so the later one wins a tie (T5).

@@ -218,7 +218,7 @@ void stream_send(struct shard *shard, struct effects *out) {
     struct move_stream *stream = &shard->move->export.stream;
     if (move_is_due(shard, stream->heard_us + MOVE_SILENCE_US)) stream->failure = STATUS_TIMEOUT;
     if (stream->failure != STATUS_OK || !move_is_due(shard, stream->resume_us)) return;
-    /* Rows collect while a step is in flight, so a step grows with the load, as a batch does (D2). */
+    /* Rows collect while a step is in flight, so steps grow with the load, as batches do (D2). */
     if (stream->stored == stream->queued) stream_queue_rows(shard);
     if (stream->sent < stream->queued) stream_send_window(shard, out);
     if (move_is_due(shard, stream->sent_us + MOVE_REPEAT_US))

@@ -5,7 +5,7 @@
  *
  *   (FRAGMENT-MOVE-1) A purge leaves nothing that could outrank an imported version. A bucket may
  *       return, and its rows then have timestamps that are older than those of the purge.
- *   (FRAGMENT-MOVE-2) A row with an entry in a garbage queue cannot be removed (FRAGMENT-COLLECT-1).
+ *   (FRAGMENT-MOVE-2) A row that is in a garbage queue cannot be removed (FRAGMENT-COLLECT-1).
  *       The purge reduces it to a tombstone with the lowest timestamp, which the collector frees.
  */
 #include "storage/rows/fragment_private.h"
