@@ -157,13 +157,13 @@ void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
     struct chunk_source source = sim_cluster_scratch();
     struct arena arena;
     arena_open(&arena, &source, 0);
-    struct inspect_shard seen[SHARDS_MAX + 1] = {0};
+    struct inspect_shard seen[SIM_SHARDS_MAX] = {0};
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
         const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
         struct inspect_shard replica;
         for (uint32_t place = 0; store != NULL && inspect_shard_at(store, place, &arena, &replica);
              place++) {
-            CHECK(replica.shard <= SHARDS_MAX);
+            CHECK(replica.shard < SIM_SHARDS_MAX);
             checker_check_idle(&sim_cluster->checker, &replica, &seen[replica.shard]);
             bucket_checker_check_idle(&sim_cluster->bucket_checker, &replica);
         }
