@@ -177,6 +177,31 @@ static void step_note(struct buckets *buckets, enum move_step step,
     sighting->nodes[MOVE_TARGET] = buckets->target_node;
 }
 
+static void shape_note(struct buckets *buckets, enum move_step step,
+                       const struct configuration_shard *shard) {
+    struct move_sighting *sighting = &buckets->steps[step];
+    sighting->count++;
+    sighting->nodes[MOVE_SOURCE] = shard->primary;
+    sighting->nodes[MOVE_TARGET] = shard->replicas[MAX(shard->replica_count, 1) - 1].node;
+}
+
+static void shape_observe(struct buckets *buckets) {
+    const struct cluster_configuration *configuration =
+        sim_cluster_configuration(buckets->sim_cluster);
+    if (configuration == NULL || configuration->revision == buckets->revision) return;
+    buckets->revision = configuration->revision;
+    for (uint16_t id = SHARD_SYSTEM; id < SIM_SHARDS_MAX; id++) {
+        const struct configuration_shard *shard = configuration_shard_find(configuration, id);
+        struct configuration_shard *before = &buckets->shards[id];
+        if (shard == NULL && before->shard != 0) shape_note(buckets, STEP_RETIRED, before);
+        if (shard != NULL && shard->is_loading && before->shard == 0)
+            shape_note(buckets, STEP_CREATED, shard);
+        if (shard != NULL && shard->is_retiring && !before->is_retiring)
+            shape_note(buckets, STEP_RETIRING, shard);
+        *before = shard != NULL ? *shard : (struct configuration_shard){0};
+    }
+}
+
 static void buckets_observe(void *context, uint16_t node, const struct message *message,
                             const struct effects *effects) {
     struct buckets *buckets = context;
@@ -192,6 +217,7 @@ static void buckets_observe(void *context, uint16_t node, const struct message *
             buckets->steps[STEP_ORDERED].nodes[MOVE_TARGET] =
                 checker_of(buckets)->shards[sent->move_buckets.target].primary;
     }
+    shape_observe(buckets);
     if (buckets->nonce != 0) orders_advance(buckets);
 }
 
@@ -212,13 +238,24 @@ void buckets_begin(struct buckets *buckets) {
     if (options->bulk_client_count > 0) buckets_await_cut_overs(buckets, 1);
 }
 
+/* Runs until a move is at a random step, and returns that step, or MOVE_STEP_COUNT after `end_us`.
+ * The steps of a shard's life are rare, so the wait is for one of those as well. */
+static enum move_step step_await(struct buckets *buckets, uint64_t end_us) {
+    const enum move_step steps[] = {
+        (enum move_step)random_below(&buckets->random, STEP_CREATED),
+        (enum move_step)random_range(&buckets->random, STEP_CREATED, STEP_RETIRED)};
+    const uint64_t counts[] = {buckets->steps[steps[0]].count, buckets->steps[steps[1]].count};
+    while (sim_step(buckets->sim, end_us))
+        for (uint32_t i = 0; i < ARRAY_COUNT(steps); i++)
+            if (buckets->steps[steps[i]].count != counts[i]) return steps[i];
+    return MOVE_STEP_COUNT;
+}
+
 bool buckets_aim(struct buckets *buckets, uint32_t *process_out) {
-    const enum move_step step = (enum move_step)random_below(&buckets->random, MOVE_STEP_COUNT);
     const enum move_party party = (enum move_party)random_below(&buckets->random, MOVE_PARTY_COUNT);
-    const uint64_t count = buckets->steps[step].count;
     const uint64_t end_us = sim_now(buckets->sim) + STEP_WAIT_US;
-    while (buckets->steps[step].count == count)
-        if (!sim_step(buckets->sim, end_us)) return false;
+    const enum move_step step = step_await(buckets, end_us);
+    if (step == MOVE_STEP_COUNT) return false;
     const uint16_t node = buckets->steps[step].nodes[party];
     uint64_t events = random_below(&buckets->random, EVENTS_MAX);
     for (events >>= random_below(&buckets->random, 4); events > 0; events--)

@@ -25,6 +25,11 @@ enum move_step {
     STEP_CEDED,    /* The source has sent its decision, so the target is about to log OWN. */
     STEP_OWNED,    /* The target has acknowledged the cession. */
     STEP_REPORTED, /* A shard has reported new buckets, so the map is about to change. */
+    /* The next steps begin with a configuration. Their source is the primary of the shard, and
+     * their target is its last in-sync replica. */
+    STEP_CREATED,  /* A new shard is getting its table definitions. */
+    STEP_RETIRING, /* An empty shard is waiting until no transaction needs it. */
+    STEP_RETIRED,  /* It has left the configuration, and its nodes are about to erase it. */
     MOVE_STEP_COUNT,
 };
 enum move_party { MOVE_SOURCE, MOVE_TARGET, MOVE_CONTROLLER, MOVE_PARTY_COUNT };
@@ -51,6 +56,8 @@ struct buckets {
     } steps[MOVE_STEP_COUNT];
     uint16_t source_node, target_node; /* The last two nodes that have exchanged IMPORT. */
     uint64_t ready_position;
+    uint64_t revision; /* The last configuration that was searched for steps, and its shards. */
+    struct configuration_shard shards[SIM_SHARDS_MAX];
     struct buckets_counts counts;
 };
 

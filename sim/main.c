@@ -296,10 +296,13 @@ static void move_crashes_print(const struct buckets_counts *buckets) {
                                                        [STEP_READY] = "READY",
                                                        [STEP_CEDED] = "CEDE",
                                                        [STEP_OWNED] = "OWN",
-                                                       [STEP_REPORTED] = "the report"};
+                                                       [STEP_REPORTED] = "the report",
+                                                       [STEP_CREATED] = "the creation of a shard",
+                                                       [STEP_RETIRING] = "the order to retire",
+                                                       [STEP_RETIRED] = "the retirement"};
     for (uint32_t step = 0; step < MOVE_STEP_COUNT; step++) {
         const uint64_t *counts = buckets->crashes[step];
-        printf("crashes in a move after %s: %llu of the source, %llu of the target, %llu of the "
+        printf("crashes after %s: %llu of the source, %llu of the target, %llu of the "
                "controller\n",
                steps[step], (unsigned long long)counts[MOVE_SOURCE],
                (unsigned long long)counts[MOVE_TARGET],

@@ -423,7 +423,9 @@ static void busy_with_sizes(struct run *run, enum scenario scenario) {
             run_until(run, sim_now(run->sim) + random_range(&run->random, 1000, RECOVERY_US));
             all_up(run);
         }
-        run_until(run, sim_now(run->sim) + random_below(&run->random, SILENCE_US));
+        bool is_hasty = aims_at_moves && scenario != SCENARIO_LARGE;
+        run_until(run, sim_now(run->sim) +
+                           random_below(&run->random, is_hasty ? RECOVERY_US : SILENCE_US));
     }
 }
 
