@@ -11,6 +11,8 @@
 /* A census takes 30 KiB, and only a table with more rows than one step can count keeps one. */
 #define CENSUSES_MAX   2048
 #define CENSUS_IDLE_US 10000000
+/* Statistics count only fragments with fewer rows, because a table may have a thousand partitions. */
+#define ESTIMATED_ROWS_MIN 256u
 
 struct table_census {
     struct list_link link;         /* in row_counts.all */
@@ -116,6 +118,18 @@ static enum status count_hidden(struct shard *shard, struct shard_table *table,
     *count_out = census_sum(&entry->census, &shard->ownership.hidden);
     if (is_small) census_end(shard, entry);
     return STATUS_OK;
+}
+
+uint64_t row_count_estimate(struct shard *shard, uint32_t table_id, uint64_t stored_count) {
+    if (stored_count == 0 ||
+        stored_count >= MIN(ESTIMATED_ROWS_MIN, shard->store->options.step_rows) ||
+        bucket_set_is_empty(&shard->ownership.hidden))
+        return stored_count;
+    struct shard_table *table = schema_find(&shard->schema, table_id);
+    uint64_t hidden_count = 0;
+    if (!table->layout->is_movable || count_hidden(shard, table, &hidden_count) != STATUS_OK)
+        return stored_count;
+    return stored_count - MIN(hidden_count, stored_count);
 }
 
 void row_count_on_request(struct shard *shard, const struct message *message, struct effects *out) {

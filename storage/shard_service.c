@@ -352,10 +352,11 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
     fragment_sample(table->fragment, &samples);
     struct buffer rows = buffer_of(out->arena);
     fragment_sample_rows(table->fragment, shard->id, &rows);
+    const uint64_t row_count = row_count_estimate(shard, table->table_id, statistics.row_count);
     struct message *answer = shard_answer(shard, message, MESSAGE_STATISTICS_REPLY, out);
     answer->statistics_reply = (struct statistics_reply){.status = STATUS_OK,
                                                          .table_id = table->table_id,
-                                                         .rows = statistics.row_count,
+                                                         .rows = row_count,
                                                          .bytes_used = statistics.used_bytes,
                                                          .distinct = buffer_slice(&distinct),
                                                          .samples = buffer_slice(&samples),

@@ -7,7 +7,7 @@
  *       transaction is "unused". It takes no part in the commit, and may fail over or retire
  *       without aborting the transaction.
  *   (REROUTE-2) A shard that has accepted a request stays a participant, even if it has lost all
- *       the buckets of that request. It still vouches for the transaction's range locks (E6).
+ *       the buckets of that request. It still answers for the transaction's range locks (E6).
  *   (REROUTE-3) A shard retires only when it owns no bucket, has no transaction, and remembers no
  *       commit that a live SQL daemon has yet to finish. So a request that was lost with a retired
  *       shard has had no effect either.

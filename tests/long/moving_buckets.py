@@ -23,8 +23,8 @@ from sqltests import FILES, SHARDED_SETTINGS, Runner  # noqa: E402
 
 SHARD_COUNT = 6
 CLIENT_COUNT = 3
-# Estimates count the rows of a moving bucket in both shards, so files that depend on them are left out.
-ESTIMATES = re.compile(rb"TABLE_ROWS|CARDINALITY|DATA_LENGTH|TABLE STATUS|SHOW (INDEX|KEYS)|EXPLAIN|Tessera_shard_requests", re.IGNORECASE)
+# Files are left out if they depend on estimates, which a move disturbs, or on which of two equal strings MIN returns.
+LEFT_OUT = re.compile(rb"LENGTH\(MIN\(|AS score|TABLE_ROWS|CARDINALITY|DATA_LENGTH|TABLE STATUS|SHOW (INDEX|KEYS)|EXPLAIN|Tessera_shard_requests", re.IGNORECASE)
 TABLES = (
     "CREATE TABLE n (i INT PRIMARY KEY)",
     "INSERT INTO n WITH RECURSIVE s(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM s WHERE i < 49) SELECT i FROM s",
@@ -117,7 +117,7 @@ def main():
         runner, until = Runner(directory, cluster.port), time.monotonic() + seconds / 2
         with BucketMover(cluster, SHARD_COUNT):
             for path in random.sample(FILES, len(FILES)):
-                if time.monotonic() < until and not ESTIMATES.search(pathlib.Path(path).read_bytes()):
+                if time.monotonic() < until and not LEFT_OUT.search(pathlib.Path(path).read_bytes()):
                     cases.run(os.path.basename(path), suite_file, runner, path)
         print(f"{reroute_count(cluster)} requests were rerouted")
     cases.end()

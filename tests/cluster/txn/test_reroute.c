@@ -149,6 +149,25 @@ static void count_rows(struct test_cluster_fiber *fiber) {
 
 Test(reroute, an_exact_count_covers_each_bucket_once) { run(count_rows); }
 
+static void estimate_rows(struct test_cluster_fiber *fiber) {
+    const struct bucket_set half = test_moves_every(0, 2);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    /* The snapshot is older than the copy, so the rows stay in both shards until it ends (E4). */
+    test_moves_of(fiber)->hides_configuration = false;
+    move_ids(fiber, 0, 1, 3);
+    CHECK(txn_take_snapshot(txn) == STATUS_OK);
+    CHECK(test_cluster_insert_now(fiber, table_of(fiber), 500, 100) == STATUS_OK);
+    test_moves_order(fiber, &half, 3);
+    test_moves_sleep(fiber, 500000);
+    CHECK(cluster_statistics_refresh(fiber->cluster, &fiber->waiter, table_of(fiber)) == STATUS_OK);
+    CHECK(cluster_statistics(fiber->cluster, table_of(fiber))->rows == ROW_COUNT + 1);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+}
+
+Test(reroute, the_statistics_of_a_small_table_count_moving_rows_once) {
+    run_in(&separate, estimate_rows);
+}
+
 /* ---- XA ---- */
 
 static void prepare_branch(struct test_cluster_fiber *fiber) {
