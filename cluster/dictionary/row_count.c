@@ -4,8 +4,8 @@
  * not on the number of rows.
  *
  * Each request names the shard's ownership version in one bucket map. The counts that the shards
- * accept therefore cover each bucket once (E3a). A shard refuses an outdated or unknown version, and
- * its refusal corrects the map for the caller's next try.
+ * accept therefore cover each bucket once (E3a). A shard refuses an outdated or unknown version,
+ * and its refusal corrects the map for the caller's next try.
  */
 #include "cluster/cluster_private.h"
 

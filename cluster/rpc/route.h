@@ -5,7 +5,7 @@
  *   (ROUTE-2) A fiber must not keep a pointer into the routing table across a wait, because the
  *       next step may replace the table. It may hold a bucket map, though (ROUTE-MAP-3).
  *   (ROUTE-3) The hints in refusals correct the bucket map until a configuration with another map
- *       arrives (E3). Either may be outdated, which costs a round trip but is never wrong.
+ *       arrives (E3a). Either may be outdated, which costs a round trip but is never wrong.
  */
 #ifndef CLUSTER_RPC_ROUTE_H
 #define CLUSTER_RPC_ROUTE_H
@@ -67,8 +67,8 @@ static inline struct route_shard route_to_replica(const struct route_shard *shar
     replica.incarnation = shard->configured->replicas[place].incarnation;
     return replica;
 }
-/* Returns whether statements need the shard. They do not need a new or retiring one without buckets.
- */
+/* Returns whether statements need the shard. They do not need a new or retiring one without
+ * buckets. */
 bool route_needs_shard(const struct route *route, uint16_t shard);
 /* Returns whether every needed shard has a primary. */
 bool route_is_complete(const struct route *route);

@@ -145,7 +145,8 @@ struct map_edit {
     uint16_t shard;   /* The shard that has sent the hint. */
     uint32_t version; /* Its ownership version. */
     struct bucket_set owned;
-    /* The buckets that `before` gives the shard, that it does not own, and whose owner is unknown. */
+    /* The buckets that `before` gives the shard, that it does not own, and whose owner is
+     * unknown. */
     struct bucket_set lost;
     uint16_t *shard_of_bucket;
 };

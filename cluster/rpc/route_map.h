@@ -1,12 +1,12 @@
-/* cluster/rpc/route_map.h: an immutable version of the assignment of buckets to shards (E3).
+/* cluster/rpc/route_map.h: an immutable version of the assignment of buckets to shards (E3a).
  *
  * A map is only what this SQL daemon believes. A request therefore tells the shard which buckets it
  * is meant for, and the shard refuses it if it does not own them (wire/bucket_move.h).
  *
  *   (ROUTE-MAP-1) A map never changes. It assigns each bucket to one shard, so requests that are
  *       divided by one map cover each bucket exactly once, however old the map is.
- *   (ROUTE-MAP-2) If a map has an ownership version for a shard, the shard owned exactly its buckets
- *       of the map at that version. Otherwise the map has OWNERSHIP_UNSURE for it.
+ *   (ROUTE-MAP-2) If a map has an ownership version for a shard, the shard owned exactly its
+ *       buckets of the map at that version. Otherwise the map has OWNERSHIP_UNSURE for it.
  *   (ROUTE-MAP-3) A map is reference-counted. A fiber that needs it after a wait must hold it.
  */
 #ifndef CLUSTER_RPC_ROUTE_MAP_H

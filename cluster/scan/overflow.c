@@ -13,7 +13,7 @@
  *   (OVERFLOW-3) If the program's parameters are too long for a message, the shards return all rows
  *       unprocessed, and the SQL daemon runs the program.
  *   (OVERFLOW-4) The parts are in the bucket of their stub, which may move while they are read. So
- *       each request goes to the shard that the newest map names (E3).
+ *       each request goes to the shard that the newest map names (E3a).
  */
 #include "cluster/scan/overflow.h"
 

@@ -281,13 +281,13 @@ struct scan_split {
     /* The buckets to read, or NULL for all that the map of the split gives the shard. */
     const struct bucket_set *buckets;
 };
-/* Returns how many of the `count` keys or ranges with these ordinals, which may be NULL as in struct
- * scan_part, come before number `position` in the whole scan's list. */
+/* Returns how many of the `count` keys or ranges with these ordinals, which may be NULL as in
+ * struct scan_part, come before number `position` in the whole scan's list. */
 uint32_t scan_positions_before(const uint32_t *ordinals, uint32_t count, uint32_t position);
 /* Converts the cursor in a reply for `split`, which may be empty, to one of the whole scan. */
 struct scan_cursor scan_split_cursor(const struct scan_split *split, struct slice resume);
-/* Encodes a cursor of the whole scan for the shard of `split`, which numbers only the keys or ranges
- * that it is sent (wire/request.h). */
+/* Encodes a cursor of the whole scan for the shard of `split`, which numbers only the keys or
+ * ranges that it is sent (wire/request.h). */
 struct slice scan_split_resume(const struct scan_split *split, struct scan_cursor cursor,
                                struct arena *arena);
 static inline struct scan_split scan_split_of_part(const struct scan_part *part) {

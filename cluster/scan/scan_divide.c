@@ -1,4 +1,4 @@
-/* scan_divide.c: continues a scan whose buckets have moved to other shards (E3).
+/* scan_divide.c: continues a scan whose buckets have moved to other shards (E3a).
  *
  * The parts of a scan are at different cursors, so the rows of a moved bucket cannot simply join
  * the part that reads its new shard. The refused part is divided instead:
@@ -11,9 +11,9 @@
  *       its cursor. So the scan sees each row of each bucket once.
  *   (DIVIDE-2) A part is divided only after all rows of its last reply have been returned. A scan
  *       that had a single part can therefore begin to merge, and to lock in rounds, at that cursor.
- *   (DIVIDE-3) The pieces take the part's place in scan->parts, which keeps the parts of a partition
- *       together. The part itself becomes the piece in its own shard if there is one. Its locked
- *       rows are there, because a bucket with a locked row does not move (E5).
+ *   (DIVIDE-3) The pieces take the part's place in scan->parts, which keeps the parts of a
+ *       partition together. The part itself becomes the piece in its own shard if there is one. Its
+ *       locked rows are there, because a bucket with a locked row does not move (E5).
  */
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"

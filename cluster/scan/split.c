@@ -9,7 +9,7 @@
  * Each partition of a PARTITION BY table is a separate table that is spread over the same shards.
  * The split is therefore repeated for each partition that may have rows.
  *
- * When buckets have moved, the keys or ranges that a shard has refused are split again (E3).
+ * When buckets have moved, the keys or ranges that a shard has refused are split again (E3a).
  */
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
@@ -309,7 +309,7 @@ const struct scan_split *scan_split(struct cluster *cluster, const struct split_
     return splits;
 }
 
-/* ---- splitting again (E3) ---- */
+/* ---- splitting again (E3a) ---- */
 
 /* Removes the buckets from the set that can have no row of the spec's keys or ranges. Returns
  * false, and leaves the set unchanged, if that cannot be told or would remove all. */

@@ -6,11 +6,11 @@
  *     XA COMMIT,   cluster_branch_decide  DECIDE to the first shard,
  *     XA ROLLBACK                         then COMPLETE to the other participants
  *
- * A hash of the branch's name selects a bucket. Its owner is the branch's first shard, which records
- * the outcome, and the bucket does not move until the branch has ended (E3). Two transactions with
- * the same name therefore collide in that shard. A search by name starts there and goes on in all
- * other shards, because older format levels chose the shard by another rule. Any SQL daemon can
- * decide a branch, even one that has never seen it.
+ * A hash of the branch's name selects a bucket. Its owner is the branch's first shard, which
+ * records the outcome, and the bucket does not move until the branch has ended (E3a). Two
+ * transactions with the same name therefore collide in that shard. A search by name starts there
+ * and goes on in all other shards, because older format levels chose the shard by another rule. Any
+ * SQL daemon can decide a branch, even one that has never seen it.
  */
 #include "base/hash.h"
 #include "cluster/cluster_private.h"
@@ -84,7 +84,8 @@ struct branch_question {
     struct arena *arena; /* Receives the replies. */
 };
 
-/* Returns false for a shard that has retired (REROUTE-3), or is so new that it never had a bucket. */
+/* Returns false for a shard that has retired (REROUTE-3), or is so new that it never had a
+ * bucket. */
 static bool shard_may_have_branches(const struct cluster *cluster, uint16_t shard) {
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
     return route != NULL && !route->configured->is_loading;

@@ -10,7 +10,7 @@
  * first.
  *
  * A request whose buckets have moved is divided, and each piece continues from the request's cursor
- * (E3). A change that had one shard then follows the rules for several.
+ * (E3a). A change that had one shard then follows the rules for several.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"

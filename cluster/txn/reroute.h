@@ -1,4 +1,4 @@
-/* cluster/txn/reroute.h: what a transaction does when a shard refuses a request as OLD_MAP (E3).
+/* cluster/txn/reroute.h: what a transaction does when a shard refuses a request as OLD_MAP (E3a).
  *
  * Such a refusal means that buckets have moved. It never fails the statement. The caller reports it
  * with txn_note_moved, waits with txn_await_route, and sends the request again by the newest map.

@@ -37,7 +37,7 @@
  *       indexes, so a scan of those does not wait for it. An insert that may wait therefore first
  *       only locks its primary key, by an insert and a delete, and writes its row last.
  *   (WRITE-12) If a group is refused because buckets have moved, all groups are undone and built
- *       again by the newest map (E3). WRITE-3 and WRITE-7 then apply to the new groups.
+ *       again by the newest map (E3a). WRITE-3 and WRITE-7 then apply to the new groups.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -543,8 +543,8 @@ static struct write_origin group_origin(const struct write_group *group) {
 
 /* Returns whether the error of the WRITE request `group` takes precedence over that of `other`. The
  * error of the earlier row wins (WRITE-2). But a lock conflict comes before all others, because the
- * blocked request has not tried its earlier rows, one of which may fail too. A request whose buckets
- * have moved has tried none of its rows, and comes even before that. */
+ * blocked request has not tried its earlier rows, one of which may fail too. A request whose
+ * buckets have moved has tried none of its rows, and comes even before that. */
 static bool group_precedes(const struct write_group *group, const struct write_group *other) {
     if (other->status == STATUS_OLD_MAP) return false;
     if (group->status == STATUS_OLD_MAP) return true;

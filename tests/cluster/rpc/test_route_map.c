@@ -32,7 +32,8 @@ static void tear_down(void) {
 
 TestSuite(route_map, .init = set_up, .fini = tear_down);
 
-/* Applies a hint of shard 1, which has ceded bucket 2 to `target`. The last `cut` bytes are lost. */
+/* Applies a hint of shard 1, which has ceded bucket 2 to `target`. The last `cut` bytes are
+ * lost. */
 static struct route_map *hint_ceded(uint32_t version, uint16_t target, size_t cut) {
     uint8_t bytes[sizeof version + sizeof target + 2 * BUCKET_SET_BYTES];
     struct writer writer = writer_of(bytes, sizeof bytes);

@@ -1,4 +1,4 @@
-/* test_scan_divide.c: scans whose buckets move while they are open (E3).
+/* test_scan_divide.c: scans whose buckets move while they are open (E3a).
  *
  * Replies hold only a few rows here, so that every scan has a cursor in each shard when the buckets
  * move. The row with the id i has the value ROW_COUNT - i.

@@ -1,4 +1,4 @@
-/* test_reroute.c: writes, commits and XA branches of a SQL daemon whose bucket map is outdated (E3).
+/* test_reroute.c: writes, commits and XA branches under an outdated bucket map (E3a).
  *
  * All buckets begin in shard 2. The daemon under test then gets no further configuration.
  */
