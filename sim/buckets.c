@@ -127,6 +127,8 @@ static void order_draw(struct buckets *buckets) {
 
 static void orders_advance(struct buckets *buckets) {
     const uint64_t now_us = sim_now(buckets->sim);
+    if (buckets->orders_end_us != 0 && now_us >= buckets->orders_end_us)
+        buckets->gives_orders = false;
     if (buckets->gives_orders && (now_us >= buckets->replace_us || order_is_done(buckets))) {
         order_draw(buckets);
         buckets->repeat_us = now_us;
@@ -318,6 +320,10 @@ static void orders_withdraw(struct buckets *buckets) {
         order_send(buckets);
     }
     buckets->is_target_full = false;
+}
+
+void buckets_order_until(struct buckets *buckets, uint64_t end_us) {
+    buckets->orders_end_us = end_us;
 }
 
 void buckets_finish(struct buckets *buckets) {

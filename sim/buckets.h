@@ -44,7 +44,8 @@ struct buckets {
     struct sim *sim;
     struct random random;
     bool gives_orders;
-    bool is_target_full; /* Some target has refused rows for lack of memory. */
+    uint64_t orders_end_us; /* When it stops giving new orders, or 0. */
+    bool is_target_full;    /* Some target has refused rows for lack of memory. */
     /* The present order, when to repeat it, and when to replace it although it is not done. */
     struct bucket_set wanted;
     uint16_t target;
@@ -78,6 +79,8 @@ void buckets_calm_begin(struct buckets *buckets);
 void buckets_calm_end(struct buckets *buckets);
 /* Runs until some more cut-overs have happened (BUCKETS-1). The faults must have stopped. */
 void buckets_await_cut_overs(struct buckets *buckets, uint32_t count);
+/* Gives no new order after `end_us`. The last one is still carried out. */
+void buckets_order_until(struct buckets *buckets, uint64_t end_us);
 /* Gives no further order, and checks BUCKETS-2. The clients must have finished. */
 void buckets_finish(struct buckets *buckets);
 
