@@ -5,7 +5,8 @@
  *   (LEADER-CHECK-1) A reply that is held while round n is in progress waits for round n + 1,
  *       because a confirmation counts only if it was requested after the request arrived.
  *   (LEADER-CHECK-2) The fence that is known when a round begins counts as checked when the round
- *       ends (T9).
+ *       ends (T9). That holds although later rounds have begun, which they always have while reads
+ *       arrive more often than a round trip to the backups takes.
  *   (LEADER-CHECK-3) Replies pile up while a backup is silent. When the queue reaches its limit in
  *       number or bytes, further requests get BUSY at once, and their senders retry.
  *   (LEADER-CHECK-4) A requester that checks the in-sync backups itself needs no round. The
@@ -37,12 +38,12 @@ struct leader_check {
     /* The replies that wait for a leader check, in ascending order of check number. Those whose
      * check has not begun (round 0) come last. */
     struct list held;
-    size_t held_bytes;   /* the size of the replies in `held`, which is limited (LEADER-CHECK-3) */
-    struct list waiters; /* struct leader_check_waiter, in the same order as `held` */
-    /* The number of the last leader check that began. round_fence is the fence (the cluster's count
-     * of failovers) that this primary knew at that moment. */
-    uint64_t round_begun;
-    uint64_t round_fence;
+    size_t held_bytes;    /* the size of the replies in `held`, which is limited (LEADER-CHECK-3) */
+    struct list waiters;  /* struct leader_check_waiter, in the same order as `held` */
+    uint64_t round_begun; /* the number of the last leader check that began */
+    /* The fence (the cluster's count of failovers) that this primary knew when the leader check
+     * fence_round began. They stay until that check has succeeded. */
+    uint64_t round_fence, fence_round;
     bool is_wanted;
 };
 
@@ -179,7 +180,11 @@ void leader_check_on_round_begun(struct shard *shard, uint64_t round) {
     leader_check->round_begun = round;
     /* Remember the fence, the cluster's count of failovers. Once this leader check succeeds, reads
      * whose snapshot carries at most this fence need no check of their own (LEADER-CHECK-2). */
-    leader_check->round_fence = shard->times.fence_known;
+    if (shard->replication->round_checked >= leader_check->fence_round) {
+        times_raise_fence_checked(&shard->times, leader_check->round_fence);
+        leader_check->round_fence = shard->times.fence_known;
+        leader_check->fence_round = round;
+    }
     for (struct list_link *link = list_last(&leader_check->held); link != NULL;) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
         if (held->round != 0) break;
@@ -211,7 +216,7 @@ static void leader_check_send(struct leader_check *leader_check, struct leader_c
 void leader_check_send_confirmed(struct shard *shard, struct effects *out) {
     struct leader_check *leader_check = shard->leader_check;
     uint64_t round = shard->replication->round_checked;
-    if (round >= leader_check->round_begun)
+    if (round >= leader_check->fence_round)
         times_raise_fence_checked(&shard->times, leader_check->round_fence);
     LIST_EACH(link, &leader_check->held) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
