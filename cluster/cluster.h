@@ -166,7 +166,8 @@ struct table {
     const struct key_layout *const *index_keys; /* Parallel to definition->indexes. */
     const struct key_layout *partition_key;
     /* The number of the map that assigns the table's hash buckets to shards. It is MAP_SYSTEM for
-     * the tables of the `mysql` database and for fully replicated tables, and otherwise MAP_DEFAULT. */
+     * the tables of the `mysql` database and for fully replicated tables, and otherwise
+     * MAP_DEFAULT. */
     uint32_t map_number;
     uint32_t child_key_count;
     const struct table_child_key *child_keys;
@@ -502,8 +503,8 @@ enum statement_reads {
 void txn_set_reads(struct txn *txn, enum statement_reads reads);
 /* A nearest read sees every commit that was acknowledged this long before it began. */
 #define NEAREST_AGE_US_MAX 1000000
-/* Lets the non-locking reads of the current statement use a recent snapshot and the replicas of this
- * daemon's zone (E8). The transaction must have a read_floor. The call has no effect if the
+/* Lets the non-locking reads of the current statement use a recent snapshot and the replicas of
+ * this daemon's zone (E8). The transaction must have a read_floor. The call has no effect if the
  * transaction holds locks or reads uncommitted rows, or below FORMAT_LEVEL_ELASTIC. */
 void txn_read_nearest(struct txn *txn);
 /* Returns a timestamp at or above that of every commit which this daemon has completed. */

@@ -8,9 +8,9 @@
  *       succeeded. It then stays for long enough to decide the hand-over.
  *   (ABDICATION-2) It approves none while it is about to exit, or just after the voting hosts have
  *       changed, because the members of etcd then restart.
- *   (ABDICATION-3) A leader that stops, or whose host leaves or loses its vote, becomes a standby and nominates
- *       another one. The nominee claims the placement without waiting for any timeout. A process
- *       does that only once, so a nominee that cannot lead causes no loop.
+ *   (ABDICATION-3) A leader that stops, or whose host leaves or loses its vote, becomes a standby
+ *       and nominates another one. The nominee claims the placement without waiting for any
+ *       timeout. A process does that only once, so a nominee that cannot lead causes no loop.
  */
 #ifndef META_ABDICATION_H
 #define META_ABDICATION_H

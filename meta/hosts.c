@@ -321,8 +321,8 @@ static bool host_number(const struct placement *placement, struct pending_reques
     return pending_request->status == STATUS_OK;
 }
 
-/* A witness for which no vote is free may take one from a zone that has two (ZONES-1). Returns false
- * after a refusal. */
+/* A witness for which no vote is free may take one from a zone that has two (ZONES-1). Returns
+ * false after a refusal. */
 static bool witness_find_vote(const struct controller *controller, struct decision *decision,
                               struct pending_request *pending_request, struct host_record *host) {
     if (!host->is_witness || host->nodes.controller != 0) return true;

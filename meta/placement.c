@@ -286,7 +286,8 @@ static void shard_decide(struct controller *controller, struct decision *decisio
 }
 
 /* Returns a live in-sync replica whose node leads at least two shards fewer than the primary's
- * node (PLACEMENT-5), or that is in the preferred zone while the primary is not. Returns NULL if there is none. */
+ * node (PLACEMENT-5), or that is in the preferred zone while the primary is not. Returns NULL if
+ * there is none. */
 static const struct configuration_replica *shard_better(const struct decision *decision,
                                                         const struct configuration_shard *shard) {
     const struct placement *proposed = &decision->proposed;
@@ -330,7 +331,8 @@ static bool hand_over_enters_zone(const struct placement *placement,
            !node_is_unpreferred(placement, successor->node);
 }
 
-/* The search begins after the shard that was asked last, because that one may have to wait. For the same reason, the system shard goes first only in every other round. */
+/* The search begins after the shard that was asked last, because that one may have to wait. For the
+ * same reason, the system shard goes first only in every other round. */
 static void placement_balance(struct controller *controller, const struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     if (controller->now_us < controller->balance_tried_us + BALANCE_US) return;

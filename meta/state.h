@@ -88,7 +88,8 @@ struct meta_node {
     uint64_t nonce;
     struct slice name, address;
     struct slice host; /* The name of the node's host. It is a label, not a network address. */
-    /* The zone in the record of that host, or empty. state_apply derives it, and it is not stored. */
+    /* The zone in the record of that host, or empty. state_apply derives it, and it is not stored.
+     */
     struct slice zone;
     /* The last incarnation that a storage node has recorded in its directory, and its nonce. */
     uint32_t recorded_incarnation;

@@ -1,5 +1,5 @@
-/* zones.c: the operator's commands for zones, the moves of votes, and the warnings about zones whose
- * loss the cluster would not survive. zones.h has the invariants. */
+/* zones.c: the operator's commands for zones, the moves of votes, and the warnings about zones
+ * whose loss the cluster would not survive. zones.h has the invariants. */
 #include "meta/zones.h"
 
 #include "meta/controller_private.h"

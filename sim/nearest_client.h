@@ -1,8 +1,8 @@
 /* sim/nearest_client.h: SQL clients that read with `tessera_read = nearest` (E8).
  *
  * Each SQL daemon has one writer. It raises a group of rows, which lie in several shards, to a new
- * value in one transaction, or raises a single row with an autocommit statement. The writers and the
- * other clients read the rows of all writers.
+ * value in one transaction, or raises a single row with an autocommit statement. The writers and
+ * the other clients read the rows of all writers.
  *
  *   (NEAREST-CLIENT-1) The rows of a group are equal in every read, and stay so for a transaction.
  *   (NEAREST-CLIENT-2) A session never reads a value below one that it has read or committed.
@@ -27,7 +27,8 @@ struct nearest_history {
         uint32_t attempted;
         uint64_t acknowledged_us[NEAREST_VALUE_END]; /* By value. 0 means never. */
     } series[NEAREST_WRITERS_MAX][NEAREST_ROWS_COUNT];
-    /* While this is not 0, the cluster is calm, and a read may take this long (NEAREST-CLIENT-4). */
+    /* While this is not 0, the cluster is calm, and a read may take this long (NEAREST-CLIENT-4).
+     */
     uint64_t calm_read_us_max;
     uint64_t read_count, calm_read_count, stale_count;
 };

@@ -164,18 +164,21 @@ static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
     return faults[fault];
 }
 
+static bool has_sql_clients(const struct sim_cluster_options *options) {
+    return options->oltp_client_count + options->bulk_client_count > 0 ||
+           options->has_ddl_clients || options->has_xa_clients || options->has_lock_clients ||
+           options->has_order_clients || options->has_column_clients ||
+           options->has_migration_clients || options->has_rebuild_clients ||
+           options->has_lookup_clients || options->has_nearest_clients ||
+           options->has_replicated_clients || options->has_upgrades || options->has_bucket_clients;
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
-    bool has_others = options->has_ddl_clients || options->has_xa_clients ||
-                      options->has_lock_clients || options->has_order_clients ||
-                      options->has_column_clients || options->has_migration_clients ||
-                      options->has_rebuild_clients || options->has_lookup_clients ||
-                      options->has_nearest_clients || options->has_replicated_clients ||
-                      options->has_upgrades || options->has_bucket_clients;
-    if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
+    if (!has_sql_clients(options)) return;
     struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
                                         .node = sql_node->node->node,

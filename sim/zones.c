@@ -105,7 +105,9 @@ static const char *shard_flaw(const struct sim_zones *zones,
     if (shard->replica_count != zones->replica_count ||
         (uint32_t)__builtin_popcountll(used) != zones->replica_count)
         return "the replicas of a shard are not in as many zones";
-    if ((used & zone_bit(zones->preferred)) != 0 &&
+    /* The controller does not balance the primaries while buckets keep moving. */
+    bool is_balanced = sim_cluster_options(cluster_of(zones))->bucket_mode == BUCKETS_STAY;
+    if (is_balanced && (used & zone_bit(zones->preferred)) != 0 &&
         node_zone(zones, shard->primary) != zones->preferred)
         return "a primary stays outside the preferred zone";
     return NULL;

@@ -1,12 +1,13 @@
-/* sim/zones.h: a cluster of three to five hosts in three zones, with a delay between the zones (E8).
+/* sim/zones.h: a cluster of three to five hosts in three zones, with a delay between the zones
+ * (E8).
  *
  * The hosts join in an order that first crowds replicas and votes into one zone, and some get their
  * label only afterwards. Each host has a SQL daemon with the clients of sim/nearest_client.h.
  *
  *   (SIM-ZONES-1) The replicas of each shard come to be in different zones, and so do the voters.
  *       If a zone is preferred, it gets the primary of each shard that has a replica there.
- *   (SIM-ZONES-2) When a zone loses power or is cut off, each shard fails over at most once, and the
- *       clients of the other zones commit again. The usual checkers then find any lost commit.
+ *   (SIM-ZONES-2) When a zone loses power or is cut off, each shard fails over at most once, and
+ *       the clients of the other zones commit again. The usual checkers then find any lost commit.
  */
 #ifndef SIM_ZONES_H
 #define SIM_ZONES_H

@@ -42,8 +42,8 @@ enum admin_command {
     /* Works like ADMIN_RESTART, but the node only prepares to stop (wire/hand_over.h). */
     ADMIN_PREPARE_RESTART = 25,
     /* Lets the changes of members that are under way go on although transactions abort. With a
-     * `name`, it applies only to that leaving host, and with a `number` only to that leaving node. A
-     * new leader does not remember it. */
+     * `name`, it applies only to that leaving host, and with a `number` only to that leaving node.
+     * A new leader does not remember it. */
     ADMIN_FORCE = 26,
     /* Makes the shard `number` the wanted owner of the set of buckets in the payload. That lasts
      * until the cluster next changes its shape, or rebalancing is paused or resumed. */
@@ -58,7 +58,8 @@ enum admin_command {
      * those that have been removed become free for new daemons. */
     ADMIN_STAY_NODES = 34,
     /* Sets how many storage and SQL daemons the host `name` runs, which the payload gives as two
-     * u16. It reserves further node numbers if necessary. The reply's payload is the host's record. */
+     * u16. It reserves further node numbers if necessary. The reply's payload is the host's record.
+     */
     ADMIN_SIZE_HOST = 40,
 };
 

@@ -63,8 +63,8 @@
 #define READ_INDEX_FIELDS(F)       F(u64, snapshot)
 #define READ_INDEX_REPLY_FIELDS(F) F(u8, status) F(u64, position)
 
-/* COVER: SQL daemon -> the nearest in-sync replica, which may be the primary. The reply DONE has the
- * status OK once the replica can answer reads at `snapshot` without any other node (E8). */
+/* COVER: SQL daemon -> the nearest in-sync replica, which may be the primary. The reply DONE has
+ * the status OK once the replica can answer reads at `snapshot` without any other node (E8). */
 #define COVER_FIELDS(F) F(u64, snapshot, FORMAT_LEVEL_ELASTIC)
 
 /* COMPARE: primary -> in-sync backup. It carries the checksums of a range of the shard's rows as of

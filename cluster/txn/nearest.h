@@ -13,16 +13,16 @@
  *   (NEAREST-1) The daemon keeps up to three snapshots for sharing. Each belongs to a transaction
  *       of its own, so it is reported as live like any other (V1).
  *   (NEAREST-2) A session's read floor is at or above its commits and the snapshots that it has
- *       read at. A transaction gets the oldest kept snapshot that is not below that floor. A session
- *       that is ahead thus stays on one snapshot, and the covered one catches up with it.
+ *       read at. A transaction gets the oldest kept snapshot that is not below that floor. A
+ *       session that is ahead thus stays on one snapshot, and the covered one catches up with it.
  *   (NEAREST-3) A snapshot is shared only within NEAREST_AGE_US_MAX of its request, and only while
  *       the dictionary is the same as then. An older one could precede the creation of a table.
  *   (NEAREST-4) A transaction that finds no suitable snapshot takes a new one, as a strict read
  *       does. The daemon keeps that one too, for the session's next reads.
  *   (NEAREST-5) A read goes to a backup only if that backup has covered the read's snapshot, and
  *       otherwise to the primary. This is only a matter of latency, because a backup checks again.
- *   (NEAREST-6) Renewals slow down as the number of shards grows, so that a daemon sends at most one
- *       COVER message in SHARD_US on average.
+ *   (NEAREST-6) Renewals slow down as the number of shards grows, so that a daemon sends at most
+ *       one COVER message in SHARD_US on average.
  */
 #ifndef CLUSTER_TXN_NEAREST_H
 #define CLUSTER_TXN_NEAREST_H
@@ -52,8 +52,8 @@ struct nearest {
     uint32_t pending_count; /* The COVER requests in flight. */
     /* A replica that has covered NEAREST_COVERED has failed to cover the renewed snapshot. */
     bool has_lost_replica;
-    /* When a transaction last asked for a snapshot, and when the last renewal and its COVER requests
-     * began. */
+    /* When a transaction last asked for a snapshot, and when the last renewal and its COVER
+     * requests began. */
     uint64_t used_us, renewed_us, covering_since_us;
     uint64_t due_us; /* When nearest_on_step has work, or UINT64_MAX. */
     /* The transactions that got a kept snapshot, and those that had to take one. */

@@ -52,8 +52,8 @@ static bool vote_has_moved(const struct deployment *deployment) {
            host_controllers_entry(slice_of_text(list), own).size > 0;
 }
 
-/* Stops the two nodes and deletes their files, which a later vote must not find. cluster.conf changes
- * last, so an interrupted demotion is repeated. */
+/* Stops the two nodes and deletes their files, which a later vote must not find. cluster.conf
+ * changes last, so an interrupted demotion is repeated. */
 static void demotion_look(struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment demoted;

@@ -15,7 +15,8 @@
 bool promotion_is_watched_by(const struct deployment *deployment,
                              const struct deployment_node *node);
 /* If the host has become a voter, records that in cluster.conf and in *deployment, and starts the
- * two nodes. If it has lost its vote, does the reverse. After a failure to write the file, the next call tries again. */
+ * two nodes. If it has lost its vote, does the reverse. After a failure to write the file, the next
+ * call tries again. */
 void promotion_look(struct deployment *deployment);
 
 #endif

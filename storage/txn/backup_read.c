@@ -16,8 +16,8 @@
  *       for a primary that has refused. Its reads are refused, and the SQL daemon asks the primary.
  *   (BACKUP-READ-5) A COVER waits for a batch like a read, but for longer, because no client waits
  *       for it. A batch may thus outlast its reads.
- *   (BACKUP-READ-6) A primary covers a snapshot with the end of its own log as the read index. It has
- *       made no leader check, so it must not rely on that result once it has become a backup.
+ *   (BACKUP-READ-6) A primary covers a snapshot with the end of its own log as the read index. It
+ *       has made no leader check, so it must not rely on that result once it has become a backup.
  */
 #include "storage/txn/backup_read.h"
 
@@ -25,7 +25,7 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-#define PATIENCE_US       100000 /* the longest wait for a read index or for a prepared transaction */
+#define PATIENCE_US       100000 /* the longest wait of a read for its batch */
 #define COVER_PATIENCE_US 400000 /* the same for a COVER */
 #define READS_MAX         4096   /* limit of waiting reads */
 #define STEP_READS        64
@@ -267,7 +267,8 @@ static bool batch_is_covered(const struct shard *shard) {
            undecided_up_to(shard, reads->position) == NULL;
 }
 
-/* Returns the oldest transaction for which the batch waits if that is an XA branch, or else NULL. */
+/* Returns the oldest transaction for which the batch waits if that is an XA branch, or else NULL.
+ */
 static const struct shard_txn *batch_awaited_branch(const struct shard *shard) {
     const struct backup_reads *reads = shard->backup_reads;
     if (reads->machine.state != APPLYING) return NULL;

@@ -1,5 +1,5 @@
-/* test_nearest.c: the snapshots that a SQL daemon keeps for nearest reads (E8). The simulator's world
- * `zones` tests the choice of a backup. */
+/* test_nearest.c: the snapshots that a SQL daemon keeps for nearest reads (E8). The simulator's
+ * world `zones` tests the choice of a backup. */
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
