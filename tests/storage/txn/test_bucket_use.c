@@ -3,6 +3,7 @@
 
 #include <criterion/criterion.h>
 
+#include "storage/move/private.h"
 #include "storage/txn/bucket_use.h"
 
 static struct shard_world *world_with_rows(uint32_t node_count) {
@@ -10,6 +11,14 @@ static struct shard_world *world_with_rows(uint32_t node_count) {
     world_create_table(world);
     for (uint32_t id = 1; id <= 3; id++) cr_assert_eq(ask(world, PUT(.id = id)), STATUS_OK);
     return world;
+}
+
+/* A watch lasts only as long as an order to move buckets, so this also gives an empty order. */
+static void watch(struct shard_world *world) {
+    struct shard *shard = primary_of(world, 1);
+    shard->move->export.order_target = 2;
+    shard->move->export.order_until_us = UINT64_MAX;
+    bucket_use_watch(shard);
 }
 
 static bool is_free(struct shard_world *world, uint32_t id) {
@@ -20,7 +29,7 @@ static bool is_free(struct shard_world *world, uint32_t id) {
 
 Test(bucket_use, a_transaction_uses_the_buckets_of_its_locks_until_it_ends) {
     struct shard_world *world = world_with_rows(1);
-    bucket_use_watch(primary_of(world, 1));
+    watch(world);
     cr_assert_eq(ask(world, PUT(.txn = 5, .request = 1, .id = 1)), STATUS_OK);
     cr_assert_eq(ask(world, locking(world_read_message(world, 1, 9, 0), 5, 2)), STATUS_OK);
     cr_assert_eq(ask(world, locking(world_read_message(world, 1, 9, 0), 6, 1)), STATUS_OK);
@@ -34,7 +43,7 @@ Test(bucket_use, a_transaction_uses_the_buckets_of_its_locks_until_it_ends) {
 
 Test(bucket_use, an_xid_uses_its_bucket) {
     struct shard_world *world = world_with_rows(1);
-    bucket_use_watch(primary_of(world, 1));
+    watch(world);
     struct message *branch = world_request(world, MESSAGE_BRANCH, 1);
     branch->branch = (struct branch){WORLD_INCARNATION, 5, 1, 1, world_key(world, 9)};
     cr_assert_eq(ask(world, branch), STATUS_OK);
@@ -51,7 +60,7 @@ Test(bucket_use, an_older_transaction_uses_all_buckets_if_it_has_a_row_lock) {
     pack_range(&range, &(struct pack_range){0, world_key(world, 7), world_key(world, 8)});
     nothing->read.positions = buffer_slice(&range);
     cr_assert_eq(ask(world, nothing), STATUS_OK);
-    bucket_use_watch(primary_of(world, 1));
+    watch(world);
     cr_assert(!is_free(world, 2));
     cr_assert_eq(world_commit(world, 1, 5, 1), STATUS_OK);
     cr_assert(is_free(world, 2));
@@ -65,7 +74,7 @@ static bool drops_inquiries(struct shard_world *world, const struct message *mes
 
 Test(bucket_use, a_restored_transaction_uses_all_buckets) {
     struct shard_world *world = world_of_two(2);
-    bucket_use_watch(primary_of(world, 1));
+    watch(world);
     uint32_t id = 1;
     while (bucket_of(world, id) % 2 != 0) id++;
     cr_assert_eq(ask(world, PUT(.txn = 5, .request = 1, .id = id)), STATUS_OK);
@@ -75,7 +84,7 @@ Test(bucket_use, a_restored_transaction_uses_all_buckets) {
     world_depose(world, 1);
     world_run_for(world, 100000);
     cr_assert(!old->ownership.is_watched);
-    bucket_use_watch(primary_of(world, 1));
+    watch(world);
     cr_assert(!is_free(world, id + 1));
     world_close(world);
 }
@@ -93,7 +102,7 @@ Test(bucket_use, a_drain_holds_newcomers_briefly_and_lets_users_finish) {
     struct bucket_set draining = set_of(world, 1);
     bucket_set_add(&draining, bucket_of(world, 2));
     bucket_set_add(&draining, bucket_of(world, 3));
-    bucket_use_watch(shard);
+    watch(world);
     cr_assert_eq(ask(world, PUT(.txn = 5, .request = 1, .id = 1)), STATUS_OK);
     cr_assert_eq(ask_briefly(world, world_read_message(world, 1, 3, 0)), STATUS_OK);
     bucket_use_drain(shard, &draining);
@@ -116,7 +125,7 @@ Test(bucket_use, a_scan_stops_before_a_closed_bucket_and_skips_nothing) {
     struct shard_world *world = world_with_rows(1);
     struct shard *shard = primary_of(world, 1);
     const struct bucket_set closed = set_of(world, 2);
-    bucket_use_watch(shard);
+    watch(world);
     bucket_use_close(shard, &closed);
     struct message *first = locking(scan_of(world, 1, 0), 5, 1);
     struct message *second = locking(scan_of(world, 1, 0), 5, 2);
@@ -139,7 +148,7 @@ Test(bucket_use, no_range_is_locked_after_the_seal) {
     struct shard *shard = primary_of(world, 1);
     const struct bucket_set closed = set_of(world, 9);
     struct slice ranges;
-    bucket_use_watch(shard);
+    watch(world);
     bucket_use_close(shard, &closed);
     cr_assert_eq(ask(world, locking(scan_of(world, 1, 0), 5, 1)), STATUS_OK);
     cr_assert_eq(bucket_use_seal(shard, 8, &world->arena, &ranges), STATUS_TOO_LARGE);
@@ -158,7 +167,7 @@ Test(bucket_use, no_range_is_locked_after_the_seal) {
 Test(bucket_use, a_killed_statement_is_no_longer_held) {
     struct shard_world *world = world_with_rows(1);
     const struct bucket_set closed = set_of(world, 1);
-    bucket_use_watch(primary_of(world, 1));
+    watch(world);
     bucket_use_close(primary_of(world, 1), &closed);
     struct message *held = PUT(.txn = 5, .request = 1, .id = 1);
     cr_assert_eq(ask(world, held), WAITING);
