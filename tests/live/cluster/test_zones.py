@@ -34,6 +34,7 @@ def backup_reads(machine):
 def found(machine, zone):
     machine.tool("up", "--background", "--port", str(machine.port), "--memory", "256M", "--storage", "2", "--shards", "2", "--sql", "1",
                  *machine.host, "--zone", zone)
+    machine.tool("scale", "--pause")
 
 
 def session(machine):
