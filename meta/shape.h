@@ -9,9 +9,9 @@
  *     shard_load.c     gives new shards the table definitions
  *     shape_report.c   describes the progress
  *
- *   (SHAPE-1) Groups are formed only while no member changes or is down, and after the set of spares
- *       has been the same for a while. Spreading and repairs thus get the spares first (E1), and
- *       daemons that start together cause one change of size.
+ *   (SHAPE-1) Groups are formed only while no member changes or is down, and after the set of
+ *       spares has been the same for a while. Spreading and repairs thus get the spares first (E1),
+ *       and daemons that start together cause one change of size.
  *   (SHAPE-2) Each change of the groups makes a plan due. The wanted map is planned once, when all
  *       new shards are loaded, and stays as it is until the next change.
  *   (SHAPE-3) Only a command dissolves a group, because only then can a shrink that does not fit be

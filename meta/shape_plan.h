@@ -4,17 +4,17 @@
  * about the nodes. Each member of a group holds all its rows, so N storage nodes make N / replicas
  * groups, and the remainder stay spares.
  *
- *   (SHAPE-PLAN-1) A new group is no more crowded than the worst existing one, so that growing never
- *       lowers the tolerance for the loss of a host or a zone. If the spares are too close to each
- *       other, some of them first take the places of members of other groups (MOVE-PLAN-5).
- *   (SHAPE-PLAN-2) Only as many groups are dissolved as storage nodes are lacking, and never that of
- *       the system shard. The rows must then fit into three quarters of the remaining memory.
+ *   (SHAPE-PLAN-1) A new group is no more crowded than the worst existing one, so that growing
+ *       never lowers the tolerance for the loss of a host or a zone. If the spares are too close to
+ *       each other, some of them first take the places of members of other groups (MOVE-PLAN-5).
+ *   (SHAPE-PLAN-2) Only as many groups are dissolved as storage nodes are lacking, and never that
+ *       of the system shard. The rows must then fit into three quarters of the remaining memory.
  *   (SHAPE-PLAN-3) All groups get the same number of buckets, as far as three quarters of their
  *       memory allow. From SYSTEM_APART_NODES storage nodes on, the system shard gets none, and its
- *       group the share of one member less (N6). A shard either gives or takes buckets, so no bucket
- *       moves twice.
- *   (SHAPE-PLAN-4) When a cluster with several groups changes its shape, each group gets at least as
- *       many shards as members, so that every member can be a primary.
+ *       group the share of one member less (N6). A shard either gives or takes buckets, so no
+ *       bucket moves twice.
+ *   (SHAPE-PLAN-4) When a cluster with several groups changes its shape, each group gets at least
+ *       as many shards as members, so that every member can be a primary.
  */
 #ifndef META_SHAPE_PLAN_H
 #define META_SHAPE_PLAN_H

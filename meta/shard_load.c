@@ -13,8 +13,8 @@
  *       next. The shard thus takes the step from the same definition as all others.
  *   (SHARD-LOAD-3) EXCHANGE PARTITION can move a physical table from an entry that a pass has not
  *       reached to one that it has. Passes over the changed entries follow until there are none.
- *   (SHARD-LOAD-4) A shard stops loading only when it has a synced log, even if there are no tables.
- *       Until then, a replica that restarts with an empty log may become its primary.
+ *   (SHARD-LOAD-4) A shard stops loading only when it has a synced log, even if there are no
+ *       tables. Until then, a replica that restarts with an empty log may become its primary.
  */
 #include "base/grow.h"
 #include "meta/job_private.h"

@@ -747,6 +747,7 @@ def lost_etcd_on_all_hosts(day):
         host.tool("start", "--timeout=2", check=False)
     expect("No acknowledged commit is lost" in first.tool("recover"), "the recovery may lose commits")
     day.up(first)
+    first.tool("scale", "--pause")  # The pause was lost with the placement.
     day.up(*others)
     day.settle()
     lose_power(day, first)
