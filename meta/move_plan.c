@@ -137,8 +137,7 @@ uint32_t group_crowding(const struct group *group) {
     return most;
 }
 
-/* Returns the part of the closeness of `node` to the group that is due to `member`, which is none if
- * that is no member. */
+/* Returns the closeness of `node` to `member`, or 0 if that is no member of the group. */
 static uint32_t closeness_within(const struct group *group, const struct meta_node *member,
                                  const struct meta_node *node) {
     for (uint32_t i = 0; i < group->member_count; i++)

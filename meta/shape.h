@@ -1,7 +1,7 @@
 /* meta/shape.h: grows and shrinks the cluster, by forming and dissolving node groups (E3).
  *
  *     spares --> a group with loading shards --> they take buckets
- *     too few storage nodes --> draining --> retiring --> removed, and the members erase their files
+ *     too few storage nodes --> draining --> retiring --> removed, and the members are erased
  *                                  '--> kept after all, if the nodes suffice again
  *
  *     shape_plan.c     plans which groups exist, and bucket_plan.c where the buckets go
