@@ -10,6 +10,9 @@
 #define HASTY_US_MAX  1500000
 #define LATE_US       2500000 /* A shard that ignored the undecided outcomes would retire by then. */
 #define KILL_US       30000   /* The clients have committed something by then. */
+/* The clients rest after this much of a final wait. With the scaled-down limits, the copy for a new
+ * member of a group may not catch up with them. */
+#define LOAD_US 8000000
 /* The time for a change of size is this much, and a little more for each storage node. */
 #define RESIZE_US      40000000
 #define RESIZE_NODE_US 2000000
@@ -247,12 +250,13 @@ bool elastic_step(struct elastic *elastic) {
 }
 
 static void size_await(struct elastic *elastic) {
-    const uint64_t end_us = sim_now(elastic->sim) + resize_us_max(elastic);
+    const uint64_t began_us = sim_now(elastic->sim), end_us = began_us + resize_us_max(elastic);
     const char *flaw;
     do {
         commands_repeat(elastic);
         sql_nodes_restart(elastic);
         outage_wait(elastic->sim_cluster, POLL_US);
+        if (sim_now(elastic->sim) > began_us + LOAD_US) sim_cluster_quiet(elastic->sim_cluster);
     } while ((flaw = size_flaw(elastic)) != NULL && sim_now(elastic->sim) < end_us);
     if (flaw != NULL)
         history_violation(sim_cluster_history(elastic->sim_cluster), FOUND_MEMBERS,

@@ -485,7 +485,7 @@ static const char usage[] =
     "                  hosts: hosts join with tokens, and those that vote are replaced.\n"
     "                  buckets: buckets move among the shards, in one of the other worlds.\n"
     "                  elastic: a cluster grows from one shard, and shrinks again.\n"
-    "                  large: like elastic, up to 144 storage nodes. A seed takes minutes.\n"
+    "                  large: like elastic, up to 144 storage nodes. A seed takes a minute.\n"
     "  --move-buckets  Keep moving buckets among the shards, whatever the world is.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
