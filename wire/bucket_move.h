@@ -20,7 +20,7 @@
  * The refusal has the status OLD_MAP. It has had no effect, but it counts as a request of its
  * transaction (X2). Its field `owners` tells what the shard knows:
  *
- *     | u32 ownership version | the set that it owns | (u16 shard, set that it has ceded to it) .. |
+ *     | u32 ownership version | the set that it owns | (u16 shard, the set ceded to it) .. |
  */
 #ifndef WIRE_BUCKET_MOVE_H
 #define WIRE_BUCKET_MOVE_H
