@@ -187,7 +187,7 @@ static void hold_range(struct bucket_client *client) {
                           (long)counts[1]);
 }
 
-/* Checks BUCKET-CLIENT-3 with a range that is locked in one shard only, so that the target of a move
+/* Checks BUCKET-CLIENT-3 with a range that is locked in one shard, so that the target of a move
  * has no lock of its own that would hide the loss of the source's. */
 static void hold_room(struct bucket_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);

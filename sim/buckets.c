@@ -309,7 +309,7 @@ void buckets_await_cut_overs(struct buckets *buckets, uint32_t count) {
                           "no bucket has moved while the clients worked");
 }
 
-/* Orders all buckets to stay where they are, because a target has no room for the earlier orders. */
+/* Orders all buckets to stay where they are, because a target has no room for more. */
 static void orders_withdraw(struct buckets *buckets) {
     for (uint16_t shard = SHARD_SYSTEM; shard < SIM_SHARDS_MAX; shard++) {
         const struct bucket_shard *known = &checker_of(buckets)->shards[shard];

@@ -8,7 +8,7 @@
 #define LARGE_STORES  144
 #define POLL_US       50000
 #define HASTY_US_MAX  1500000
-#define LATE_US       2500000 /* A shard that ignored the undecided outcomes would retire by then. */
+#define LATE_US       2500000 /* A shard that ignored the outcomes would retire by then. */
 #define KILL_US       30000   /* The clients have committed something by then. */
 /* The clients rest after this much of a final wait. With the scaled-down limits, the copy for a new
  * member of a group may not catch up with them. */

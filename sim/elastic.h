@@ -36,14 +36,14 @@ struct elastic {
     struct elastic_counts counts;
 };
 
-/* Returns the world whose clients a seed of SCENARIO_ELASTIC or SCENARIO_LARGE uses, and its mode. */
+/* Returns the world whose clients a seed of an elastic world uses, and its mode. */
 enum scenario elastic_choose(uint64_t seed, enum scenario scenario, enum bucket_mode *mode_out);
 /* Gives a seed one shard, and storage nodes that can join later. */
 void elastic_draw(struct sim_cluster_options *options, enum scenario scenario);
 /* Keeps the later storage nodes from starting. Call it before the cluster starts. */
 void elastic_open(struct elastic *elastic, struct sim_cluster *sim_cluster);
-/* Repeats the operator's commands, and goes on to the next size when it is time. Returns false after
- * the last size, or if the seed is not elastic. */
+/* Repeats the operator's commands, and goes on to the next size when it is time. Returns false
+ * after the last size, or if the seed is not elastic. */
 bool elastic_step(struct elastic *elastic);
 /* Waits for the size that is wanted, and checks it. The faults must have stopped. */
 void elastic_finish(struct elastic *elastic);

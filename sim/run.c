@@ -595,8 +595,9 @@ static void run_scripted_faults(struct run *run, const struct run_options *optio
     disaster_run(run->sim_cluster, options->seed, &run->disasters);
 }
 
-/* Draws the cluster of a seed, and replaces a world that borrows the clients of others by the chosen one. The
- * result does not depend on the planted fault, so a seed can be compared with and without it. */
+/* Draws the cluster of a seed, and replaces a world that borrows the clients of others by the
+ * chosen one. The result does not depend on the planted fault, so a seed can be compared with and
+ * without it. */
 static struct sim_cluster_options draw_cluster(struct run *run, struct run_options *options) {
     enum bucket_mode mode = BUCKETS_STAY;
     if (options->moves_buckets) mode = options->seed % 2 == 0 ? BUCKETS_FAULTS : BUCKETS_CRASHES;

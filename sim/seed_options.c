@@ -249,6 +249,23 @@ static enum scenario planned_workload(struct random *random) {
     return workloads[random_below(random, ARRAY_COUNT(workloads))];
 }
 
+static struct sim_faults draw_faults(struct random *random) {
+    bool has_random_faults = random_chance(random, 0.7);
+    return (struct sim_faults){.delay_us_min = 20,
+                               .delay_us_max = random_chance(random, 0.2) ? 3000 : 300,
+                               .slow_message_rate = has_random_faults ? 30 : 0,
+                               .break_rate = has_random_faults ? 10 : 0,
+                               .repeat_rate = has_random_faults ? 50 : 0,
+                               .reorder_rate = has_random_faults ? 50 : 0,
+                               .death_notice_rate = 6000,
+                               .disk_us_min = 30,
+                               .disk_us_max = 400,
+                               .slow_disk_rate = has_random_faults ? 50 : 0,
+                               .lost_reply_rate = has_random_faults ? 300 : 0,
+                               .slow_store_rate = has_random_faults ? 100 : 0,
+                               .torn_rate = 3000};
+}
+
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
@@ -275,21 +292,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
         sim_cluster.oltp_client_count = sim_cluster.client_count;
         sim_cluster.client_count = 1;
     }
-    bool has_random_faults = random_chance(random, 0.7);
-    sim_cluster.faults =
-        (struct sim_faults){.delay_us_min = 20,
-                            .delay_us_max = random_chance(random, 0.2) ? 3000 : 300,
-                            .slow_message_rate = has_random_faults ? 30 : 0,
-                            .break_rate = has_random_faults ? 10 : 0,
-                            .repeat_rate = has_random_faults ? 50 : 0,
-                            .reorder_rate = has_random_faults ? 50 : 0,
-                            .death_notice_rate = 6000,
-                            .disk_us_min = 30,
-                            .disk_us_max = 400,
-                            .slow_disk_rate = has_random_faults ? 50 : 0,
-                            .lost_reply_rate = has_random_faults ? 300 : 0,
-                            .slow_store_rate = has_random_faults ? 100 : 0,
-                            .torn_rate = 3000};
+    sim_cluster.faults = draw_faults(random);
     struct random side_random = *random;
     sim_cluster.host_count =
         sim_cluster.replica_count == 1 ? 1 : (uint16_t)random_range(&side_random, 1, 3);
