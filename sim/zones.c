@@ -265,6 +265,8 @@ void sim_zones_finish(struct sim_zones *zones) {
         zone_lose(zones);
         (void)settle(zones, 0);
     }
+    zones->delay_us = 0; /* The audit makes thousands of requests, one after the other. */
+    run_for(zones, POLL_US);
     zones->counts.nearest_reads = nearest->read_count;
     zones->counts.stale_reads = nearest->stale_count;
     zones->counts.calm_reads = nearest->calm_read_count;

@@ -67,6 +67,8 @@ def machines():
         assert wait_until(lambda: hosts_with(a1, lambda node: node["role"] == "meta") == ["a1", "b1", "c1"], 90)
         has_whole_etcd(c1)
         a1.tool("replicas", "3")
+        assert wait_until(lambda: [host[0] for host in hosts_with(a1, lambda node: node["shards"])] == ["a", "b", "c"], 90)
+        shows(a1, "The cluster is healthy")
         yield a1, a2, b1, c1
 
 
@@ -74,7 +76,6 @@ def test_replicas_and_votes_spread_over_the_zones(machines):
     a1, a2, _, _ = machines
     status = report(a1)
     assert {host["name"]: host["zone"] for host in status["hosts"]} == {"a1": "a", "a2": "a", "b1": "b", "c1": "c"}
-    assert [host[0] for host in hosts_with(a1, lambda node: node["shards"])] == ["a", "b", "c"]
     assert status["zones"] == {"preferred": "", "warnings": []}
     assert wait_until(lambda: not etcd_processes(a2) and not os.path.exists(f"{a2.data}/meta2"))
     a2.tool("down")
@@ -132,7 +133,7 @@ def test_a_witness_in_a_third_zone_takes_the_vote_of_a_crowded_one():
         a2.join(a1.invite(), "--sql", "1", "--zone", "a")
         b1.join(a1.invite(), "--witness", "--zone", "b")
         has_whole_etcd(a1)
-        shows(a1, "all replicas of group 1 are in one zone")
+        shows(a1, "are in one zone, so its loss loses rows")
         assert "would add nothing" in c1.join(a1.invite(), "--witness", "--zone", "b", check=False)
         c1.join(a1.invite(), "--witness", "--zone", "c")
         has_whole_etcd(c1)
