@@ -28,7 +28,10 @@ static void world_close(void) { arena_close(&world.arena); }
 
 TestSuite(shape_plan, .fini = world_close);
 
-static struct meta_node *node_of(uint16_t node) { return &world.nodes[node_storage_index(node)]; }
+static struct meta_node *node_of(uint16_t node) {
+    CHECK(node_storage_index(node) < NODES_MAX);
+    return &world.nodes[node_storage_index(node)];
+}
 
 static void host_join(uint8_t host, uint32_t count, uint64_t memory_bytes) {
     world.host_names[host] = host;
