@@ -352,6 +352,9 @@ struct txn_numbers {
     uint64_t number, snapshot;
 };
 struct txn_numbers txn_numbers_of(const struct txn *txn);
+/* Lists the waiters of the transactions with a snapshot below `timestamp`. Returns their count. */
+uint32_t cluster_snapshot_holders(const struct cluster *cluster, uint64_t timestamp,
+                                  struct arena *arena, const struct waiter ***waiters_out);
 /* Returns whether an autocommit write, whose request included the commit, has or may have
  * committed. */
 bool txn_may_have_committed(const struct txn *txn);

@@ -54,6 +54,7 @@ static struct progress progress_of(const struct controller *controller, struct a
 static const char *progress_text(const struct controller *controller, struct arena *arena) {
     const struct progress progress = progress_of(controller, arena);
     uint64_t rate = controller->bucket_orders.bytes_per_second;
+    if (rate < MIB / 10) rate = 0; /* It would be printed as 0.0. */
     struct buffer text = buffer_of(arena);
     buffer_printf(&text, "moving buckets: %u left, with about %llu MiB", progress.bucket_count,
                   (unsigned long long)((progress.bytes + MIB - 1) / MIB));
@@ -92,7 +93,7 @@ static const char *step_text(const struct controller *controller, struct arena *
         return arena_printf(arena, "group %u keeps its buckets until `tessera scale --resume`",
                             draining->group);
     return controller->shape.may_grow ? "the spare storage daemons may form node groups next"
-                                      : "planning where the buckets go";
+                                      : "checking whether any buckets have to move";
 }
 
 /* Returns why spares that would suffice for a group do not form one, or NULL. */

@@ -7,6 +7,7 @@ row_sources = files(
     'json/json_order.c',
     'json/json_print.c',
     'json/json_tags.c',
+    'format/branch_name.c',
     'format/key.c',
     'format/key_list.c',
     'mysql_error.c',

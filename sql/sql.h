@@ -343,6 +343,20 @@ struct session_work {
     uint64_t txn_number, snapshot;
 };
 struct session_work session_work_of(const struct session *session);
+/* What the shards wait for while they move buckets or retire (E4, E5, E10). */
+struct blocker_search {
+    uint64_t snapshot_below;
+    struct slice txn_names; /* Each is a u32 incarnation and a u64 number. */
+    bool kills;             /* The sessions that are found end, as by KILL CONNECTION. */
+};
+struct blocking_session {
+    uint64_t id;
+    struct slice user, host; /* They are valid until a fiber runs. */
+    bool has_locks;          /* Otherwise only its snapshot matters. */
+};
+/* Lists the sessions of this daemon that match, including running events. Returns their count. */
+uint32_t sql_find_blockers(struct sql_server *server, const struct blocker_search *search,
+                           struct arena *arena, struct blocking_session **sessions_out);
 /* Returns whether the failed statement may have committed. The caller must then close the
  * connection without sending the error, because clients take an error to mean "not committed". */
 bool session_is_in_doubt(const struct session *session);

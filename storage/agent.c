@@ -5,6 +5,7 @@
 #include "base/deadline.h"
 #include "row/json/json_build.h"
 #include "storage/store_private.h"
+#include "wire/admin_command.h"
 
 enum agent_state { AGENT_RECOVERING, AGENT_REGISTERING, AGENT_RECORDING, AGENT_SERVING };
 
@@ -21,6 +22,7 @@ void agent_open(struct agent *agent, struct store *store) {
     arena_open(&agent->arenas[0], store->common.options.source, 0);
     arena_open(&agent->arenas[1], store->common.options.source, 0);
     agent->register_us = agent->beat_us = UINT64_MAX;
+    agent->memory_bytes = store->common.options.memory_bytes;
     leader_open(&store->common.leader);
     store->common.leader.obeys_old_epochs = store_has_fault(&store->common, FAULT_OBEY_OLD_EPOCH);
     unreached_open(&agent->unreached, store->common.options.node);
@@ -283,7 +285,7 @@ static void agent_beat(struct store *store, struct effects *out) {
     /* Heartbeats are aligned to the clock, so that the daemons of a host wake up together. */
     agent->beat_us = (store->common.now_us / AGENT_BEAT_US + 1) * AGENT_BEAT_US;
     const struct beat unasked = {.answer = 1,
-                                 .memory_bytes = store->common.options.memory_bytes,
+                                 .memory_bytes = agent->memory_bytes,
                                  .memory_used = store->common.memory.used_bytes};
     struct beat report = unasked;
     report.log_floors = directory_log_floors(store, out->arena);
@@ -297,6 +299,24 @@ static void agent_beat(struct store *store, struct effects *out) {
         if (is_late) agent_suspect(store, peer, SUSPECT_SILENT, out);
     }
     store_on_beat(store, out);
+}
+
+/* ---- commands of the tool ---- */
+
+/* A lower limit must leave the rows some room to grow. */
+#define LIMIT_FILLED_PERCENT 80
+
+static void agent_on_limit(struct store *store, const struct message *message,
+                           struct effects *out) {
+    struct agent *agent = &store->agent;
+    const uint64_t bytes = MIN(message->admin.number, (uint64_t)store->common.options.memory_bytes);
+    const bool fits = bytes >= agent->memory_bytes ||
+                      store->common.memory.used_bytes < bytes / 100 * LIMIT_FILLED_PERCENT;
+    if (fits) agent->memory_bytes = bytes;
+    /* A heartbeat applies the limit, and tells the peers and the controller. */
+    if (fits && agent->beat_us != UINT64_MAX) agent_beat(store, out);
+    effects_answer(out, message, MESSAGE_ADMIN_REPLY)->admin_reply = (struct admin_reply){
+        .nonce = message->admin.nonce, .status = fits ? STATUS_OK : STATUS_FULL};
 }
 
 /* ---- dispatch ---- */
@@ -320,6 +340,9 @@ void agent_on_message(struct store *store, const struct message *message, struct
     case MESSAGE_RESTART: drain_on_restart(store, message); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
     case MESSAGE_DISK_REPORT: disk_watch_on_report(store, message, out); return;
+    case MESSAGE_ADMIN:
+        if (message->admin.command == ADMIN_LIMIT_MEMORY) agent_on_limit(store, message, out);
+        return;
     case MESSAGE_STATUS_REQUEST: {
         struct json_builder json = json_build_object(out->arena);
         store_describe(store, &json);

@@ -229,12 +229,13 @@ static bool store_has_in_sync(const struct store *store, uint16_t node) {
     return false;
 }
 
-/* Limits the rows to the memory of the smallest peer (ROWS-MEMORY-8). A learner that is too small
- * already cannot catch up anyway, so it must not stop the writes. */
+/* Limits the rows to the smallest offer of memory in the group (ROWS-MEMORY-8). A learner that is
+ * too small already cannot catch up anyway, so it must not stop the writes. */
 static void store_limit_rows(struct store *store) {
     struct memory *memory = &store->common.memory;
-    uint64_t least_bytes = store->common.options.memory_bytes;
-    memory->peer_bytes_max = 0;
+    uint64_t least_bytes = store->agent.memory_bytes;
+    const bool is_limited = least_bytes < store->common.options.memory_bytes;
+    memory->peer_bytes_max = is_limited ? least_bytes / 100 * MEMORY_ROWS_PERCENT : 0;
     for (uint32_t i = 0; i < store->agent.peer_count; i++) {
         const struct agent_peer *peer = &store->agent.peers[i];
         if (peer->memory_bytes == 0 || peer->memory_bytes >= least_bytes) continue;
@@ -666,7 +667,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_number(json, "revision", store->agent.revision);
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
-    json_add_number(json, "memory_bytes", store->common.options.memory_bytes);
+    json_add_number(json, "memory_bytes", store->agent.memory_bytes);
     if (store->recovery != NULL) {
         struct recovery_totals totals = recovery_totals(store->recovery);
         json_add_number(json, "recovery_read_bytes", totals.read_bytes);

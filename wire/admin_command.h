@@ -61,6 +61,15 @@ enum admin_command {
      * u16. It reserves further node numbers if necessary. The reply's payload is the host's record.
      */
     ADMIN_SIZE_HOST = 40,
+    /* To a SQL daemon. It finds the sessions that hold a snapshot below `number`, or one of the
+     * transactions in the payload, each a u32 incarnation and a u64 number. The reply is a
+     * STATUS_REPLY that lists them. */
+    ADMIN_FIND_BLOCKERS = 45,
+    /* The same, but it also kills those sessions. */
+    ADMIN_KILL_BLOCKERS = 46,
+    /* To a storage daemon. Until it exits, it admits only the rows that it could recover with
+     * `number` bytes of memory. It refuses a lower limit with FULL if its rows nearly reach it. */
+    ADMIN_LIMIT_MEMORY = 47,
 };
 
 #endif

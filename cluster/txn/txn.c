@@ -11,6 +11,7 @@
  */
 #include "cluster/txn/txn.h"
 
+#include "base/grow.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
@@ -420,6 +421,20 @@ bool txn_has_locks(const struct txn *txn) {
 
 struct txn_numbers txn_numbers_of(const struct txn *txn) {
     return (struct txn_numbers){txn->watermark_entry.number, txn->snapshot};
+}
+
+uint32_t cluster_snapshot_holders(const struct cluster *cluster, uint64_t timestamp,
+                                  struct arena *arena, const struct waiter ***waiters_out) {
+    const struct waiter **waiters = NULL;
+    uint32_t count = 0, capacity = 0;
+    LIST_EACH(link, &cluster->snapshots.live) {
+        const struct txn *txn = CONTAINER_OF(link, struct txn, live_link);
+        if (txn->snapshot >= timestamp) continue;
+        waiters = array_grow(arena, waiters, count, &capacity, sizeof *waiters);
+        waiters[count++] = txn->waiter;
+    }
+    *waiters_out = waiters;
+    return count;
 }
 
 bool txn_may_have_committed(const struct txn *txn) {

@@ -267,6 +267,12 @@ static void driver_describe_to(void *context, struct json_builder *json) {
     driver_describe(context, json);
 }
 
+static void driver_find_blockers(void *context, const struct admin *request,
+                                 struct json_builder *json) {
+    const struct driver_guest *guest = &((struct driver *)context)->guest;
+    if (guest->find_blockers != NULL) guest->find_blockers(guest->context, request, json);
+}
+
 struct driver *driver_open(const struct driver_options *options) {
     struct driver *driver = calloc(1, sizeof *driver);
     if (driver == NULL) die_no_memory("a driver");
@@ -285,7 +291,8 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .context = driver,
                                                        .deliver = driver_deliver,
                                                        .changed = driver_on_peer,
-                                                       .describe = driver_describe_to});
+                                                       .describe = driver_describe_to,
+                                                       .find_blockers = driver_find_blockers});
     driver->liveness_monitor = liveness_monitor_open(
         &(struct liveness_monitor_options){options->loop, options->node, options->role, driver,
                                            options->watches_liveness ? driver_on_dead : NULL});

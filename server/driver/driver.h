@@ -80,6 +80,8 @@ struct driver_guest {
     /* Returns when `run` has to be called next, or UINT64_MAX if only an event can create work. */
     uint64_t (*deadline_us)(void *context);
     void (*describe)(void *context, struct json_builder *json);
+    /* Answers ADMIN_FIND_BLOCKERS and ADMIN_KILL_BLOCKERS. It may be NULL. */
+    void (*find_blockers)(void *context, const struct admin *request, struct json_builder *json);
 };
 void driver_set_guest(struct driver *driver, const struct driver_guest *guest);
 

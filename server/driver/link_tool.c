@@ -9,13 +9,17 @@ void link_answer_tool(struct link *link, const struct message *request) {
     struct arena arena;
     arena_open(&arena, peers->options.source, 0);
     struct json_builder json = json_build_object(&arena);
-    peers->options.describe(peers->options.context, &json);
+    const bool is_command = request->header.kind == MESSAGE_ADMIN;
+    if (!is_command)
+        peers->options.describe(peers->options.context, &json);
+    else if (peers->options.find_blockers != NULL)
+        peers->options.find_blockers(peers->options.context, &request->admin, &json);
     struct message tell = {.header = {.kind = MESSAGE_STATUS_REPLY,
                                       .wire_version = WIRE_VERSION,
                                       .from_node = peers->options.node,
                                       .to_node = request->header.from_node,
                                       .request_id = request->header.request_id}};
-    tell.status_reply.nonce = request->status_request.nonce;
+    tell.status_reply.nonce = is_command ? request->admin.nonce : request->status_request.nonce;
     tell.status_reply.json = json_build_text(&json);
     link_encode(link, &tell);
     arena_close(&arena);
@@ -23,6 +27,11 @@ void link_answer_tool(struct link *link, const struct message *request) {
 
 void link_take_command(struct link *link, struct message *message, uint64_t now_us) {
     struct peers *peers = link->peers;
+    const uint8_t command = message->admin.command;
+    if (command == ADMIN_FIND_BLOCKERS || command == ADMIN_KILL_BLOCKERS) {
+        link_answer_tool(link, message);
+        return;
+    }
     if (link->tool_node == 0)
         link->tool_node =
             (uint16_t)(NODE_TOOL_FIRST + peers->tool_count++ % (NODE_TOOL_END - NODE_TOOL_FIRST));

@@ -298,6 +298,11 @@ static bool front_root_is_open(const struct front *front) {
            root.stored.size == 0 && !root.is_locked;
 }
 
+static void front_find_blockers(void *context, const struct admin *request,
+                                struct json_builder *json) {
+    open_work_find_blockers(context, request, json);
+}
+
 static void front_describe(void *context, struct json_builder *json) {
     const struct front *front = context;
     json_add_bool(json, "root_is_open", front->is_ready && front_root_is_open(front));
@@ -390,7 +395,8 @@ struct front *front_open(const struct front_options *options) {
                                                              .run = front_run,
                                                              .flush = front_flush,
                                                              .deadline_us = front_deadline_us,
-                                                             .describe = front_describe});
+                                                             .describe = front_describe,
+                                                             .find_blockers = front_find_blockers});
     return front;
 }
 

@@ -3,8 +3,9 @@
 
 #include "row/json/json_build.h"
 #include "server/front/connection.h"
+#include "wire/admin_command.h"
 
-enum { LISTED_MAX = 64 };
+enum { LISTED_MAX = 64, BLOCKERS_LISTED_MAX = 10 };
 
 struct oldest {
     const struct connection *connections[LISTED_MAX];
@@ -44,4 +45,22 @@ void open_work_describe(const struct front *front, struct json_builder *json) {
     uint64_t now_us = clock_monotonic_us();
     for (uint32_t i = 0; i < oldest.count; i++) work_describe(oldest.connections[i], now_us, &list);
     json_add(json, "open_work", &list.value);
+}
+
+void open_work_find_blockers(struct front *front, const struct admin *request,
+                             struct json_builder *json) {
+    const struct blocker_search search = {request->number, request->payload,
+                                          request->command == ADMIN_KILL_BLOCKERS};
+    struct blocking_session *sessions;
+    const uint32_t count = sql_find_blockers(front->server, &search, json->arena, &sessions);
+    struct json_builder list = json_build_array(json->arena);
+    for (uint32_t i = 0; i < count && i < BLOCKERS_LISTED_MAX; i++) {
+        struct json_builder session = json_build_object(json->arena);
+        json_add_number(&session, "connection", sessions[i].id);
+        json_add_slice(&session, "user", sessions[i].user);
+        json_add_slice(&session, "client", sessions[i].host);
+        json_add_text(&session, "holds", sessions[i].has_locks ? "locks" : "a snapshot");
+        json_add(&list, NULL, &session.value);
+    }
+    json_add(json, "blockers", &list.value);
 }

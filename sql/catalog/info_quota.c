@@ -5,6 +5,7 @@
  * daemon that does not answer in time is left out, because an administrator needs these tables most
  * when the cluster is in trouble.
  */
+#include "row/format/branch_name.h"
 #include "row/text/collation.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
@@ -144,25 +145,6 @@ enum status info_account_resource_usage(struct info_row *row) {
     return status;
 }
 
-/* Formats the stored name of an XA transaction as the XID that XA statements take:
- * X'gtrid',X'bqual',formatID. The comment of BRANCH_NAME_MAX describes the stored layout. */
-static struct slice xid_text(struct slice name, struct arena *arena) {
-    struct reader reader = reader_of(name);
-    uint64_t format = reader_u64(&reader);
-    uint8_t gtrid_size = reader_u8(&reader);
-    struct slice parts[2] = {reader_take(&reader, gtrid_size)};
-    parts[1] = reader_take(&reader, reader_left(&reader));
-    struct buffer text = buffer_of(arena);
-    for (size_t part = 0; part < ARRAY_COUNT(parts); part++) {
-        buffer_append(&text, SLICE_LITERAL("X'"));
-        for (size_t i = 0; i < parts[part].size; i++)
-            buffer_printf(&text, "%02X", parts[part].data[i]);
-        buffer_append(&text, SLICE_LITERAL("',"));
-    }
-    buffer_printf(&text, "%llu", (unsigned long long)format);
-    return buffer_slice(&text);
-}
-
 enum status info_prepared_xa_branches(struct info_row *row) {
     struct session *session = row->session;
     struct prepared_branches list;
@@ -179,7 +161,7 @@ enum status info_prepared_xa_branches(struct info_row *row) {
             info_text(row, owner.user);
             info_text(row, owner.host);
         }
-        info_text(row, xid_text(branch->name, row->arena));
+        info_text(row, branch_name_text(branch->name, row->arena));
         status = info_emit(row);
     }
     return status;

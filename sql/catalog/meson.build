@@ -9,6 +9,7 @@ sources = files(
     'event_repair.c',
     'event_run.c',
     'sql_peer.c',
+    'blocker.c',
     'info_accounts.c',
     'info_constraints.c',
     'info_events.c',

@@ -97,6 +97,11 @@ static bool is_system_session(struct sql_server *server, const struct session *s
     return is_system;
 }
 
+void sql_peer_kill_connection(struct session *victim) {
+    victim->must_close = 1;
+    waiter_cancel(victim->waiter, CANCEL_CONNECTION);
+}
+
 static enum status kill_here(struct sql_server *server, const struct kill_order *order) {
     struct session *victim = map_find(&server->sessions_by_id, order->connection_id);
     if (victim == NULL) return STATUS_NOT_FOUND;
@@ -106,8 +111,7 @@ static enum status kill_here(struct sql_server *server, const struct kill_order 
     if (!is_own && (!order->is_admin || (!order->is_system && is_system_session(server, victim))))
         return STATUS_DENIED;
     if (order->kind == KILL_CONNECTION) {
-        victim->must_close = 1;
-        waiter_cancel(victim->waiter, CANCEL_CONNECTION);
+        sql_peer_kill_connection(victim);
     } else if (victim->command->kind != COMMAND_SLEEPS) {
         waiter_cancel(victim->waiter, CANCEL_QUERY);
     }

@@ -76,5 +76,7 @@ struct kill_order {
 /* Kills a connection or its statement on whichever SQL daemon serves it. May suspend the fiber.
  * Returns OK, DENIED or NOT_FOUND, the last also if that daemon does not answer. */
 MUST_USE enum status sql_peer_kill(struct session *killer, const struct kill_order *order);
+/* Kills a connection of this daemon, without a check of privileges. */
+void sql_peer_kill_connection(struct session *victim);
 
 #endif

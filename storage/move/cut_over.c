@@ -183,6 +183,7 @@ static void cut_over_finish_round(struct shard *shard, struct effects *out) {
     /* The order may outlive the controller's wish, and must not concern buckets that return. */
     bucket_set_subtract(&export->ordered, &export->closed);
     export->ceded_count += bucket_set_count(&export->closed);
+    export->advanced_us = shard->store->now_us;
     export->obstacle = MOVE_OBSTACLE_NONE;
     export->promise_failure_count -= MIN(export->promise_failure_count, 1u);
     if (bucket_set_is_empty(&export->remaining)) export_end(shard, out);

@@ -199,7 +199,7 @@ static void export_copy(struct shard *shard) {
     } else if (is_complete) {
         machine_move(&export->machine, EXPORT_AGING);
         export->history_start = shard->times.max_commit_timestamp;
-        export->since_us = now_us;
+        export->since_us = export->advanced_us = now_us;
         export->portion_max = MIN(2 * export->portion_max, (uint32_t)BUCKET_COUNT);
     } else {
         enum move_pressure own = throttle_pressure(shard);

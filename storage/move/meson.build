@@ -1,5 +1,6 @@
 sources = files(
     'adopt.c',
+    'blocker.c',
     'cut_over.c',
     'export.c',
     'import.c',

@@ -231,4 +231,5 @@ void move_describe(const struct shard *shard, struct json_builder *json) {
     json_add_text(json, "export", machine_state_name(&move->export.machine));
     json_add_number(json, "buckets_importing", bucket_set_count(&move->ledger.importing));
     json_add_number(json, "buckets_to_purge", bucket_set_count(&move->purge.stale));
+    blocker_describe(shard, json);
 }

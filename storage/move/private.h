@@ -93,6 +93,7 @@ struct move_export {
     uint64_t copied_bytes;
     uint64_t history_start; /* the max commit timestamp at the end of the copy */
     uint32_t ceded_count;
+    uint64_t advanced_us; /* when the copy or the last round ended */
     /* The present round of the cut-over. */
     uint64_t round, ready_step; /* its id, and the number of its READY step */
     struct bucket_set closed;
@@ -242,6 +243,10 @@ void cut_over_work(struct shard *shard, struct effects *out);
 /* Tells the target of the ledger's cession, and logs SETTLE once it has taken the buckets. */
 void cut_over_announce(struct shard *shard, struct effects *out);
 void cut_over_on_query(struct shard *shard, const struct query_cession *query, struct effects *out);
+
+/* ---- blocker.c ---- */
+
+void blocker_describe(const struct shard *shard, struct json_builder *json);
 
 /* ---- import.c ---- */
 

@@ -79,6 +79,10 @@ struct bucket_set bucket_use_free(const struct shard *shard, const struct bucket
     return free;
 }
 
+bool bucket_use_has_any(const struct shard_txn *txn, const struct bucket_set *buckets) {
+    return txn->buckets != NULL && bucket_set_overlaps(txn->buckets, buckets);
+}
+
 /* ---- the stages of a cut-over ---- */
 
 void bucket_use_wake(struct shard *shard) {

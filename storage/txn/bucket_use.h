@@ -42,6 +42,8 @@ void bucket_use_watch(struct shard *shard);
 void bucket_use_unwatch(struct shard *shard);
 /* Returns those of `wanted` that no transaction uses, and that have no inherited range lock. */
 struct bucket_set bucket_use_free(const struct shard *shard, const struct bucket_set *wanted);
+/* Returns whether the transaction uses one of the buckets. */
+bool bucket_use_has_any(const struct shard_txn *txn, const struct bucket_set *buckets);
 /* Holds newcomers to these buckets for the next BUCKET_DRAIN_US, in place of the earlier set. The
  * shard asks for the end of the turn whenever a transaction ends meanwhile. */
 void bucket_use_drain(struct shard *shard, const struct bucket_set *buckets);

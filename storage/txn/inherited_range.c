@@ -52,6 +52,8 @@ struct inheritance {
 struct inheritances {
     struct list all;
     size_t list_bytes;
+    /* The owner with the most ranges, if this shard's last list as a source was too long. */
+    struct writer_id oversized;
 };
 
 static struct inheritance *inheritance_at(const struct list_link *link) {
@@ -95,11 +97,16 @@ static void put_owner(struct shard *shard, const struct shard_txn *txn, struct b
 enum status inherited_range_list(struct shard *shard, size_t bytes_max, struct arena *arena,
                                  struct slice *ranges_out) {
     struct buffer list = buffer_of(arena);
+    size_t largest_size = 0;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        const size_t begin = list.size;
         if (txn->machine.state != TXN_STAMPING) put_owner(shard, txn, &list);
+        if (list.size - begin > largest_size) shard->inheritances->oversized = txn->id;
+        largest_size = MAX(largest_size, list.size - begin);
         if (list.size > MIN(bytes_max, INHERITED_BYTES_MAX)) return STATUS_TOO_LARGE;
     }
+    shard->inheritances->oversized = (struct writer_id){0};
     bool is_dropped = store_has_fault(shard->store, FAULT_DROP_RANGES);
     *ranges_out = list.size == 0 || is_dropped ? SLICE_EMPTY : buffer_slice(&list);
     return STATUS_OK;
@@ -289,6 +296,24 @@ bool inherited_range_has_room(const struct shard *shard) {
 
 bool inherited_range_is_any(const struct shard *shard) {
     return !list_is_empty(&shard->inheritances->all);
+}
+
+bool inherited_range_is_oversized(const struct shard *shard, const struct shard_txn *txn) {
+    return ids_are_equal(shard->inheritances->oversized, txn->id);
+}
+
+uint32_t inherited_range_blockers(const struct shard *shard, const struct bucket_set *buckets,
+                                  struct writer_id *ids_out, uint32_t count_max) {
+    uint32_t count = 0;
+    LIST_EACH(link, &shard->inheritances->all) {
+        const struct inheritance *inheritance = inheritance_at(link);
+        if (inherited_range_has_room(shard) && !bucket_set_overlaps(&inheritance->buckets, buckets))
+            continue;
+        for (uint32_t i = 0; i < inheritance->owner_count && count < count_max; i++)
+            if (inheritance->owners[i].state != OWNER_ENDED)
+                ids_out[count++] = inheritance->owners[i].stand_in.id;
+    }
+    return count;
 }
 
 void inherited_range_subtract_buckets(const struct shard *shard, struct bucket_set *buckets_io) {

@@ -48,6 +48,12 @@ bool inherited_range_list_is_valid(struct slice ranges);
 /* Returns whether the shard may accept another cut-over. Check it before logging READY. */
 bool inherited_range_has_room(const struct shard *shard);
 bool inherited_range_is_any(const struct shard *shard);
+/* Returns whether the last cut-over had too many ranges, and this transaction had the most. */
+bool inherited_range_is_oversized(const struct shard *shard, const struct shard_txn *txn);
+/* Lists open owners whose ranges keep one of these buckets from moving on, or the shard from
+ * accepting a cut-over. Returns their count. */
+uint32_t inherited_range_blockers(const struct shard *shard, const struct bucket_set *buckets,
+                                  struct writer_id *ids_out, uint32_t count_max);
 
 /* ---- for the shard ---- */
 

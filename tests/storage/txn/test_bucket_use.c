@@ -5,6 +5,8 @@
 
 #include "storage/move/private.h"
 #include "storage/txn/bucket_use.h"
+#include "storage/txn/inherited_range.h"
+#include "storage/txn/participant.h"
 
 static struct shard_world *world_with_rows(uint32_t node_count) {
     struct shard_world *world = world_open(node_count, 1);
@@ -152,6 +154,9 @@ Test(bucket_use, no_range_is_locked_after_the_seal) {
     bucket_use_close(shard, &closed);
     cr_assert_eq(ask(world, locking(scan_of(world, 1, 0), 5, 1)), STATUS_OK);
     cr_assert_eq(bucket_use_seal(shard, 8, &world->arena, &ranges), STATUS_TOO_LARGE);
+    cr_assert(inherited_range_is_oversized(
+        shard,
+        CONTAINER_OF(list_first(&shard->participants->transactions), struct shard_txn, link)));
     cr_assert_eq(world_commit(world, 1, 5, 1), STATUS_OK);
     cr_assert_eq(bucket_use_seal(shard, 8, &world->arena, &ranges), STATUS_OK);
     struct message *scan = locking(scan_of(world, 1, 0), 6, 1);

@@ -1,0 +1,21 @@
+/* branch_name.c: prints the name of an XA branch. */
+#include "row/format/branch_name.h"
+
+#include "base/bytes.h"
+
+struct slice branch_name_text(struct slice name, struct arena *arena) {
+    struct reader reader = reader_of(name);
+    uint64_t format = reader_u64(&reader);
+    uint8_t gtrid_size = reader_u8(&reader);
+    struct slice parts[2] = {reader_take(&reader, gtrid_size)};
+    parts[1] = reader_take(&reader, reader_left(&reader));
+    struct buffer text = buffer_of(arena);
+    for (size_t part = 0; part < ARRAY_COUNT(parts); part++) {
+        buffer_append(&text, SLICE_LITERAL("X'"));
+        for (size_t i = 0; i < parts[part].size; i++)
+            buffer_printf(&text, "%02X", parts[part].data[i]);
+        buffer_append(&text, SLICE_LITERAL("',"));
+    }
+    buffer_printf(&text, "%llu", (unsigned long long)format);
+    return buffer_slice(&text);
+}

@@ -1,0 +1,13 @@
+/* row/format/branch_name.h: the name under which the shards know an XA branch.
+ *
+ *     | u64 format id | u8 size of the gtrid | gtrid | bqual |
+ */
+#ifndef ROW_FORMAT_BRANCH_NAME_H
+#define ROW_FORMAT_BRANCH_NAME_H
+
+#include "base/arena.h"
+
+/* Returns the XID in the form that XA COMMIT takes. */
+struct slice branch_name_text(struct slice name, struct arena *arena);
+
+#endif
