@@ -50,6 +50,17 @@ static uint64_t memory_sharer_count(const struct deployment *deployment,
     return node->index < scaling->filled_storage ? MIN(scaling->filled_storage, staying) : staying;
 }
 
+uint64_t process_row_bytes(const struct deployment *deployment,
+                           const struct deployment_node *node) {
+    const struct topology topology = {.memory_bytes = topology_memory_bytes()};
+    const struct layout_options options = {.storage = memory_sharer_count(deployment, node),
+                                           .sql = deployment->sql,
+                                           .memory_bytes = deployment->memory_bytes};
+    struct layout layout;
+    layout_make(&topology, &options, &layout);
+    return layout.row_bytes;
+}
+
 /* Adds the options for the node's memory and processors. They are computed at each start, because
  * the cluster may have moved to another machine. */
 static void arguments_of_layout(const struct deployment *deployment,
@@ -66,9 +77,7 @@ static void arguments_of_layout(const struct deployment *deployment,
     if (deployment->is_bound) topology_read(&topology);
     layout_make(&topology, &options, &layout);
     if (node->role == ROLE_STORAGE || deployment->is_embedded)
-        argument_add(arguments, "--memory=%lu",
-                     (unsigned long)(layout.row_bytes * deployment->storage /
-                                     memory_sharer_count(deployment, node)));
+        argument_add(arguments, "--memory=%lu", (unsigned long)process_row_bytes(deployment, node));
     if (node->role != ROLE_STORAGE)
         argument_add(arguments, "--statement-memory=%lu", (unsigned long)layout.statement_bytes);
     if (layout.placement != LAYOUT_BOUND) return;

@@ -44,5 +44,7 @@ bool process_is_ending(int pid);
 /* Prints the end of a node's log to stderr. It also reports a full disk, because the daemon could
  * not log that. */
 void process_show_log(const struct deployment *deployment, const struct deployment_node *node);
+/* Returns the memory for rows that a storage or embedded daemon gets at its next start. */
+uint64_t process_row_bytes(const struct deployment *deployment, const struct deployment_node *node);
 
 #endif

@@ -88,6 +88,7 @@ static enum watch_outcome watch_judge(const struct watch *watch, const struct js
 /* Prints the progress until the wish is fulfilled. Returns false after a message if it is not. */
 static bool watch_run(struct watch *watch) {
     struct move_watch progress = move_watch_begin();
+    watch->stop_wait.is_forced = watch->is_forced;
     for (;; usleep(MOVE_WATCH_LOOK_US)) {
         arena_reset(&watch->arena);
         const struct json *status = admin_describe(&watch->call.deployment, &watch->arena);
@@ -97,7 +98,7 @@ static bool watch_run(struct watch *watch) {
             if (outcome != WATCH_GOES_ON) return outcome == WATCH_DONE;
             move_watch_print(&progress, json_get(status, "moves"), &watch->arena);
             watch_force(watch);
-            if (!watch->is_forced) stop_wait_report(&watch->stop_wait, &watch->call.deployment);
+            stop_wait_report(&watch->stop_wait, &watch->call.deployment);
         }
         if (deployment_is_removed(&watch->call.deployment) && !watch_has_sql_daemon(watch))
             return watch->host[0] != '\0';

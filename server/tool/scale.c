@@ -13,7 +13,7 @@
  *       storage daemons keep their larger share until their rows fit into the new one, because they
  *       could not restart otherwise.
  *   (SCALE-4) Rebalancing pauses while the new daemons start. They would otherwise form node groups
- *       one by one, and rows would move several times.
+ *       one by one, and rows would move several times. An interruption ends that pause.
  */
 #include "server/tool/scale.h"
 
@@ -22,14 +22,14 @@
 
 #include "base/format_level.h"
 #include "server/tool/move_watch.h"
+#include "server/tool/start.h"
 #include "server/tool/status_report.h"
-#include "server/tool/status_request.h"
 #include "server/tool/stop_wait.h"
 #include "server/tool/up.h"
 
 #define SCALE_LOCK "scale.lock"
 
-enum { UP_LOCK_WAIT_MS = 60000, MEMORY_FITS_PERCENT = 80 };
+enum { UP_LOCK_WAIT_MS = 60000 };
 
 /* ---- the controller and cluster.conf ---- */
 
@@ -124,17 +124,15 @@ static void scale_force(struct scale *scale) {
 /* Prints the progress until `is_done` holds. Returns false after a message if nothing advances. */
 static bool scale_await(struct scale *scale, bool (*is_done)(struct scale *scale)) {
     struct move_watch watch = move_watch_begin();
-    struct stop_wait stop_wait = {0};
+    struct stop_wait stop_wait = {.is_forced = scale->is_forced};
     for (; !move_watch_is_stuck(&watch, scale->timeout_s); usleep(MOVE_WATCH_LOOK_US)) {
         arena_reset(&scale->arena);
         scale->status = admin_describe(&scale->call.deployment, &scale->arena);
         if (scale->status == NULL) continue;
         if (is_done(scale)) return true;
         move_watch_print(&watch, json_get(scale->status, "moves"), &scale->arena);
-        if (scale->is_forced)
-            scale_force(scale);
-        else
-            stop_wait_report(&stop_wait, &scale->call.deployment);
+        if (scale->is_forced) scale_force(scale);
+        stop_wait_report(&stop_wait, &scale->call.deployment);
     }
     return false;
 }
@@ -150,29 +148,6 @@ static uint64_t row_bytes_of(const struct deployment *deployment) {
     struct layout layout;
     layout_make(&topology, &options, &layout);
     return layout.row_bytes;
-}
-
-/* Ends the larger share of memory of the old storage daemons, if their rows allow it (SCALE-3). */
-static bool memory_settle(struct scale *scale) {
-    struct deployment sized = scale->call.deployment;
-    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
-    if (sized.scaling.filled_storage == 0) return true;
-    for (uint32_t i = deployment_nodes(&sized, nodes); i-- > 0;) {
-        const struct json *reply = NULL;
-        if (nodes[i].role != ROLE_STORAGE || nodes[i].index >= sized.scaling.filled_storage ||
-            deployment_node_is_removed(&sized, &nodes[i]))
-            continue;
-        if (request_state(&sized, &nodes[i], &scale->arena, &reply) == STATUS_OK &&
-            json_as_number(json_get(json_get(reply, "store"), "memory_used")) <=
-                row_bytes_of(&sized) / 100 * MEMORY_FITS_PERCENT)
-            continue;
-        printf("note: %s may have too many rows for an equal share of the memory, so it keeps its\n"
-               "      larger one. Run this command again later, or with a larger --memory.\n",
-               nodes[i].name);
-        return true;
-    }
-    sized.scaling.filled_storage = 0;
-    return scale_store(scale, &sized);
 }
 
 static void notes_print(struct scale *scale, const struct deployment *before) {
@@ -203,6 +178,20 @@ static void sizes_print(const struct deployment *deployment) {
            (unsigned long)deployment->sql, deployment->sql == 1 ? "" : "s");
 }
 
+static void state_print(const struct deployment *deployment) {
+    const struct deployment_scaling *scaling = &deployment->scaling;
+    const unsigned long storage = deployment->storage - scaling->surplus_storage;
+    const unsigned long sql = deployment->sql - scaling->surplus_sql;
+    if (deployment->is_embedded)
+        printf("this host runs an embedded server\n");
+    else if (scaling->surplus_storage + scaling->surplus_sql > 0 || scaling->is_splitting)
+        printf("this host is changing its daemons. Run `tessera scale --storage %lu --sql %lu` to "
+               "complete that.\n",
+               storage, sql);
+    else
+        sizes_print(deployment);
+}
+
 /* ---- the command ---- */
 
 /* Settles an earlier command that was to leave fewer daemons than this one (SCALE-1). */
@@ -227,24 +216,55 @@ static bool earlier_shrink_settle(struct scale *scale) {
     return is_settled;
 }
 
+static bool change_send(struct scale *scale) {
+    return scale_set_memory(scale) && scale_record_added(scale) && scale_start_nodes(scale) &&
+           (scale->replicas == 0 || scale_command(scale, ADMIN_REPLICAS, scale->replicas)) &&
+           scale_dismiss_surplus(scale);
+}
+
 /* Tells the cluster of the wanted state, while rebalancing pauses (SCALE-4). */
 static bool change_request(struct scale *scale) {
     const bool adds = scale->storage > scale->call.deployment.storage || scale->replicas != 0;
-    if (adds && !scale_command(scale, ADMIN_PAUSE_REBALANCING, 0)) return false;
-    bool is_requested =
-        scale_record_added(scale) && scale_start_nodes(scale) &&
-        (scale->replicas == 0 || scale_command(scale, ADMIN_REPLICAS, scale->replicas)) &&
-        scale_dismiss_surplus(scale);
-    if (!is_requested && !adds) return false;
-    return scale_command(scale, ADMIN_RESUME_REBALANCING, 0) && is_requested;
+    if (!adds) return change_send(scale) && scale_command(scale, ADMIN_RESUME_REBALANCING, 0);
+    if (!scale_look(scale)) return false;
+    const bool was_paused = is_true(json_get(json_get(scale->status, "rebalancing"), "is_paused"));
+    starts_hold_signals();
+    bool is_requested = scale_command(scale, ADMIN_PAUSE_REBALANCING, 0) && change_send(scale);
+    if (is_requested || !was_paused)
+        is_requested = scale_command(scale, ADMIN_RESUME_REBALANCING, 0) && is_requested;
+    starts_release_signals();
+    return is_requested;
 }
 
+/* Counts the storage daemons that the cluster has outside this directory. */
+static uint64_t other_storage_count(const struct scale *scale) {
+    const struct deployment *deployment = &scale->call.deployment;
+    const struct json *known = json_get(scale->status, "nodes");
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    uint64_t count = 0;
+    if (deployment->is_embedded) return 0;
+    for (uint32_t i = 0; i < json_array_length(known); i++)
+        count += json_as_number(json_get(&known->items[i], "role")) == ROLE_STORAGE;
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        count -= nodes[i].role == ROLE_STORAGE && scale_knows_node(scale, nodes[i].node);
+    return count;
+}
+
+/* Refuses what the controller would refuse only after daemons have been started or restarted. */
 static bool cluster_can_scale(struct scale *scale) {
     if (!scale_look(scale)) return false;
-    if (json_as_number(json_get(scale->status, "format_level")) >= FORMAT_LEVEL_ELASTIC)
+    const uint64_t storage_count = other_storage_count(scale) + scale->storage;
+    if (json_as_number(json_get(scale->status, "format_level")) < FORMAT_LEVEL_ELASTIC)
+        log_error("scaling needs a newer format level than this cluster has. Run `tessera upgrade "
+                  "--finish` first.");
+    else if (scale->replicas > storage_count)
+        log_error(
+            "%lu copies of each row take %lu storage daemons, but the cluster would have only "
+            "%lu. Raise --storage, or add a host with `tessera join`.",
+            (unsigned long)scale->replicas, (unsigned long)scale->replicas,
+            (unsigned long)storage_count);
+    else
         return true;
-    log_error("scaling needs a newer format level than this cluster has. Run `tessera upgrade "
-              "--finish` first.");
     return false;
 }
 
@@ -265,7 +285,8 @@ static bool scale_change(struct scale *scale) {
         return true;
     }
     fflush(stdout);
-    if (!scale_await(scale, is_finished) || !scale_forget_surplus(scale) || !memory_settle(scale))
+    if (!scale_await(scale, is_finished) || !scale_forget_surplus(scale) ||
+        !scale_settle_memory(scale))
         return false;
     sizes_print(deployment);
     notes_print(scale, &before);
@@ -299,11 +320,11 @@ static bool scale_run(struct scale *scale) {
         printf("rebalancing %s\n", scale->pauses ? "is paused" : "goes on");
         return true;
     } else if (!changes) {
-        if (deployment->is_embedded)
-            printf("this host runs an embedded server\n");
-        else
-            sizes_print(deployment);
+        state_print(deployment);
         return true;
+    } else if (deployment->is_embedded && (scale->storage | scale->sql | scale->replicas) == 0) {
+        log_error("an embedded server gets more or less memory from `tessera down` and `tessera up "
+                  "--memory`. To turn it into a cluster, give --storage too.");
     } else if (deployment->storage == 0) {
         log_error("a witness runs no storage or SQL daemon. Add a host with `tessera join`.");
     } else if (scale->memory_bytes > topology_memory_bytes()) {

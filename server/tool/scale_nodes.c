@@ -93,10 +93,17 @@ bool scale_record_added(struct scale *scale) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX], present;
     sized.storage = MAX(now->storage, scale->storage);
     sized.sql = MAX(now->sql, scale->sql);
-    if (scale->memory_bytes != 0) sized.memory_bytes = scale->memory_bytes;
-    if (sized.storage == now->storage && sized.sql == now->sql) return scale_store(scale, &sized);
+    if (sized.storage == now->storage && sized.sql == now->sql) return true;
     if (sized.storage > now->storage && sized.scaling.filled_storage == 0)
         sized.scaling.filled_storage = now->storage;
+    const char *full = scale_lower_shares(scale, &sized);
+    if (full != NULL) {
+        log_error(
+            "%s is down, or has too many rows to share its memory with further daemons. Start "
+            "it, or give a larger --memory too.",
+            full);
+        return false;
+    }
     if (!ports_choose(&sized, now->sql) || !record_resize(scale, &sized) || !scale_look(scale))
         return false;
     struct buffer reused = buffer_of(&scale->arena);
@@ -126,6 +133,8 @@ bool scale_start_nodes(struct scale *scale) {
     const struct start *failed = NULL;
     deployment->start_timeout_s = scale->timeout_s;
     enum start_outcome outcome = starts_await(deployment, starts, count, &failed);
+    if (outcome == START_INTERRUPTED)
+        log_error("interrupted. Run this command again to complete the change.");
     if (outcome == START_ENDED) process_show_log(deployment, &failed->node);
     if (outcome == START_ENDED) starts_undo(deployment, failed, 1);
     if (outcome == START_ENDED || outcome == START_LATE)
@@ -159,9 +168,17 @@ static struct buffer surplus_numbers(struct scale *scale) {
 
 static bool surplus_mark(struct scale *scale, uint64_t storage_count, uint64_t sql_count) {
     struct deployment sized = scale->call.deployment;
+    const struct deployment_scaling before = sized.scaling;
     sized.scaling.surplus_storage = storage_count;
     sized.scaling.surplus_sql = sql_count;
-    return scale_store(scale, &sized);
+    /* The staying daemons may already have more rows than their earlier share holds (SCALE-3). */
+    const uint64_t staying = sized.storage - before.surplus_storage;
+    if (scale_lower_shares(scale, &sized) != NULL &&
+        (before.filled_storage == 0 || before.filled_storage > staying))
+        sized.scaling.filled_storage = staying;
+    if (!scale_store(scale, &sized)) return false;
+    if (storage_count != before.surplus_storage) scale_announce_shares(scale);
+    return true;
 }
 
 bool scale_dismiss_surplus(struct scale *scale) {

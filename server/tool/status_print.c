@@ -304,6 +304,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     }
     if (notes[0] != '\0') printf("\n%s", notes);
     moves_print(report);
+    printf("%s", report_blockers(report, BLOCKERS_NAME).text);
     spread_print(report);
     for (uint32_t i = 0; i < report->count; i++) {
         const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");

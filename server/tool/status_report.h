@@ -12,7 +12,8 @@ struct node_state {
     const char *name, *host; /* The host is empty if it is unknown. */
     /* The address for clients of a SQL daemon, and the one for peers of any other daemon. */
     const char *address;
-    int pid;        /* 0 if it is unknown. */
+    const char *peer_address; /* The address at which the daemon has been asked, or NULL. */
+    int pid;                  /* 0 if it is unknown. */
     bool is_remote; /* The daemon does not belong to the data directory of this command. */
     bool is_running, is_paused;
     bool serves; /* The daemon has reported that it is ready (DAEMON-1). */
@@ -31,7 +32,8 @@ struct node_state {
 
 struct status_report {
     const char *certificates; /* The folder with this host's certificates, or NULL. */
-    bool is_remote;           /* The controller has named the nodes, and `deployment` is zeroed. */
+    const char *secret_path;
+    bool is_remote; /* The controller has named the nodes, and `deployment` is zeroed. */
     struct deployment deployment;
     struct node_state nodes[REPORT_NODES_MAX]; /* The nodes of this host come first. */
     uint32_t count;
@@ -69,6 +71,16 @@ uint64_t node_row_count(const struct node_state *node);
 /* Returns the node's own description of its replica of a configured shard. The node may be NULL,
  * and so may the result. */
 const struct json *node_replica(const struct node_state *node, const struct json *shard);
+
+/* ---- status_blockers.c ---- */
+
+enum blocker_action { BLOCKERS_NAME, BLOCKERS_KILL };
+struct blockers {
+    const char *text;  /* One line for each session or prepared XA branch, or "". */
+    bool has_sessions; /* Some of the lines are about sessions, which can be killed. */
+};
+/* Finds the work that keeps buckets from moving or shards from retiring. */
+struct blockers report_blockers(struct status_report *report, enum blocker_action action);
 
 /* ---- status_hosts.c ---- */
 

@@ -37,10 +37,10 @@ enum status request_as_guest(const char *address, const struct fingerprint *auth
     return status == STATUS_OK ? request_on(link, query, arena, reply_out) : status;
 }
 
-enum status request_status(const struct status_target *target, struct arena *arena,
-                           const struct json **json_out) {
-    const struct message query = {.header.kind = MESSAGE_STATUS_REQUEST}, *reply = NULL;
-    enum status status = request_exchange(target, &query, arena, &reply);
+enum status request_json(const struct status_target *target, const struct message *query,
+                         struct arena *arena, const struct json **json_out) {
+    const struct message *reply = NULL;
+    enum status status = request_exchange(target, query, arena, &reply);
     if (status != STATUS_OK) return status;
     if (reply->header.kind != MESSAGE_STATUS_REPLY) return STATUS_CORRUPT;
     struct json *json = arena_new(arena, struct json);
@@ -51,15 +51,42 @@ enum status request_status(const struct status_target *target, struct arena *are
     return STATUS_OK;
 }
 
+enum status request_status(const struct status_target *target, struct arena *arena,
+                           const struct json **json_out) {
+    const struct message query = {.header.kind = MESSAGE_STATUS_REQUEST};
+    return request_json(target, &query, arena, json_out);
+}
+
+/* The caller frees the secret, unless it is empty. */
+static struct status_target target_of(const struct deployment *deployment,
+                                      const struct deployment_node *node, struct arena *arena) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_socket(deployment, node, "peer.sock", path);
+    struct status_target target = {.address = arena_printf(arena, "unix:%s", path),
+                                   .node = node->node};
+    deployment_path(deployment, NULL, "secret", path);
+    if (file_exists(path)) target.secret = secret_read(path);
+    return target;
+}
+
 enum status request_state(const struct deployment *deployment, const struct deployment_node *node,
                           struct arena *arena, const struct json **json_out) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], address[DEPLOYMENT_PATH_BYTES_MAX + 8];
-    deployment_socket(deployment, node, "peer.sock", path);
-    snprintf(address, sizeof address, "unix:%s", path);
-    deployment_path(deployment, NULL, "secret", path);
-    struct status_target target = {.address = address, .node = node->node};
-    if (file_exists(path)) target.secret = secret_read(path);
+    const struct status_target target = target_of(deployment, node, arena);
     enum status status = request_status(&target, arena, json_out);
     if (target.secret.size > 0) secret_free(target.secret);
     return status;
+}
+
+enum status request_command(const struct deployment *deployment, const struct deployment_node *node,
+                            const struct admin *command, struct arena *arena) {
+    const struct status_target target = target_of(deployment, node, arena);
+    struct message query = {.header = {.kind = MESSAGE_ADMIN, .to_node = node->node},
+                            .admin = *command};
+    const struct message *reply = NULL;
+    query.admin.nonce = entropy_u64();
+    enum status status = request_exchange(&target, &query, arena, &reply);
+    if (target.secret.size > 0) secret_free(target.secret);
+    if (status != STATUS_OK) return status;
+    return reply->header.kind == MESSAGE_ADMIN_REPLY ? (enum status)reply->admin_reply.status
+                                                     : STATUS_CORRUPT;
 }

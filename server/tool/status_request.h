@@ -11,6 +11,9 @@
  * fails like daemon_link_open. */
 MUST_USE enum status request_status(const struct status_target *target, struct arena *arena,
                                     const struct json **json_out);
+/* Works like request_status, for any query whose reply is a STATUS_REPLY. */
+MUST_USE enum status request_json(const struct status_target *target, const struct message *query,
+                                  struct arena *arena, const struct json **json_out);
 /* Sends any one message to the daemon, and copies its reply to `arena`. It fails like
  * request_status. */
 MUST_USE enum status request_exchange(const struct status_target *target,
@@ -25,5 +28,10 @@ MUST_USE enum status request_as_guest(const char *address, const struct fingerpr
 MUST_USE enum status request_state(const struct deployment *deployment,
                                    const struct deployment_node *node, struct arena *arena,
                                    const struct json **json_out);
+/* Gives a command to a daemon of this machine. Returns the status of its ADMIN_REPLY, or fails like
+ * request_status. */
+MUST_USE enum status request_command(const struct deployment *deployment,
+                                     const struct deployment_node *node,
+                                     const struct admin *command, struct arena *arena);
 
 #endif

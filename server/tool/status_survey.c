@@ -126,6 +126,7 @@ static void report_ask_all(struct status_report *report, uint32_t first, struct 
     for (uint32_t i = first; i < report->count; i++) {
         struct node_state *node = &report->nodes[i];
         if ((!node->is_remote && !node->is_running) || node->is_paused) continue;
+        node->peer_address = node->address;
         inquiries[i] = (struct inquiry){
             node, {node->address, node->node.node, secret, report->certificates}, 0, 0};
         if (pthread_create(&inquiries[i].thread, NULL, inquiry_run, &inquiries[i]) != 0)
@@ -250,6 +251,7 @@ struct status_report *report_survey_remote(const char *address, const char *secr
     ownership_adopt_file(secret_path);
     struct slice secret = secret_read(secret_path);
     report->is_remote = true;
+    report->secret_path = secret_path;
     report->certificates = secret_certificates(secret_path, arena_alloc(&report->arena, PATH_MAX));
     if (!remote_ask_controller(report, address, secret)) {
         secret_free(secret);
@@ -335,6 +337,7 @@ struct status_report *report_survey_directory(const struct deployment *deploymen
     }
     deployment_path(deployment, NULL, "secret", path);
     struct slice secret = needs_secret && file_exists(path) ? secret_read(path) : SLICE_EMPTY;
+    report->secret_path = arena_printf(&report->arena, "%s", path);
     report->certificates = secret_certificates(path, arena_alloc(&report->arena, PATH_MAX));
     report_ask_all(report, 0, secret);
     other_controllers_ask(report, controllers, secret);

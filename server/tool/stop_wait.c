@@ -25,6 +25,8 @@
 
 /* Younger work is not named, because it usually ends by itself. */
 enum { NAMED_AGE_MS_MIN = 1000, NAMED_MAX = 10 };
+/* --force kills the sessions that block a move after this many reports in a row have found some. */
+enum { FORCE_LOOK_COUNT = 2 };
 
 struct setting stop_wait_force_setting(bool *value) {
     return tool_flag_setting(
@@ -148,10 +150,32 @@ static bool wait_is_due(struct stop_wait *wait) {
     return true;
 }
 
+/* Prints the sessions and XA branches for which moves of buckets wait, if they are news. */
+static void blockers_print(struct stop_wait *wait, struct status_report *report) {
+    const struct blockers blockers = report_blockers(report, BLOCKERS_NAME);
+    const uint64_t hash = hash_bytes(slice_of_text(blockers.text)), now_us = clock_monotonic_us();
+    wait->blocked_count = blockers.has_sessions ? wait->blocked_count + 1 : 0;
+    if (blockers.text[0] == '\0') return;
+    if (hash == wait->blockers_hash && now_us < wait->blockers_us + REMIND_US) return;
+    printf("%s", blockers.text);
+    if (blockers.has_sessions && !wait->is_forced && wait->blockers_us == 0)
+        printf("  To go on sooner, use KILL, or run this command again with --force.\n");
+    fflush(stdout);
+    wait->blockers_hash = hash;
+    wait->blockers_us = now_us;
+}
+
 void stop_wait_report(struct stop_wait *wait, const struct deployment *deployment) {
     if (!wait_is_due(wait)) return;
     struct status_report *report = report_survey_directory(deployment);
-    wait_print(wait, report, NULL);
+    if (!wait->is_forced) wait_print(wait, report, NULL);
+    if (wait->is_forced && wait->blocked_count == FORCE_LOOK_COUNT) {
+        printf("%s", report_blockers(report, BLOCKERS_KILL).text);
+        fflush(stdout);
+        wait->blocked_count = 0;
+    } else {
+        blockers_print(wait, report);
+    }
     report_free(report);
 }
 

@@ -5,15 +5,21 @@
 #include "server/process/deployment.h"
 #include "server/process/setting.h"
 
-/* What a waiting command has printed so far. It begins as zeros. */
+/* What a waiting command has printed so far. It begins as zeros, except for is_forced. */
 struct stop_wait {
+    bool is_forced; /* The command has the option --force. */
     uint64_t looked_us, printed_us;
     uint64_t printed_hash; /* Identifies the connections that were named last. */
+    /* The same for the work that blocks moves of buckets, and how many reports in a row have found
+     * such sessions. */
+    uint64_t blockers_hash, blockers_us;
+    uint32_t blocked_count;
 };
 
 /* Defines the option --force. */
 struct setting stop_wait_force_setting(bool *value);
-/* Prints the connections that keep a primary from moving or a SQL daemon from exiting. It may be
+/* Prints the connections that keep a primary or buckets from moving, or a SQL daemon from exiting.
+ * With --force it kills those that block buckets, and leaves the others to ADMIN_FORCE. It may be
  * called often, because it asks the daemons only now and then, and prints only news. */
 void stop_wait_report(struct stop_wait *wait, const struct deployment *deployment);
 /* Waits until this incarnation of a storage or SQL daemon can be stopped without aborting anything.

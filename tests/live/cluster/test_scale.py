@@ -3,11 +3,14 @@ import contextlib
 import json
 import os
 import pathlib
+import signal
 import subprocess
 
 import ledger
+import pymysql
 from cluster.test_join import Machine
 from live import EMBEDDED, TOOL, Cluster, wait_until
+from queries import error_of, run
 
 ROW_COUNT = 4096
 NUMBERS = ("CREATE DATABASE s; USE s; CREATE TABLE n (i INT PRIMARY KEY);"
@@ -91,6 +94,7 @@ def test_an_interrupted_change_is_withdrawn_or_completed():
 
         cluster.tool("scale", "--storage", "1", "--background")
         assert wait_until(lambda: "store2" not in names(cluster), 60), cluster.tool("status")
+        assert "Run `tessera scale --storage 1 --sql 1` to complete" in cluster.tool("scale")
         cluster.tool("down")
         cluster.up()
         assert is_healthy(cluster) and has_all_rows(cluster)
@@ -111,15 +115,75 @@ def test_a_surplus_sql_daemon_waits_for_its_transaction_unless_forced():
         assert cluster.mysql("SELECT COUNT(*) FROM ledger.pair", "-N") == "0\n"
 
 
+def test_an_interruption_while_daemons_start_ends_the_pause():
+    with Cluster("--replicas", "1", "--storage", "1", "--memory", "1G") as cluster:
+        with subprocess.Popen([TOOL, "scale", "--storage", "2", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as command:
+            assert "starting store2" in command.stdout.readline()
+            command.send_signal(signal.SIGINT)
+        assert not report(cluster)["rebalancing"]["is_paused"]
+        assert wait_until(lambda: "2*" in cluster.tool("status"), 60), cluster.tool("status")
+
+
+def guest(cluster, *statements):
+    connection = pymysql.connect(host="127.0.0.1", port=cluster.port, user="guest", database="s", autocommit=True, read_timeout=120)
+    for statement in statements:
+        run(connection, statement)
+    return connection
+
+
+def await_blocker(cluster, text):
+    assert wait_until(lambda: text in cluster.tool("status"), 60), cluster.tool("status")
+
+
+def test_the_work_that_blocks_a_move_is_named_and_can_be_forced():
+    with Cluster("--replicas", "1", "--storage", "1", "--memory", "1G") as cluster, contextlib.ExitStack() as stack:
+        cluster.mysql(TABLES + "; CREATE USER guest; GRANT SELECT ON s.* TO guest")
+        # These are older than the blockers, and more than a daemon's status lists.
+        idlers = [stack.enter_context(guest(cluster, "BEGIN")) for _ in range(70)]
+        reader = guest(cluster, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        cluster.mysql("UPDATE s.t SET u = -1 WHERE id = 0")
+        locker = guest(cluster, "BEGIN", "SELECT * FROM t WHERE id = 7 FOR SHARE")
+        guest(cluster, "XA START 'a'", "XA END 'a'", "XA PREPARE 'a'").close()
+        cluster.tool("scale", "--storage", "2", "--background")
+        await_blocker(cluster, f"waiting for connection {reader.thread_id()} (guest@")
+        assert cluster.tool("status").count("waiting for connection") == 1
+        reader.close()
+        await_blocker(cluster, f"waiting for connection {locker.thread_id()} (guest@")
+        await_blocker(cluster, "the prepared XA branch X'61',X'',1 (guest@%)")
+        cluster.mysql("XA ROLLBACK X'61',X'',1")
+        assert f"killed connection {locker.thread_id()} " in cluster.tool("scale", "--storage", "2", "--force")
+
+        # A range without rows follows its buckets, and only keeps the emptied shard from retiring.
+        booker = guest(cluster, "BEGIN", "SELECT * FROM t WHERE id > 99999 FOR SHARE")
+        assert f"killed connection {booker.thread_id()} " in cluster.tool("scale", "--storage", "1", "--force")
+        assert has_all_rows(cluster) and all(run(idler, "SELECT 1") for idler in idlers)
+
+
+def test_a_daemon_admits_only_the_rows_that_its_next_start_can_recover():
+    with Cluster("--memory", "256M", "--durability", "replicated") as cluster:
+        cluster.mysql(NUMBERS + "CREATE TABLE big (id INT PRIMARY KEY, body MEDIUMBLOB); CREATE USER guest; GRANT ALL ON s.* TO guest")
+        assert "store3 is a spare" in cluster.tool("scale", "--storage", "3", "--memory", "300M")
+        with guest(cluster) as connection:
+            count = 0
+            while (error := error_of(connection, f"INSERT INTO big VALUES ({count}, REPEAT('x', 500000))")) is None:
+                count += 1
+        assert error == 1114
+        assert "too many rows" in cluster.tool("scale", "--memory", "200M", check=False)
+        cluster.tool("down")
+        cluster.up()
+        assert cluster.mysql("SELECT COUNT(*) FROM s.big", "-N") == f"{count}\n"
+
+
 def test_a_refused_change_leaves_the_host_as_it_was():
     with Cluster("--memory", "1G") as cluster:
         configuration = pathlib.Path(cluster.data, "cluster.conf")
         before = configuration.read_text()
         assert "would have only 1" in cluster.tool("scale", "--storage", "1", check=False)
+        assert "would have only 2" in cluster.tool("scale", "--replicas", "3", "--sql", "2", check=False)
+        cluster.tool("scale", "--pause")
         os.mkdir(os.path.join(cluster.data, "store3"), 0o700)
         assert "must start empty" in cluster.tool("scale", "--storage", "4", check=False)
         assert configuration.read_text() == before and is_healthy(cluster)
-        cluster.tool("scale", "--pause")
         assert report(cluster)["rebalancing"]["is_paused"]
         cluster.tool("scale", "--resume")
         assert not report(cluster)["rebalancing"]["is_paused"]
@@ -134,6 +198,9 @@ def test_scaling_needs_the_format_level():
 def test_an_embedded_server_becomes_a_replicated_cluster():
     with Cluster(*EMBEDDED, "--memory", "1G") as cluster:
         cluster.mysql(TABLES)
+        assert "would have only 1" in cluster.tool("scale", "--replicas", "2", check=False)
+        assert "tessera up --memory" in cluster.tool("scale", "--memory", "2G", check=False)
+        assert "embedded" in cluster.tool("scale")
         obstacle = pathlib.Path(cluster.data, "store1")
         obstacle.mkdir(0o700)
         assert "cannot move" in cluster.tool("scale", "--storage", "2", "--replicas", "2", check=False)
