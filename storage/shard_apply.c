@@ -17,6 +17,8 @@ static enum status apply_outcome(struct shard *shard, struct outcome_entry outco
     /* Run garbage collection again. The GC horizon may already be above this commit, so the
      * versions that it superseded may be free to go. */
     shard->is_collect_due = true;
+    if (outcome.position <= shard->times.scan_end_position) /* SHARD-ITEMS-5 */
+        times_raise_history(&shard->times, outcome.timestamp);
     if (outcome.id.txn_number == 0 || outcome_is_over(&shard->outcomes, outcome.id))
         return STATUS_OK;
     outcome.kind = outcome.timestamp == 0 ? OUTCOME_KIND_ABORTED : OUTCOME_KIND_COMMITTED;

@@ -20,6 +20,8 @@
  *       copy.
  *   (SHARD-ITEMS-4) A table that is altered while its rows are read gets another TABLE item. The
  *       later rows may have columns or a row version that the earlier definition cannot read.
+ *   (SHARD-ITEMS-5) A row that is deleted during the scan may leave no item. The history start must
+ *       therefore pass every commit up to the position at which the scan ended.
  */
 #include "storage/log/redo.h"
 #include "storage/move/move.h"
@@ -342,6 +344,8 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     switch ((enum item_kind)item->kind) {
     case ITEM_SHARD: return apply_shard_item(shard, &item->shard);
     case ITEM_SHARD_END:
+        shard->times.scan_end_position = item->shard_end.position; /* SHARD-ITEMS-5 */
+        times_raise_history(&shard->times, shard->times.max_commit_timestamp);
         if (shard->log.applied > 0 && shard->log.term_count == 0) backup_give_up(shard);
         /* A log position without any term means that the replica had discarded its data.
          * backup_give_up then makes it request a full copy from the primary (SHARD-ITEMS-3). */

@@ -15,6 +15,8 @@ struct shard_times {
     uint64_t
         max_commit_timestamp; /* max commit timestamp: the largest timestamp that was committed */
     uint64_t history_start;   /* history start: snapshots below it may lack row versions */
+    /* The log position at which the scan ended that this replica's rows were loaded from. */
+    uint64_t scan_end_position;
     uint64_t fence_known; /* the highest fence (count of failovers) that this shard has seen (T9) */
     /* The value of fence_known at the start of the last successful leader check. A snapshot with a
      * higher fence shows that some shard has failed over since, so its read needs a new check (T9).
@@ -34,7 +36,9 @@ static inline void times_raise_history(struct shard_times *times, uint64_t times
 }
 /* Resets the history start, the oldest snapshot that this replica can serve, when the rows are
  * discarded. Loading the next checkpoint or copy sets it again. */
-static inline void times_forget_history(struct shard_times *times) { times->history_start = 0; }
+static inline void times_forget_history(struct shard_times *times) {
+    times->history_start = times->scan_end_position = 0;
+}
 static inline void times_raise_fence(struct shard_times *times, uint64_t fence) {
     times->fence_known = MAX(times->fence_known, fence);
 }
