@@ -76,6 +76,6 @@ struct seed_result {
     struct restart_counts restarts;
 };
 
-void run_seed(const struct run_options *options, struct seed_result *result_out);
+void run_seed(const struct run_options *given, struct seed_result *result_out);
 
 #endif

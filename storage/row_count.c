@@ -11,7 +11,7 @@
 /* A census takes 30 KiB, and only a table with more rows than one step can count keeps one. */
 #define CENSUSES_MAX   2048
 #define CENSUS_IDLE_US 10000000
-/* Statistics count only fragments with fewer rows, because a table may have a thousand partitions. */
+/* Statistics count only smaller fragments, because a table may have a thousand partitions. */
 #define ESTIMATED_ROWS_MIN 256u
 
 struct table_census {

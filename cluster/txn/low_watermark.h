@@ -53,12 +53,12 @@ void low_watermark_move(struct watermark_entry *from, struct watermark_entry *to
  * its participants. */
 void low_watermark_remove(struct cluster *cluster, struct watermark_entry *link);
 /* Schedules a report that lets the shard forget the outcome of a finished transaction. */
-void low_watermark_note_shard(struct cluster *cluster, uint16_t shard);
+void low_watermark_note_shard(struct cluster *cluster, uint16_t id);
 void low_watermark_on_deadline(struct cluster *cluster);
 /* Schedules a report for each shard that may have missed the last one. Call it when a connection to
  * a node has opened, and with node 0 after a new configuration. */
 void low_watermark_on_change(struct cluster *cluster, uint16_t connected_node);
 /* Schedules a report for a shard that has refused a message without a request id. */
-void low_watermark_on_refusal(struct cluster *cluster, uint16_t shard);
+void low_watermark_on_refusal(struct cluster *cluster, uint16_t id);
 
 #endif

@@ -108,7 +108,7 @@ bool move_is_settled(const struct shard *shard) {
            shard->log.applied >= move->position && !inherited_range_is_any(shard);
 }
 
-/* Everything in a report comes from applied records, which are durable (MOVE-1). */
+/* Everything in a report comes from applied records, which are durable (STORAGE-MOVE-1). */
 static void move_fill_report(struct shard *shard, struct message *message, struct effects *out) {
     const struct move_export *export = &shard->move->export;
     const struct bucket_set owned = ownership_owned(shard);

@@ -138,7 +138,7 @@ struct move {
     struct move_purge purge;
     uint64_t wake_us; /* when move_work must run again */
     /* Only a primary uses the remaining fields. */
-    uint64_t position; /* of the last MOVE record that it has appended (MOVE-2) */
+    uint64_t position; /* of the last MOVE record that it has appended (STORAGE-MOVE-2) */
     struct move_export export;
     struct move_import import;
     struct move_adopt adopt;
@@ -165,7 +165,7 @@ uint64_t move_free_bytes(const struct shard *shard);
 
 void ledger_open(struct shard *shard);
 void ledger_forget(struct shard *shard);
-/* Returns whether the primary may append a MOVE record now (MOVE-2). If not, a turn ends when it
+/* Returns whether the primary may append a MOVE record now (STORAGE-MOVE-2). If not, a turn ends when it
  * may. */
 bool ledger_may_append(const struct shard *shard);
 /* Appends a MOVE record. It fills in `buckets`, and the ownership after the step. */

@@ -8,11 +8,11 @@
  * storage/move/ changes this state on every replica when it applies a log record or a checkpoint
  * item. storage/txn/participant_scope.c checks each request against it.
  *
- *   (OWNERSHIP-1) Every stored row of a movable table is in an owned or in a hidden bucket, and no
+ *   (STATE-OWNERSHIP-1) Every stored row of a movable table is in an owned or in a hidden bucket, and no
  *       bucket is both.
- *   (OWNERSHIP-2) Until its log names a set, a shard owns the buckets that the configuration's map
+ *   (STATE-OWNERSHIP-2) Until its log names a set, a shard owns the buckets that the configuration's map
  *       assigns to it at version 0. A backup that lags behind the map thus owns nothing.
- *   (OWNERSHIP-3) A request whose map_version equals quiet_version needs no further check. That is
+ *   (STATE-OWNERSHIP-3) A request whose map_version equals quiet_version needs no further check. That is
  *       one comparison for every request to a shard that takes part in no move.
  */
 #ifndef STORAGE_STATE_OWNERSHIP_H
@@ -32,9 +32,9 @@ struct ownership_hint {
 
 /* A zeroed struct describes a shard that has never taken part in a move. */
 struct shard_ownership {
-    uint64_t quiet_version; /* `version`, or UINT64_MAX while buckets move (OWNERSHIP-3) */
+    uint64_t quiet_version; /* `version`, or UINT64_MAX while buckets move (STATE-OWNERSHIP-3) */
     uint32_t version;
-    bool is_logged;  /* whether `owned` is valid (OWNERSHIP-2) */
+    bool is_logged;  /* whether `owned` is valid (STATE-OWNERSHIP-2) */
     bool is_watched; /* whether the primary notes the buckets of each transaction (E5) */
     bool is_changed; /* whether the requests that are held for buckets must be checked again */
     struct bucket_set owned;
@@ -49,7 +49,7 @@ struct shard_ownership {
 
 struct bucket_set ownership_owned(const struct shard *shard);
 /* Sets the owned buckets and their version. It removes them from the hidden ones, and hides those
- * that the shard has lost (OWNERSHIP-1) if its log has named a set before. */
+ * that the shard has lost (STATE-OWNERSHIP-1) if its log has named a set before. */
 void ownership_set(struct shard *shard, const struct bucket_set *owned, uint32_t version);
 /* Replaces the set of buckets that are being imported, or are ceded and not yet deleted. */
 void ownership_set_hidden(struct shard *shard, const struct bucket_set *hidden);

@@ -229,7 +229,7 @@ bool inherited_range_blocks(struct shard *shard, const struct shard_txn *stand_i
     struct inheritance *inheritance = stand_in->inheritance;
     const uint64_t now_us = shard->store->now_us;
     if (ids_are_equal(stand_in->id, writer->id)) return false;
-    if (!bucket_set_has(&inheritance->buckets, bucket)) return false; /* INHERITED-2 */
+    if (!bucket_set_has(&inheritance->buckets, bucket)) return false; /* INHERITED-RANGE-2 */
     inheritance->blocked_us = now_us;
     inheritance->poll_at_us = MIN(inheritance->poll_at_us, now_us + POLL_US_MIN);
     return true;
@@ -362,7 +362,8 @@ void inherited_range_on_query(struct shard *shard, const struct message *message
         .header = shard_header(shard, MESSAGE_RANGE_OWNERS_ENDED, message->header.from_node,
                                query->from_shard),
         .range_owners_ended = {query->ownership_version, buffer_slice(&ended)}};
-    durable_send(shard, &answer, shard->log.appended, ANSWER_AFTER_CHECK, out); /* INHERITED-4 */
+    durable_send(shard, &answer, shard->log.appended, ANSWER_AFTER_CHECK,
+                 out); /* INHERITED-RANGE-4 */
 }
 
 /* ---- the target's questions ---- */
@@ -412,7 +413,7 @@ static void inheritance_poll(struct shard *shard, struct inheritance *inheritanc
     struct buffer names = buffer_of(out->arena);
     for (uint32_t i = 0; i < inheritance->owner_count; i++) {
         struct range_owner *owner = &inheritance->owners[i];
-        if (is_retired) owner_end(shard, inheritance, owner, out); /* INHERITED-4 */
+        if (is_retired) owner_end(shard, inheritance, owner, out); /* INHERITED-RANGE-4 */
         if (owner->state != OWNER_ENDED) wait_edges_put_name(&names, owner->stand_in.id);
     }
     const uint16_t node = store_primary_of(shard->store, inheritance->source);

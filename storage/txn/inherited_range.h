@@ -11,12 +11,12 @@
  * blocked writer waits as for any range lock, and the deadlock detector sees an edge to the real
  * transaction (X10). That transaction may be open in the target too, and passes its stand-in.
  *
- *   (INHERITED-1) Every replica keeps an inheritance from OWN until RANGES_RELEASED, also in its
+ *   (INHERITED-RANGE-1) Every replica keeps an inheritance from OWN until RANGES_RELEASED, also in its
  *       checkpoints. A new primary locks all of its ranges again before it serves, and asks again.
- *   (INHERITED-2) An inherited range blocks only new index entries of rows in the buckets that came
+ *   (INHERITED-RANGE-2) An inherited range blocks only new index entries of rows in the buckets that came
  *       with it. It never stands for row locks, because a bucket with such a row is in use (E5).
- *   (INHERITED-3) Those buckets do not move on while the inheritance exists.
- *   (INHERITED-4) The source keeps no state. An owner has ended if it is not open in a serving
+ *   (INHERITED-RANGE-3) Those buckets do not move on while the inheritance exists.
+ *   (INHERITED-RANGE-4) The source keeps no state. An owner has ended if it is not open in a serving
  *       primary, after a leader check and a sync. A source retires only without open transactions.
  */
 #ifndef STORAGE_TXN_INHERITED_RANGE_H
@@ -64,7 +64,7 @@ void inherited_range_apply_release(struct shard *shard, uint32_t ownership_versi
 void inherited_range_items(const struct shard *shard, struct buffer *items);
 MUST_USE enum status inherited_range_apply_item(struct shard *shard,
                                                 const struct item_inherited_ranges *item);
-/* A new primary calls this before it runs its first request (INHERITED-1). */
+/* A new primary calls this before it runs its first request (INHERITED-RANGE-1). */
 void inherited_range_serve(struct shard *shard);
 void inherited_range_step_down(struct shard *shard);
 void inherited_range_on_query(struct shard *shard, const struct message *message,
@@ -79,7 +79,7 @@ void inherited_range_on_deadline(struct shard *shard, struct effects *out);
 /* Lists the ranges of the open transactions for bucket_use_seal. */
 MUST_USE enum status inherited_range_list(struct shard *shard, size_t bytes_max,
                                           struct arena *arena, struct slice *ranges_out);
-/* Removes the buckets that must not move on from the set (INHERITED-3). */
+/* Removes the buckets that must not move on from the set (INHERITED-RANGE-3). */
 void inherited_range_subtract_buckets(const struct shard *shard, struct bucket_set *buckets_io);
 /* Returns whether the ranges of a stand-in block a transaction's new row in this bucket. If so,
  * the shard asks the source more often, because the transaction is about to wait. */

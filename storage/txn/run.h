@@ -150,7 +150,7 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
 
 /* participant_scope.c (E3) */
 
-/* Returns whether the request must pass one of the three functions below (OWNERSHIP-3). */
+/* Returns whether the request must pass one of the three functions below (STATE-OWNERSHIP-3). */
 static inline bool scope_is_in_doubt(const struct run *run) {
     return run->message->header.map_version != run->shard->ownership.quiet_version;
 }
