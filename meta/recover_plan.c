@@ -251,7 +251,21 @@ static bool shard_is_empty(const struct cluster_configuration *shape,
                            const struct configuration_shard *shard) {
     const struct bucket_set owned =
         bucket_set_of_shard(shape->maps[MAP_DEFAULT].shard_of_bucket, shard->shard);
-    return (shard->is_loading || shard->is_retiring) && bucket_set_is_empty(&owned);
+    return shard->shard != SHARD_SYSTEM && shape->format_level >= FORMAT_LEVEL_ELASTIC &&
+           bucket_set_is_empty(&owned);
+}
+
+/* Plans to go on without an empty shard. The map may lag behind its log (RECOVER-5), so it is only
+ * certain to have no rows if it could not take any. */
+static void shard_plan_removal(struct planner *planner, const struct configuration_shard *shard) {
+    planner->is_needed = true;
+    buffer_printf(&planner->text, "Shard %u has no replica and no buckets, and is removed.\n",
+                  shard->shard);
+    if (shard->is_loading || shard->is_retiring) return;
+    buffer_printf(
+        &planner->losses,
+        "  shard %u: the rows that moved to it just before it failed, if there are any.\n",
+        shard->shard);
 }
 
 /* Chooses a replica for each shard. Returns false after naming a shard that has none. */
@@ -263,7 +277,7 @@ static bool shards_plan(struct planner *planner) {
         struct member_store log;
         uint16_t chosen = planner->survey->chosen[i] = replica_choose(planner, shard->shard, &log);
         if (chosen == 0 && shard_is_empty(shape, shard)) {
-            buffer_printf(&planner->text, "Shard %u has no rows, and is removed.\n", shard->shard);
+            shard_plan_removal(planner, shard);
             continue;
         }
         if (chosen == 0) {

@@ -4,6 +4,7 @@ import pty
 import shutil
 import subprocess
 
+import pymysql
 import pytest
 
 from directories import Directories
@@ -149,6 +150,24 @@ def test_an_old_copy_of_a_target_owns_the_buckets_that_it_has_lost():
         before = recover_from_a_copy_before_scaling(cluster, "store2", 2)
         assert 0.7 * len(before) < len(set(before) & set(cluster.ids())) < len(before)
         assert_takes_the_lost_rows(cluster)
+
+
+def test_a_new_shard_that_is_lost_before_its_first_bucket_is_removed():
+    with Directories("--storage", "1", "--replicas", "1") as cluster:
+        with pymysql.connect(host="127.0.0.1", port=cluster.port, user="root") as reader:
+            reader.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")  # No bucket moves while it lasts.
+            cluster.insert()
+            cluster.tool("scale", "--storage", "2", "--background")
+            assert wait_until(lambda: cluster.node("meta1")["detail"]["meta"]["rebalancing"]["moves"], 60)
+            cluster.tool("kill", "store2")
+        cluster.tool("down")
+        shutil.rmtree(cluster.path("store2"))
+        assert "shard 2: the rows that moved to it" in cluster.fails("recover")
+        cluster.tool("recover", "--accept-loss")
+        cluster.up()
+        cluster.tool("scale", "--storage", "2")
+        assert [shard["shard"] for shard in cluster.node("meta1")["detail"]["meta"]["shards"]] == [1, 3]
+        assert cluster.has_all_rows()
 
 
 def test_a_shard_without_any_replica_cannot_be_recovered():
