@@ -101,7 +101,10 @@ struct planner planner_open(const struct move_facts *facts, struct arena *arena)
     groups_list_shards(&planner, arena);
     for (uint32_t i = 0; i < placement->node_count; i++) {
         uint32_t index = placement->nodes[i].group - 1u;
-        planner.expects_spare |= facts->nodes[i].is_becoming_spare;
+        /* A spare that has just started is usable once it has reported its memory. */
+        planner.expects_spare |=
+            facts->nodes[i].is_becoming_spare ||
+            (node_is_spare(&placement->nodes[i]) && facts->nodes[i].memory_bytes == 0);
         if (index >= planner.group_count) continue;
         struct group *group = &planner.groups[index];
         if (group->member_count < MEMBERS_MAX)

@@ -35,7 +35,7 @@ struct planner {
     struct group *groups; /* groups[i] has the number i + 1. */
     uint32_t group_count;
     bool *is_taken;     /* For each node, whether this plan has given it to a group. */
-    bool expects_spare; /* Some member of a group is going to become a spare. */
+    bool expects_spare; /* Some node is going to become a usable spare. */
 };
 
 struct planner planner_open(const struct move_facts *facts, struct arena *arena);

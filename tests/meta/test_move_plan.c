@@ -158,6 +158,14 @@ Test(move_plan, the_last_backup_goes_only_after_the_primary_has_synced) {
     cr_assert(plans(MOVE_RELEASE, B));
 }
 
+Test(move_plan, a_spare_that_has_just_started_is_not_reported_as_missing) {
+    struct move_shortage shortage;
+    open_cluster(1, "12");
+    world.placement.replicas_wanted = 2;
+    facts_of(B)->memory_bytes = 0;
+    cr_assert_eq(plan(&shortage).kind, MOVE_AWAIT_EXCHANGE);
+}
+
 Test(move_plan, a_spare_with_old_rows_or_too_little_memory_is_not_used) {
     struct move_shortage shortage;
     open_cluster(1, "123");
