@@ -81,6 +81,8 @@ void bucket_orders_work(struct controller *controller);
 uint64_t bucket_orders_deadline(const struct controller *controller);
 /* Returns the number of buckets that are not where the wanted map has them. */
 uint32_t bucket_orders_count_left(const struct placement *placement);
+/* Returns whether the target of some order has refused rows for lack of memory. */
+bool bucket_orders_lack_memory(const struct controller *controller);
 /* Decides ADMIN_MOVE_BUCKETS. */
 void bucket_orders_decide_move(struct decision *decision, struct pending_request *pending_request);
 

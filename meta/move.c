@@ -417,7 +417,8 @@ void moves_decide(struct controller *controller, struct decision *decision) {
     uint32_t group_count = move_group_count(proposed);
     moves->count = 0;
     moves->is_busy =
-        group_count > 0 && (controller->shape.may_grow || placement_may_change(proposed));
+        group_count > 0 && (controller->shape.may_grow || placement_may_change(proposed) ||
+                            bucket_orders_lack_memory(controller));
     if (!moves->is_busy) {
         moves_review_force(controller, proposed);
         return;

@@ -3,7 +3,8 @@
 #include "meta/controller_private.h"
 #include "wire/admin_command.h"
 
-#define QUIET_US 2000000
+#define QUIET_US  2000000
+#define REPLAN_US 5000000
 
 bool shape_may_change(const struct controller *controller, const struct placement *placement) {
     return placement->format_level >= FORMAT_LEVEL_ELASTIC && !placement->is_paused &&
@@ -233,6 +234,18 @@ static void buckets_plan(struct decision *decision, const struct move_facts *fac
     decision_put_shape(decision);
 }
 
+/* Plans with the present size of the rows, which gives a full group fewer buckets. */
+static void buckets_replan(struct controller *controller, struct decision *decision,
+                           const struct move_facts *facts) {
+    struct placement *proposed = &decision->proposed;
+    if (controller->now_us < controller->shape.replan_us || proposed->wanted == NULL) return;
+    controller->shape.replan_us = controller->now_us + REPLAN_US;
+    const uint16_t *wanted = bucket_plan(facts, decision->arena);
+    if (memcmp(wanted, proposed->wanted, BUCKET_COUNT * sizeof *wanted) == 0) return;
+    proposed->wanted = wanted;
+    decision_put_wanted(decision);
+}
+
 static bool placement_has_draining(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->shard_count; i++)
         if (placement->shards[i].is_draining) return true;
@@ -254,7 +267,10 @@ void shape_decide(struct controller *controller, struct decision *decision,
     if (is_quiet && controller->shape.may_grow) groups_grow(controller, decision, facts);
     /* The members that are changing may be waiting for those of a draining group. */
     bool is_last_change = has_draining || (is_quiet && !controller->shape.may_grow);
-    if (proposed->is_plan_due && is_last_change) buckets_plan(decision, facts);
+    if (proposed->is_plan_due && is_last_change)
+        buckets_plan(decision, facts);
+    else if (!proposed->is_plan_due && bucket_orders_lack_memory(controller))
+        buckets_replan(controller, decision, facts);
 }
 
 bool controller_is_balanced(const struct controller *controller) {

@@ -13,7 +13,8 @@
  *       spares has been the same for a while. Spreading and repairs thus get the spares first (E1),
  *       and daemons that start together cause one change of size.
  *   (SHAPE-2) Each change of the groups makes a plan due. The wanted map is planned once, when all
- *       new shards are loaded, and stays as it is until the next change.
+ *       new shards are loaded, and stays as it is until the next change. Only a target that runs
+ *       out of memory has it planned again, because the rows have then outgrown the plan.
  *   (SHAPE-3) Only a command dissolves a group, because only then can a shrink that does not fit be
  *       refused. A failure never does.
  *   (SHAPE-4) The shards of a group are marked as retiring when the map gives them nothing, and are
@@ -31,6 +32,7 @@ struct pending_request;
 struct shape {
     uint64_t spares_hash; /* Identifies the spares and their states. */
     uint64_t quiet_us;    /* From then on, they count as settled (SHAPE-1). */
+    uint64_t replan_us;   /* From then on, a full target may change the wanted map (SHAPE-2). */
     bool may_grow;        /* Spares may yet form a group. */
 };
 

@@ -26,6 +26,11 @@ static const char *obstacle_text(const struct controller *controller,
                             "shard %u has no memory for more rows, so delete rows or restart its "
                             "storage daemons with a larger --memory",
                             order->target);
+    case MOVE_OBSTACLE_DISK:
+        return arena_printf(arena,
+                            "shard %u has no disk space for more rows, so free some on the hosts "
+                            "of its storage daemons",
+                            order->target);
     case MOVE_OBSTACLE_TARGET:
         return arena_printf(arena, "shard %u waits for shard %u", order->source, order->target);
     }

@@ -50,8 +50,9 @@ enum move_obstacle {
     MOVE_OBSTACLE_NONE = 0,
     MOVE_OBSTACLE_SNAPSHOT = 1,    /* A live snapshot is older than the copy (E4). */
     MOVE_OBSTACLE_TRANSACTION = 2, /* Transactions hold locks in the remaining buckets (E5, E6). */
-    MOVE_OBSTACLE_MEMORY = 3,      /* The target has no room for the rows. */
+    MOVE_OBSTACLE_MEMORY = 3,      /* The target has no memory for the rows. */
     MOVE_OBSTACLE_TARGET = 4,      /* The target does not answer, or is busy with another move. */
+    MOVE_OBSTACLE_DISK = 5,        /* A disk of the target's node group is full. */
 };
 
 /* OWNERSHIP: primary -> controller. Besides replying with it, a primary repeats it for as long as

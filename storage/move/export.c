@@ -230,7 +230,9 @@ static void export_fail(struct shard *shard, struct effects *out) {
     enum status failure = export->stream.failure;
     bool is_full = failure == STATUS_FULL || failure == STATUS_DISK_FULL;
     if (failure != STATUS_CANCELLED && failure != STATUS_TOO_LARGE) {
-        export->obstacle = is_full ? MOVE_OBSTACLE_MEMORY : MOVE_OBSTACLE_TARGET;
+        export->obstacle = failure == STATUS_FULL        ? MOVE_OBSTACLE_MEMORY
+                           : failure == STATUS_DISK_FULL ? MOVE_OBSTACLE_DISK
+                                                         : MOVE_OBSTACLE_TARGET;
         export->not_before_us = shard->store->now_us + (is_full ? RETRY_FULL_US : RETRY_US);
     }
     export_end(shard, out);

@@ -174,6 +174,27 @@ def test_a_daemon_admits_only_the_rows_that_its_next_start_can_recover():
         assert cluster.mysql("SELECT COUNT(*) FROM s.big", "-N") == f"{count}\n"
 
 
+def test_rows_that_outgrow_the_plan_stay_where_they_have_room():
+    def rebalancing():
+        return next(node for node in cluster.status() if node["name"] == "meta1")["detail"]["meta"]["rebalancing"]
+
+    with Machine("large") as cluster, Machine("small") as small:
+        cluster.options = ("--storage", "1", "--replicas", "1", "--sql", "1", "--memory", "640M")
+        cluster.found().tool("scale", "--resume")
+        cluster.mysql(NUMBERS + "CREATE TABLE b (id INT PRIMARY KEY, v VARBINARY(4000))")
+        with pymysql.connect(host="127.0.0.1", port=cluster.port, user="root") as reader:
+            reader.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")  # No bucket moves while it lasts.
+            cluster.mysql("INSERT INTO s.n VALUES (64); DELETE FROM s.n WHERE i = 64")
+            small.join(cluster.invite(), "--sql", "1", "--memory", "128M")
+            assert wait_until(lambda: rebalancing()["moves"], 60)
+            for first in range(0, 16 * ROW_COUNT, ROW_COUNT):  # Half of these rows exceed the memory of the small host.
+                cluster.mysql(f"INSERT INTO s.b SELECT {first} + a.i * 64 + b.i, REPEAT('x', 4000) FROM s.n a, s.n b")
+        assert wait_until(lambda: rebalancing()["is_complete"], 120), rebalancing()
+        old, new = rows_by_daemon(cluster)
+        assert old > 1.2 * new > 0
+        assert cluster.mysql("SELECT COUNT(*) FROM s.b", "-N") == f"{16 * ROW_COUNT}\n"
+
+
 def test_a_refused_change_leaves_the_host_as_it_was():
     with Cluster("--memory", "1G") as cluster:
         configuration = pathlib.Path(cluster.data, "cluster.conf")

@@ -124,6 +124,18 @@ def test_a_full_backup_stops_writes_and_stays_in_sync():
         assert wait_until(lambda: write_refusal(cluster) is None)
 
 
+def test_a_move_waits_for_space_on_the_disk_of_its_target():
+    disk = SmallDisk("tmpfs", 96)
+    with on_disks(Cluster("--storage", "2", "--replicas", "1"), {"store1": disk}) as cluster:
+        kept = create_tables(cluster)
+        fill_until_refused(cluster, disk)
+        cluster.tool("scale", "--storage", "1", "--background")
+        assert wait_until(lambda: "shard 1 has no disk space" in cluster.tool("status")), cluster.tool("status")
+        disk.empty()
+        cluster.tool("scale", "--storage", "1")
+        assert run(cluster, "SELECT COUNT(*), SUM(CRC32(v)) FROM d.kept") == kept
+
+
 def test_a_transaction_that_is_larger_than_the_disk_fails_alone():
     with on_disks(Cluster(*REPLICATED), {".": SmallDisk("tmpfs", 64)}) as cluster:
         kept = create_tables(cluster)
