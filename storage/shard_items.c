@@ -344,8 +344,7 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     switch ((enum item_kind)item->kind) {
     case ITEM_SHARD: return apply_shard_item(shard, &item->shard);
     case ITEM_SHARD_END:
-        shard->times.scan_end_position = item->shard_end.position; /* SHARD-ITEMS-5 */
-        times_raise_history(&shard->times, shard->times.max_commit_timestamp);
+        times_end_scan(&shard->times, item->shard_end.position); /* SHARD-ITEMS-5 */
         if (shard->log.applied > 0 && shard->log.term_count == 0) backup_give_up(shard);
         /* A log position without any term means that the replica had discarded its data.
          * backup_give_up then makes it request a full copy from the primary (SHARD-ITEMS-3). */

@@ -3,13 +3,15 @@
  * README.md describes the design. Messages only note what they say. All decisions are made at the
  * end of a turn, in move_work.
  *
- *   (STORAGE-MOVE-1) A MOVE record counts as stored only once it is synced (REDO-5). A step that a replica
- *       has applied is therefore durable in every durability mode, and may be told to others.
- *   (STORAGE-MOVE-2) A primary appends a MOVE record only after it has applied the previous one. So it
- *       decides from the same state as the replicas that apply the record.
- *   (STORAGE-MOVE-3) A bucket has at most one owner. The target logs OWN only for a CEDE that the source
- *       has applied, and the source remembers that CEDE until the target has applied OWN.
- *   (STORAGE-MOVE-4) The rows that a replica has of an importing bucket all come from the present move.
+ *   (STORAGE-MOVE-1) A MOVE record counts as stored only once it is synced (REDO-5). A step that a
+ *       replica has applied is therefore durable in every durability mode, and may be told to
+ *       others.
+ *   (STORAGE-MOVE-2) A primary appends a MOVE record only after it has applied the previous one. So
+ *       it decides from the same state as the replicas that apply the record.
+ *   (STORAGE-MOVE-3) A bucket has at most one owner. The target logs OWN only for a CEDE that the
+ *       source has applied, and the source remembers that CEDE until the target has applied OWN.
+ *   (STORAGE-MOVE-4) The rows that a replica has of an importing bucket all come from the present
+ *       move.
  */
 #ifndef STORAGE_MOVE_MOVE_H
 #define STORAGE_MOVE_MOVE_H

@@ -165,8 +165,8 @@ uint64_t move_free_bytes(const struct shard *shard);
 
 void ledger_open(struct shard *shard);
 void ledger_forget(struct shard *shard);
-/* Returns whether the primary may append a MOVE record now (STORAGE-MOVE-2). If not, a turn ends when it
- * may. */
+/* Returns whether the primary may append a MOVE record now (STORAGE-MOVE-2). If not, a turn ends
+ * when it may. */
 bool ledger_may_append(const struct shard *shard);
 /* Appends a MOVE record. It fills in `buckets`, and the ownership after the step. */
 void ledger_append(struct shard *shard, struct record_move step, const struct bucket_set *buckets,

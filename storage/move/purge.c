@@ -5,8 +5,9 @@
  * No reader sees these rows, so each replica removes them by itself and logs nothing. A pass reads
  * all keys of the shard. It therefore waits briefly, and then serves all rounds of a cut-over.
  *
- *   (PURGE-1) A replica finishes the purge of a bucket before it applies a BEGIN for it (STORAGE-MOVE-4).
- *       The primary accepts only buckets that it has purged itself, so backups rarely wait.
+ *   (PURGE-1) A replica finishes the purge of a bucket before it applies a BEGIN for it
+ *       (STORAGE-MOVE-4). The primary accepts only buckets that it has purged itself, so backups
+ *       rarely wait.
  *   (PURGE-2) A checkpoint names the buckets that were stale when it began. Its replay may purge
  *       rows that the scan found after their bucket had returned, but then imports them again.
  */

@@ -8,12 +8,13 @@
  * storage/move/ changes this state on every replica when it applies a log record or a checkpoint
  * item. storage/txn/participant_scope.c checks each request against it.
  *
- *   (STATE-OWNERSHIP-1) Every stored row of a movable table is in an owned or in a hidden bucket, and no
- *       bucket is both.
- *   (STATE-OWNERSHIP-2) Until its log names a set, a shard owns the buckets that the configuration's map
- *       assigns to it at version 0. A backup that lags behind the map thus owns nothing.
- *   (STATE-OWNERSHIP-3) A request whose map_version equals quiet_version needs no further check. That is
- *       one comparison for every request to a shard that takes part in no move.
+ *   (STATE-OWNERSHIP-1) Every stored row of a movable table is in an owned or in a hidden bucket,
+ *       and no bucket is both.
+ *   (STATE-OWNERSHIP-2) Until its log names a set, a shard owns the buckets that the
+ *       configuration's map assigns to it at version 0. A backup that lags behind the map thus owns
+ *       nothing.
+ *   (STATE-OWNERSHIP-3) A request whose map_version equals quiet_version needs no further check.
+ *       That is one comparison for every request to a shard that takes part in no move.
  */
 #ifndef STORAGE_STATE_OWNERSHIP_H
 #define STORAGE_STATE_OWNERSHIP_H

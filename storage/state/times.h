@@ -34,6 +34,11 @@ static inline void times_raise_max_commit(struct shard_times *times, uint64_t ti
 static inline void times_raise_history(struct shard_times *times, uint64_t timestamp) {
     times->history_start = MAX(times->history_start, timestamp);
 }
+/* Records the end of the scan that the rows come from, which may have missed deleted rows. */
+static inline void times_end_scan(struct shard_times *times, uint64_t position) {
+    times->scan_end_position = position;
+    times_raise_history(times, times->max_commit_timestamp);
+}
 /* Resets the history start, the oldest snapshot that this replica can serve, when the rows are
  * discarded. Loading the next checkpoint or copy sets it again. */
 static inline void times_forget_history(struct shard_times *times) {

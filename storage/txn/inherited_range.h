@@ -11,13 +11,16 @@
  * blocked writer waits as for any range lock, and the deadlock detector sees an edge to the real
  * transaction (X10). That transaction may be open in the target too, and passes its stand-in.
  *
- *   (INHERITED-RANGE-1) Every replica keeps an inheritance from OWN until RANGES_RELEASED, also in its
- *       checkpoints. A new primary locks all of its ranges again before it serves, and asks again.
- *   (INHERITED-RANGE-2) An inherited range blocks only new index entries of rows in the buckets that came
- *       with it. It never stands for row locks, because a bucket with such a row is in use (E5).
+ *   (INHERITED-RANGE-1) Every replica keeps an inheritance from OWN until RANGES_RELEASED, also in
+ *       its checkpoints. A new primary locks all of its ranges again before it serves, and asks
+ *       again.
+ *   (INHERITED-RANGE-2) An inherited range blocks only new index entries of rows in the buckets
+ *       that came with it. It never stands for row locks, because a bucket with such a row is in
+ *       use (E5).
  *   (INHERITED-RANGE-3) Those buckets do not move on while the inheritance exists.
- *   (INHERITED-RANGE-4) The source keeps no state. An owner has ended if it is not open in a serving
- *       primary, after a leader check and a sync. A source retires only without open transactions.
+ *   (INHERITED-RANGE-4) The source keeps no state. An owner has ended if it is not open in a
+ *       serving primary, after a leader check and a sync. A source retires only without open
+ *       transactions.
  */
 #ifndef STORAGE_TXN_INHERITED_RANGE_H
 #define STORAGE_TXN_INHERITED_RANGE_H

@@ -160,7 +160,8 @@ static enum status scope_of_scan(const struct run *run, const struct shard_table
 }
 
 /* Returns whether the request may lock a range that must follow the buckets (E6). A lookup of
- * primary keys locks a range only in place of row locks, whose buckets it uses (INHERITED-RANGE-2). */
+ * primary keys locks a range only in place of row locks, whose buckets it uses
+ * (INHERITED-RANGE-2). */
 static bool scan_locks_ranges(const struct run *run, uint32_t ordinal) {
     const struct scan_request request = scan_request_of(run->message);
     return run->txn != NULL && (request.flags & READ_LOCK_RANGES) != 0 &&
