@@ -169,6 +169,10 @@ static void decision_delay(struct restarts *restarts, uint32_t store, uint16_t s
     outage_wait(sim_cluster, random_below(&restarts->random, LATE_US_MAX));
     sim_resume(sim, CONTROLLER_PROCESS);
     outage_wait(sim_cluster, LATE_US_MAX);
+    const struct store *node = sim_machine_of(sim, successor);
+    if (node != NULL && inspect_hand_over_of(node).has_restored_outdated)
+        history_violation(sim_cluster_history(sim_cluster), FOUND_HAND_OVER,
+                          "node %u has restored the transactions of a voided hand-over", successor);
     sql_nodes_set(restarts, SIM_UP);
     if (!loses_record) return;
     sim_cut(sim, from, to, SIM_HEAL);

@@ -51,10 +51,8 @@
 #define WATCH_US       20000
 #define POWER_FAILURES 6
 #define LATE_ELECTIONS 2
-/* A transaction that is wrongly restored does harm only in one of some hundred late elections. */
-#define LATE_ELECTIONS_PLANTED 60
-#define MOVE_CRASHES           8 /* The attempts in one seed to crash a process during a move. */
-#define JOB_CRASHES            6 /* The attempts in one seed to crash a process during a job. */
+#define MOVE_CRASHES   8 /* The attempts in one seed to crash a process during a move. */
+#define JOB_CRASHES    6 /* The attempts in one seed to crash a process during a job. */
 
 struct run {
     struct sim_cluster *sim_cluster;
@@ -590,10 +588,9 @@ static void run_scripted_faults(struct run *run, const struct run_options *optio
     outage_run(run->sim_cluster, options->seed, outages);
     if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run->random, 0.15))
         partition_run(run->sim_cluster, &run->partitions);
-    uint32_t late_count = options->scenario == SCENARIO_RESTARTS ? LATE_ELECTIONS : 0;
-    if (options->fault == FAULT_RESTORE_VOIDED) late_count = LATE_ELECTIONS_PLANTED;
     if (options->scenario == SCENARIO_RESTARTS || options->seed % 16 == 0)
-        restart_run(run->sim_cluster, late_count, &run->restarts);
+        restart_run(run->sim_cluster, options->scenario == SCENARIO_RESTARTS ? LATE_ELECTIONS : 0,
+                    &run->restarts);
     mix_up_run(run->sim_cluster, options->seed, &run->mix_ups);
     disaster_run(run->sim_cluster, options->seed, &run->disasters);
 }

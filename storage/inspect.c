@@ -15,6 +15,7 @@
 #include "storage/rows/fragment_private.h"
 #include "storage/store_private.h"
 #include "storage/txn/backup_read.h"
+#include "storage/txn/carry.h"
 #include "storage/txn/run.h"
 
 static struct inspect_version inspect_version_of(const struct version *version) {
@@ -365,6 +366,7 @@ struct inspect_hand_over inspect_hand_over_of(const struct store *store) {
         const struct hand_over_attempt *attempt = store->shards[i]->hand_over;
         if (attempt->machine.state >= HAND_OVER_SETTLING)
             seen.paused_us = MAX(seen.paused_us, store->common.now_us - attempt->paused_us);
+        seen.has_restored_outdated |= carried_was_outdated(store->shards[i]);
         if (attempt->machine.state <= seen.state) continue;
         seen.state = attempt->machine.state;
         seen.successor = attempt->successor.node;

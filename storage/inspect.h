@@ -107,6 +107,7 @@ struct inspect_hand_over {
     uint8_t state; /* enum hand_over_state, from 0 to INSPECT_HAND_OVER_LAST */
     uint16_t successor;
     uint64_t paused_us; /* the longest time for which one of them has held requests so far */
+    bool has_restored_outdated; /* one of them has restored transactions that had moved on */
 };
 struct inspect_hand_over inspect_hand_over_of(const struct store *store);
 /* Describes the store's replica at index `place`, and CHECKs all of its fragments. Returns false if

@@ -72,6 +72,7 @@ static enum status apply_term(struct shard *shard, const struct record *record) 
 enum status shard_apply_record(struct shard *shard, const struct record *record,
                                struct slice bytes) {
     CHECK(record->shard == shard->id);
+    if (record->kind == RECORD_COMMIT || record->kind == RECORD_PREPARE) carried_note_change(shard);
     switch ((enum record_kind)record->kind) {
     case RECORD_COMMIT: return apply_commit(shard, record);
     case RECORD_PREPARE: return participant_apply_prepare(shard, record, bytes);

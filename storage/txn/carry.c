@@ -237,6 +237,7 @@ struct carried {
     uint32_t current_request; /* The request that has written its last restored version, or 0. */
     uint32_t restored_term;
     uint64_t restored_us;
+    uint32_t later_count; /* The commits and prepares that the log has after the transactions. */
 };
 
 struct carried *carried_open(struct shard *shard) {
@@ -263,6 +264,7 @@ void carried_apply_record(struct shard *shard, const struct record_hand_over *re
         arena_open(&carried->carried_arena, store->options.source, 0);
         carried->bytes = buffer_of(&carried->carried_arena);
         carried->stage = CARRIED_PARTIAL;
+        carried->later_count = 0;
     }
     if (carried->stage != CARRIED_PARTIAL || record->offset != carried->bytes.size ||
         record->offset + record->part.size > COLLECTED_BYTES_MAX) {
@@ -271,6 +273,14 @@ void carried_apply_record(struct shard *shard, const struct record_hand_over *re
     }
     if (record->part.size > 0) buffer_append(&carried->bytes, record->part);
     if (record->state == PART_LAST) carried->stage = CARRIED_WHOLE;
+}
+
+void carried_note_change(struct shard *shard) {
+    shard->carried->later_count += shard->carried->stage == CARRIED_WHOLE;
+}
+
+bool carried_was_outdated(const struct shard *shard) {
+    return carried_restored_us(shard) != 0 && shard->carried->later_count > 0;
 }
 
 void carried_apply_term(struct shard *shard, uint64_t position) {

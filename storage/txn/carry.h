@@ -70,6 +70,10 @@ struct carried *carried_open(struct shard *shard);
 /* Discards what this replica has collected. It must be called before the shard is closed. */
 void carried_forget(struct shard *shard);
 void carried_apply_record(struct shard *shard, const struct record_hand_over *record);
+/* Notes a COMMIT or PREPARE record. carried_was_outdated returns whether this primary has restored
+ * transactions although such a record followed them, which HAND-OVER-3 rules out. */
+void carried_note_change(struct shard *shard);
+bool carried_was_outdated(const struct shard *shard);
 /* Applies a TERM record at this log position (CARRY-3). */
 void carried_apply_term(struct shard *shard, uint64_t position);
 /* Restores some of the carried transactions on a new primary. Returns false if it must be called

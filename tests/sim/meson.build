@@ -68,7 +68,6 @@ first_seeds = {
     'overwrite-ahead': 42,
     'recover-first': 52,
     'restart-first': 40,
-    'restore-voided': 4,
     'serve-unconfirmed': 154,
     'skip-term-check': 43,
     'trust-directory': 52,
