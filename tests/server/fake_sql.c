@@ -298,3 +298,12 @@ uint32_t session_idle_timeout_s(const struct session *session) {
     (void)session;
     return 28800;
 }
+
+uint32_t sql_find_blockers(struct sql_server *server, const struct blocker_search *search,
+                           struct arena *arena, struct blocking_session **sessions_out) {
+    (void)server;
+    (void)search;
+    (void)arena;
+    *sessions_out = NULL;
+    return 0;
+}
