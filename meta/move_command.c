@@ -194,7 +194,7 @@ static bool host_may_leave(const struct controller *controller, const struct pla
 
 /* The nodes that a command is about to make leave. */
 struct leavers {
-    struct slice name;     /* What the messages call them. */
+    struct slice name;     /* Their name in messages. */
     const bool *is_marked; /* One for each node of the placement. */
     bool leave_alone;
 };

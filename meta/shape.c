@@ -179,7 +179,7 @@ static bool shard_may_go(const struct controller *controller,
     return report != NULL && report->term == shard->term && report->ownership.can_retire;
 }
 
-/* What the shards of a draining group have reached. */
+/* The progress of the shards of a draining group. */
 struct drain {
     bool is_draining, is_retiring, has_buckets, is_needed;
 };

@@ -42,7 +42,7 @@ struct growth_plan shape_plan_growth(const struct move_facts *facts, struct aren
 struct shrink_plan {
     uint16_t *groups; /* The groups to dissolve, besides those that are already draining. */
     uint32_t group_count;
-    struct move_shortage shortage; /* What is still lacking without them. */
+    struct move_shortage shortage; /* The shortage that remains without them. */
     /* The size of one copy of all rows, and the room for it in the remaining groups. Both are 0 if
      * the plan has no groups. */
     uint64_t row_bytes, room_bytes;

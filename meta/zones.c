@@ -146,7 +146,7 @@ uint64_t zones_deadline(const struct controller *controller) {
 
 /* ---- warnings ---- */
 
-/* What the present hosts tell about the zones. */
+/* A summary of the zones of the present hosts. */
 struct census {
     uint32_t zone_count, storage_zone_count, labelled_count;
     const struct host_record *unlabelled; /* A host without a label, or NULL. */

@@ -343,7 +343,7 @@ struct session_work {
     uint64_t txn_number, snapshot;
 };
 struct session_work session_work_of(const struct session *session);
-/* What the shards wait for while they move buckets or retire (E4, E5, E10). */
+/* The work that keeps shards from moving buckets or retiring (E4, E5, E10). */
 struct blocker_search {
     uint64_t snapshot_below;
     struct slice txn_names; /* Each is a u32 incarnation and a u64 number. */

@@ -42,7 +42,7 @@ struct deployment_host {
     char controllers[HOST_CONTROLLERS_BYTES];
 };
 
-/* What an unfinished `tessera scale` has left to do. */
+/* The remaining work of an unfinished `tessera scale`. */
 struct deployment_scaling {
     uint64_t surplus_storage, surplus_sql; /* The last so many daemons of each role are to leave. */
     /* The first so many storage daemons had all rows of the host before it grew, and still divide

@@ -5,7 +5,7 @@
 #include "server/process/deployment.h"
 #include "server/process/setting.h"
 
-/* What a waiting command has printed so far. It begins as zeros, except for is_forced. */
+/* The output of a waiting command so far. It begins as zeros, except for is_forced. */
 struct stop_wait {
     bool is_forced; /* The command has the option --force. */
     uint64_t looked_us, printed_us;

@@ -16,7 +16,7 @@
 /* One portion takes at most this share of a node's memory, unless it is a single bucket (E4). */
 #define MOVE_MEMORY_SHARE 16
 
-/* What the applied MOVE records say. It is the same on all replicas at one log position. The owned
+/* The state from the MOVE records. It is the same on all replicas at one log position. The owned
  * buckets are in shard->ownership. */
 struct move_ledger {
     uint16_t source; /* the shard from which `importing` comes, or 0 if that set is empty */
