@@ -18,8 +18,10 @@ enum format_level {
     /* Buckets move and shards come and go (E3 to E6). Hosts may have zones (E8), and tables may be
      * fully replicated (E9). */
     FORMAT_LEVEL_ELASTIC = 3,
+    /* The cluster may have a binlog (S2 to S7), backups (B1) and replication channels (A1). */
+    FORMAT_LEVEL_BINLOG = 4,
 };
-#define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_ELASTIC
+#define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_BINLOG
 
 /* The COLLATION_WEIGHTS_VERSION of a placement or a directory that names none. */
 #define FORMAT_WEIGHTS_FIRST 14

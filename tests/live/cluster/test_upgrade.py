@@ -73,11 +73,11 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             assert "nothing was restarted" in cluster.tool("upgrade", check=False)
             cluster.tool("stop", "store1")
             before = files_of(f"{cluster.data}/store1")
-            assert "has format level 3" in cluster.tool("start", check=False)
+            assert "has format level 4" in cluster.tool("start", check=False)
             assert files_of(f"{cluster.data}/store1") == before
             # Without the file, the controller refuses the daemon.
             os.remove(f"{cluster.data}/store1/format-level")
-            assert "the cluster has format level 3" in cluster.tool("start", check=False)
+            assert "the cluster has format level 4" in cluster.tool("start", check=False)
             install(NEW, programs(cluster))
             cluster.tool("start")
 
@@ -93,7 +93,7 @@ def test_old_programs_refuse_an_embedded_server_unless_it_began_lower():
         cluster.tool("down")
         install(OLD, programs(cluster))
         os.remove(f"{cluster.data}/sql1/format-level")
-        assert "the cluster has format level 3" in cluster.tool("up", "--background", check=False)
+        assert "the cluster has format level 4" in cluster.tool("up", "--background", check=False)
 
 
 def test_other_collation_weights_are_refused():

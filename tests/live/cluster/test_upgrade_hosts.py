@@ -42,7 +42,7 @@ def test_three_hosts_upgrade_from_one_of_them():
         install(NEW, programs(first))
         install(NEW, programs(second))
         assert "still run other programs than this command: meta3" in second.tool("upgrade", timeout=300, check=False)
-        assert "do not read level 3: meta3" in first.tool("upgrade", "--finish", check=False)
+        assert "do not read level 4: meta3" in first.tool("upgrade", "--finish", check=False)
         install(NEW, programs(third))
         second.tool("upgrade", timeout=300)
         assert not [command for machine in machines for command in outdated_commands(programs(machine))]
