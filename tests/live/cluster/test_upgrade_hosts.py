@@ -28,7 +28,7 @@ def test_one_command_at_a_time_restarts_daemons():
                 first.kill()
         cluster.tool("start")
         assert "meta1 already runs" in cluster.tool("upgrade", timeout=300)
-        assert levels(cluster) == (1, {3})
+        assert levels(cluster) == (1, {4})
 
 
 @needs_etcd
@@ -47,4 +47,4 @@ def test_three_hosts_upgrade_from_one_of_them():
         second.tool("upgrade", timeout=300)
         assert not [command for machine in machines for command in outdated_commands(programs(machine))]
         third.tool("upgrade", "--finish")
-        assert levels(first) == (3, {3})
+        assert levels(first) == (4, {4})
