@@ -101,7 +101,8 @@ server_sources = files(
 )
 
 server_below = [
-    io_dep, protocol_dep, sql_dep, cluster_dep, meta_dep, storage_dep, wire_dep, row_dep, base_dep,
+    io_dep, protocol_dep, sql_dep, cluster_dep, meta_dep, binlog_dep, storage_dep, wire_dep, row_dep,
+    base_dep,
 ]
 # The library is compiled with the headers of all modules, but each program links only those that it uses.
 server_compiled_with = []
@@ -117,7 +118,7 @@ server_directory = meson.current_source_dir()
 server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],
-    'tessera': ['tessera.c', [io_dep, wire_dep, row_dep, base_dep]],
+    'tessera': ['tessera.c', [io_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
     'tessera-sqld': ['sqld.c', server_below],
 }
 server_executables = []

@@ -56,7 +56,7 @@ sim_sources = files(
     'zones.c',
 )
 
-sim_below = [sql_dep, cluster_dep, meta_dep, storage_dep, wire_dep, row_dep, base_dep]
+sim_below = [sql_dep, cluster_dep, meta_dep, binlog_dep, storage_dep, wire_dep, row_dep, base_dep]
 sim_dep = declare_dependency(dependencies: sim_below)
 if sim_sources.length() > 0
     sim_lib = static_library('tessera_sim', sim_sources, dependencies: sim_below)

@@ -2,7 +2,8 @@
 # that of docs/internals/modules.md. A module's meson.build sets `sources`, and adds its generated
 # files to `objects` and `sql_headers`.
 sql_headers = []
-sql_dep = declare_dependency(dependencies: [cluster_dep, row_dep, base_dep, dependency('icu-i18n')])
+sql_dep = declare_dependency(dependencies: [
+    cluster_dep, binlog_format_dep, row_dep, base_dep, dependency('icu-i18n')])
 foreach module : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec', 'dml', 'explain', 'session',
                 'catalog', 'query', 'ddl', 'routine', 'statement']
     below = sql_dep

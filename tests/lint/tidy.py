@@ -26,8 +26,8 @@ PARAMETERS_MAX = 5
 
 RULES = {
     "arrow": "an include against the table in docs/internals/modules.md",
-    "private": "from another directory only dir/dir.h may be included (base/, row/ and wire/ are open), from another "
-               "module of the same one no private.h",
+    "private": "from another directory only dir/dir.h may be included (base/, row/, wire/ and binlog/ are open), from "
+               "another module of the same one no private.h",
     "library": "a header of a library or of the system that the table does not give this directory",
     "root": "includes are written from the root of the tree",
     "file-size": f"more than {FILE_LINES_MAX} lines",
@@ -54,7 +54,9 @@ RULES = {
 }
 
 WORLD = {"io", "server", "sim", "tests", "bench"}
-OPEN_HEADERS = {"base", "row", "wire"}
+OPEN_HEADERS = {"base", "row", "wire", "binlog"}
+# The SQL layer uses MySQL's binlog format, and must not reach the storage nodes' code through it.
+NARROWED = {"sql/": re.compile(r"binlog/(?!format/)"), "binlog/format/": re.compile(r"(storage|wire)/")}
 EXTRA_HEADERS = {("sim", "storage/inspect.h")}  # how the simulator's checkers look in
 
 C_HEADERS = {
@@ -289,6 +291,8 @@ def check_arrow(source, header, table):
     target = header.split("/")[0]
     if target not in table[source.directory][0]:
         yield "arrow", f"{source.directory}/ may not include {target}/"
+    elif any(source.path.startswith(own) and barred.match(header) for own, barred in NARROWED.items()):
+        yield "arrow", f'"{header}"'
     elif (target not in OPEN_HEADERS and source.directory not in {"tests", "bench"}
           and header != f"{target}/{target}.h" and (source.directory, header) not in EXTRA_HEADERS):
         yield "private", f'"{header}"'
