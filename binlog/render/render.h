@@ -1,0 +1,64 @@
+/* render.h: the binlog events of one committed transaction (S4).
+ *
+ *   rows  | Gtid | BEGIN | deletes | updates | inserts | Xid |        DDL  | Gtid | Query |
+ *
+ * The input is the net change of each row. The rows are written in groups, each of which a consumer
+ * sees as one statement: a Table_map, and then rows events of that table.
+ *
+ *   (RENDER-1) The bytes depend only on the transaction and on the position of its first event, so
+ *       all stream nodes write the same (S6).
+ *   (RENDER-2) A consumer that enforces unique keys can apply the rows in their order. Deletes free
+ *       their keys first, and inserts take theirs last. If several updates of a table change unique
+ *       keys, each of them is written as a delete and an insert.
+ *   (RENDER-3) One step reads and writes a bounded number of bytes, plus one row.
+ */
+#ifndef BINLOG_RENDER_RENDER_H
+#define BINLOG_RENDER_RENDER_H
+
+#include "binlog/format/event.h"
+#include "row/format/row.h"
+
+/* One version of a table's definition, prepared for rendering. It also serves the partitions. */
+struct render_table;
+/* The result lives in `arena` and borrows the definition. Keep it as long as the definition. */
+struct render_table *render_table_open(const struct table_definition *definition,
+                                       struct arena *arena);
+const struct row_layout *render_table_layout(const struct render_table *table);
+
+/* The net change of one primary key, as stored rows. `before` is empty for an insert, `after` for
+ * a delete, and both if the transaction inserted and deleted the row. Either may be a stub
+ * (row/format/stub.h), whose long values are then left out. So `after` must be the complete row if
+ * the transaction wrote its parts. */
+struct render_change {
+    struct render_table *table; /* the definition in force at the commit (S5) */
+    struct slice before, after;
+};
+
+struct render_txn {
+    struct gtid gtid;
+    uint64_t commit_us; /* the wall clock, in microseconds since 1970 */
+    uint32_t server_id; /* of the server on which the transaction first committed (A2) */
+    const struct binlog_query *statement; /* a DDL statement, or NULL; it excludes changes */
+    /* In any order that all stream nodes share. The events are smallest if the changes of a table
+     * are adjacent. */
+    const struct render_change *changes;
+    size_t change_count;
+};
+
+struct renderer;
+struct renderer *renderer_open(struct chunk_source *source);
+void renderer_close(struct renderer *renderer);
+
+/* Starts a transaction whose first event will be at file offset `position`, and abandons any
+ * earlier one. The struct is copied, but all that it points to must stay until the last step. */
+void render_begin(struct renderer *renderer, const struct render_txn *txn, uint64_t position);
+/* Gives the next whole events, which are valid until the next call on the renderer. Returns
+ *   OK         these are the last events
+ *   BUSY       more steps must follow; there may be no events in this one
+ *   END        no row changes visibly, so there are no events at all and the GTID stays unused
+ *   CORRUPT    a row is not of its table's layout
+ *   TOO_LARGE  a row needs an event above BINLOG_EVENT_BYTES_MAX
+ * END and the errors come before the transaction's first event. */
+MUST_USE enum status render_step(struct renderer *renderer, struct slice *events_out);
+
+#endif
