@@ -245,6 +245,15 @@ void decision_put_primary_zone(struct decision *decision) {
     decision->is_placement_changed = true;
 }
 
+void decision_put_binlog(struct decision *decision) {
+    CHECK(decision->proposed.format_level >= FORMAT_LEVEL_BINLOG);
+    struct writer writer =
+        writer_of(arena_alloc(decision->arena, BINLOG_STATE_BYTES), BINLOG_STATE_BYTES);
+    binlog_state_write(&writer, &decision->proposed.binlog);
+    decision_put(decision, SLICE_LITERAL("binlog"), writer_written(&writer));
+    decision->is_placement_changed = true;
+}
+
 void decision_put_restarter(struct decision *decision) {
     struct buffer value = buffer_of(decision->arena);
     pack_u64(&value, decision->proposed.restarter);

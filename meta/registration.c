@@ -30,6 +30,8 @@ static bool node_is_expected(const struct placement *placement, const struct reg
                (has_high_numbers ? NODES_MAX : NODE_STORAGE_LOW_COUNT);
     case ROLE_SQL: return node_is_sql(node->node);
     case ROLE_META: return node->node >= NODE_META_FIRST && node->node < NODE_STORAGE_FIRST;
+    case ROLE_STREAM:
+        return node_is_stream(node->node) && placement->format_level >= FORMAT_LEVEL_BINLOG;
     case ROLE_TOOL: return false;
     }
     return false;

@@ -186,6 +186,11 @@ static enum status apply_primary_zone(struct meta_state *state, struct reader *r
     return read_end(reader);
 }
 
+static enum status apply_binlog(struct meta_state *state, struct reader *reader) {
+    binlog_state_read(reader, &state->placement.binlog);
+    return read_end(reader);
+}
+
 static void node_derive_zone(const struct placement *placement, struct meta_node *node) {
     const struct host_record *host =
         host_of_node(placement->hosts, placement->host_count, node->node);
@@ -536,7 +541,8 @@ bool state_key_is_placement(struct slice key) {
            key_after(key, "map/", &rest) || key_after(key, "floor/", &rest) ||
            slice_equal(key, SLICE_LITERAL("leader")) || slice_equal(key, STATE_KEY_LEVEL) ||
            slice_equal(key, SLICE_LITERAL("wanted")) || slice_equal(key, SLICE_LITERAL("shape")) ||
-           slice_equal(key, SLICE_LITERAL("restarts")) || slice_equal(key, SLICE_LITERAL("zone"));
+           slice_equal(key, SLICE_LITERAL("restarts")) || slice_equal(key, SLICE_LITERAL("zone")) ||
+           slice_equal(key, SLICE_LITERAL("binlog"));
 }
 
 bool state_key_is_floor(struct slice key, uint16_t *node_out) {
@@ -555,6 +561,7 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, STATE_KEY_LEVEL)) return apply_level(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("restarts"))) return apply_restarter(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("zone"))) return apply_primary_zone(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("binlog"))) return apply_binlog(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("wanted"))) return apply_wanted(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("shape"))) return apply_shape(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
@@ -638,6 +645,8 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
         .ended = placement->ended,
         .host_count = placement->host_count,
         .hosts = placement->hosts,
+        .cluster_id = placement->dictionary_id,
+        .binlog = placement->binlog,
     };
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];

@@ -27,6 +27,7 @@
  *     level               u8 format level, u16 version of the collation weights
  *     restarts            u64 id of the command that restarts the nodes, its description
  *     zone                the zone that primaries prefer (E8)
+ *     binlog              the stream and its nodes (wire/binlog_state.c)
  *     floor/00011         how far the node's logs have been (meta/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
@@ -62,7 +63,7 @@
 #include "wire/join.h"
 #include "wire/pack.h"
 
-#define META_NODES_STORED_MAX (META_NODES_MAX + NODES_MAX + SQL_NODES_MAX)
+#define META_NODES_STORED_MAX (META_NODES_MAX + NODES_MAX + SQL_NODES_MAX + NODE_STREAM_COUNT)
 #define META_ENDED_MAX        4096
 #define META_DONE_MAX         4096
 #define META_OLD_DONE_MAX     32
@@ -147,6 +148,7 @@ struct placement {
     uint64_t restarter;
     struct slice restarter_name;
     struct slice primary_zone; /* The zone that primaries prefer, or empty (E8). */
+    struct binlog_state binlog;
     uint32_t node_count, shard_count, ended_count;
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
     struct configuration_shard *shards; /* Sorted by shard number, with capacity shard_capacity. */
@@ -283,6 +285,8 @@ void decision_put_level(struct decision *decision);
 void decision_put_restarter(struct decision *decision);
 /* Writes the proposed primary_zone. */
 void decision_put_primary_zone(struct decision *decision);
+/* Writes the proposed state of the binlog. */
+void decision_put_binlog(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
 /* Writes the proposed wanted map. */
 void decision_put_wanted(struct decision *decision);

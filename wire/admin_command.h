@@ -70,6 +70,11 @@ enum admin_command {
     /* To a storage daemon. Until it exits, it admits only the rows that it could recover with
      * `number` bytes of memory. It refuses a lower limit with FULL if its rows nearly reach it. */
     ADMIN_LIMIT_MEMORY = 47,
+    /* Turns the binlog on, or changes its limits (S6). The payload is empty or a struct
+     * binlog_limits, in which 0 keeps a value. */
+    ADMIN_BINLOG_ON = 50,
+    /* Ends the stream. The stream nodes delete their files. */
+    ADMIN_BINLOG_OFF = 51,
 };
 
 #endif

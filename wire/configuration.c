@@ -7,6 +7,7 @@
  *   | and in format 3, which format level 1 does not use: | format level u8 |
  *   | and from FORMAT_LEVEL_ELASTIC on, for each shard: | ownership version u32 | stage u8 |
  *   | and then: | highest shard id u16 |
+ *   | and from FORMAT_LEVEL_BINLOG on: | cluster id u64 | binlog (wire/binlog_state.c) |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -65,6 +66,7 @@ size_t configuration_encoded_size(const struct cluster_configuration *c) {
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
     for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
     if (c->format_level >= FORMAT_LEVEL_ELASTIC) size += (size_t)5 * c->shard_count + 2;
+    if (c->format_level >= FORMAT_LEVEL_BINLOG) size += 8 + BINLOG_STATE_BYTES;
     return size + 2 + has_level(c);
 }
 
@@ -126,6 +128,9 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
         writer_u8(writer, configuration_shard_stage(&c->shards[i]));
     }
     writer_u16(writer, c->shard_id_max);
+    if (c->format_level < FORMAT_LEVEL_BINLOG) return;
+    writer_u64(writer, c->cluster_id);
+    binlog_state_write(writer, &c->binlog);
 }
 
 static void node_read(struct reader *reader, struct arena *arena, struct configuration_node *node) {
@@ -136,7 +141,8 @@ static void node_read(struct reader *reader, struct arena *arena, struct configu
     node->group = reader_u16(reader);
     node->name = arena_copy(arena, reader_slice(reader));
     node->address = arena_copy(arena, reader_slice(reader));
-    if (node->role < ROLE_META || node->role > ROLE_TOOL || node->is_live > 1) reader_fail(reader);
+    if (node->role < ROLE_META || node->role > ROLE_STREAM || node->is_live > 1)
+        reader_fail(reader);
 }
 
 static void shard_read(struct reader *reader, struct configuration_shard *shard) {
@@ -231,6 +237,9 @@ static void stages_read(struct reader *reader, struct cluster_configuration *c) 
         if (!configuration_shard_set_stage(&c->shards[i], reader_u8(reader))) reader_fail(reader);
     }
     c->shard_id_max = reader_u16(reader);
+    if (c->format_level < FORMAT_LEVEL_BINLOG) return;
+    c->cluster_id = reader_u64(reader);
+    binlog_state_read(reader, &c->binlog);
 }
 
 enum status configuration_read(struct slice bytes, struct arena *arena,

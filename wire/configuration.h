@@ -21,6 +21,7 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "base/status.h"
+#include "wire/binlog_state.h"
 #include "wire/host.h"
 
 #define SHARD_SYSTEM 1
@@ -91,6 +92,10 @@ struct cluster_configuration {
     uint32_t *ended;
     uint32_t host_count;
     const struct host_record *hosts; /* hosts[i] has the number i + 1. */
+    /* These two are 0 below FORMAT_LEVEL_BINLOG. The id is a random number, from which
+     * binlog_server_id and binlog_server_uuid derive the cluster's identity as a MySQL server. */
+    uint64_t cluster_id;
+    struct binlog_state binlog;
 };
 
 size_t configuration_encoded_size(const struct cluster_configuration *configuration);

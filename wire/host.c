@@ -36,6 +36,7 @@ static struct host_run run_at(const struct host_nodes *nodes, uint32_t index) {
 }
 
 static enum node_role role_of(uint16_t node) {
+    if (node_is_stream(node)) return ROLE_STREAM;
     return node_is_storage(node) ? ROLE_STORAGE : ROLE_SQL;
 }
 
@@ -59,6 +60,7 @@ static uint32_t number_count_of(const struct host_nodes *nodes, enum node_role r
 }
 
 uint32_t host_nodes_count(const struct host_nodes *nodes, enum node_role role) {
+    if (role == ROLE_STREAM) return number_count_of(nodes, role);
     return number_count_of(nodes, role) -
            (role == ROLE_STORAGE ? nodes->storage_unused : nodes->sql_unused);
 }
@@ -95,7 +97,7 @@ uint16_t host_port_offset(const struct host_nodes *nodes, uint16_t node) {
 
 uint32_t host_port_count(const struct host_nodes *nodes) {
     return HOST_PORT_NODES + number_count_of(nodes, ROLE_STORAGE) +
-           number_count_of(nodes, ROLE_SQL);
+           number_count_of(nodes, ROLE_SQL) + number_count_of(nodes, ROLE_STREAM);
 }
 
 static bool run_is_within(struct host_run run, uint32_t least, uint32_t count_max) {
@@ -104,6 +106,7 @@ static bool run_is_within(struct host_run run, uint32_t least, uint32_t count_ma
 
 static bool run_is_valid(struct host_run run, enum node_role role) {
     if (role == ROLE_SQL) return run_is_within(run, NODE_SQL_FIRST, SQL_NODES_MAX);
+    if (role == ROLE_STREAM) return run_is_within(run, NODE_STREAM_FIRST, NODE_STREAM_COUNT);
     return run_is_within(run, NODE_STORAGE_FIRST, NODE_STORAGE_LOW_COUNT) ||
            run_is_within(run, NODE_STORAGE_HIGH_FIRST, NODE_STORAGE_HIGH_COUNT);
 }

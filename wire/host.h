@@ -11,7 +11,8 @@
  *     port + 1    etcd, for its clients     (likewise)
  *     port + 2    etcd, for its members     (likewise)
  *     port + 3 .. the storage nodes, and after them the SQL daemons
- *     then        the nodes that `tessera scale` has added, in the order of their addition
+ *     then        the nodes that `tessera scale` has added, and the stream node (S6), in the order
+ *                 of their addition
  *
  *   (HOST-1) The record of a removed host stays for a time, so that the host can be told why it is
  *       refused. Its name, its address and all its numbers are free for later hosts.

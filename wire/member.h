@@ -10,19 +10,22 @@
 #include "base/limits.h"
 #include "wire/message_field.h"
 
-enum node_role { ROLE_META = 1, ROLE_STORAGE = 2, ROLE_SQL = 3, ROLE_TOOL = 4 };
+enum node_role { ROLE_META = 1, ROLE_STORAGE = 2, ROLE_SQL = 3, ROLE_TOOL = 4, ROLE_STREAM = 5 };
 /* Each role has its own node numbers. Those of the storage nodes lie in two ranges, of which the
  * high one needs FORMAT_LEVEL_ELASTIC. Tables of storage nodes use node_storage_index.
  *
  *     1 to 7          controllers
  *     11 to 154       store1 to store144
  *     201 to 455      SQL daemons
+ *     501 to 755      stream nodes, which need FORMAT_LEVEL_BINLOG. Host N has 500 + N.
  *     901 to 1023     connections of tools
  *     1145 to 1960    store145 to store960
  */
 #define NODE_META_FIRST         1
 #define NODE_STORAGE_FIRST      11
 #define NODE_SQL_FIRST          201
+#define NODE_STREAM_FIRST       501
+#define NODE_STREAM_COUNT       255
 #define NODE_TOOL_FIRST         901
 #define NODE_TOOL_END           1024
 #define NODE_STORAGE_HIGH_FIRST 1145
@@ -48,6 +51,9 @@ static inline uint16_t node_storage_number(uint32_t index) {
 
 static inline bool node_is_storage(uint64_t node) { return node_storage_index(node) < NODES_MAX; }
 static inline bool node_is_sql(uint64_t node) { return node - NODE_SQL_FIRST < SQL_NODES_MAX; }
+static inline bool node_is_stream(uint64_t node) {
+    return node - NODE_STREAM_FIRST < NODE_STREAM_COUNT;
+}
 
 /* CHALLENGE and then HELLO are the first two messages on every connection, in both directions.
  * `proof` shows that the sender knows the cluster's secret (server/driver/peer_auth.h). */

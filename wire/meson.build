@@ -1,4 +1,5 @@
 wire_sources = files(
+    'binlog_state.c',
     'bucket_set.c',
     'configuration.c',
     'host.c',

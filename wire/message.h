@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "wire/admin.h"
+#include "wire/binlog.h"
 #include "wire/bucket_move.h"
 #include "wire/bucket_transfer.h"
 #include "wire/hand_over.h"
@@ -108,6 +109,17 @@
     M(175, CESSION, cession, CESSION_FIELDS)                                                       \
     M(176, QUERY_CESSION, query_cession, CESSION_ROUND_FIELDS)                                     \
     M(177, CESSION_TAKEN, cession_taken, CESSION_ROUND_FIELDS)                                     \
+    M(215, BINLOG_LIST, binlog_list, BINLOG_LIST_FIELDS)                                           \
+    M(216, BINLOG_LISTED, binlog_listed, BINLOG_LISTED_FIELDS)                                     \
+    M(217, BINLOG_LOCATE, binlog_locate, BINLOG_LOCATE_FIELDS)                                     \
+    M(218, BINLOG_LOCATED, binlog_located, BINLOG_LOCATED_FIELDS)                                  \
+    M(219, BINLOG_READ, binlog_read, BINLOG_READ_FIELDS)                                           \
+    M(220, BINLOG_BYTES, binlog_bytes, BINLOG_BYTES_FIELDS)                                        \
+    M(221, BINLOG_PURGE, binlog_purge, BINLOG_PURGE_FIELDS)                                        \
+    M(222, BINLOG_PURGED, binlog_purged, BINLOG_PURGED_FIELDS)                                     \
+    M(223, BINLOG_REPORT, binlog_report, BINLOG_REPORT_FIELDS)                                     \
+    M(224, BINLOG_COPY, binlog_copy, BINLOG_COPY_FIELDS)                                           \
+    M(225, BINLOG_COPIED, binlog_copied, BINLOG_COPIED_FIELDS)                                     \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \

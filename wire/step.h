@@ -29,7 +29,14 @@
 
 /* A state machine identifies a file by its kind and its number. The driver chooses the file name.
  */
-enum disk_file_kind { DISK_LOG = 1, DISK_CHECKPOINT = 2 };
+enum disk_file_kind {
+    DISK_LOG = 1,
+    DISK_CHECKPOINT = 2,
+    /* A stream node's files. They are written in place, like the log. The upper half of the number
+     * is the generation, and the lower half the file (wire/binlog_state.h). */
+    DISK_BINLOG = 3,
+    DISK_BINLOG_INDEX = 4,
+};
 struct disk_file {
     enum disk_file_kind kind;
     uint64_t number; /* A later file has a higher number. */
