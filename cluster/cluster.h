@@ -318,6 +318,11 @@ struct txn;
  * caller must end it with txn_commit, txn_rollback or txn_prepare. */
 struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
                      const struct txn_options *options);
+/* Records in the transaction's commit the server id of the source from which it was replicated
+ * (A2), or TXN_ORIGIN_UNLOGGED to keep it out of the binlog. The default, 0, stands for this
+ * cluster. The caller must set it before the transaction's last write. */
+#define TXN_ORIGIN_UNLOGGED UINT32_MAX
+void txn_set_origin(struct txn *txn, uint32_t server_id);
 /* Takes the snapshot now (START TRANSACTION WITH CONSISTENT SNAPSHOT). */
 MUST_USE enum status txn_take_snapshot(struct txn *txn);
 /* Begins a SQL statement. The caller ends a successful statement with txn_end_statement, and a

@@ -13,7 +13,7 @@
 #ifndef STORAGE_DIRECTORY_H
 #define STORAGE_DIRECTORY_H
 
-#include "storage/log/record.h"
+#include "wire/record.h"
 #include "wire/step.h"
 
 struct store;

@@ -125,6 +125,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         redo_set_durability(shard->store->redo, shard->id,
                             (enum durability)record->durability.durability);
         return STATUS_OK;
+    case RECORD_BINLOG:
     case RECORD_EMPTY: return STATUS_OK;
     case RECORD_IDENTITY:
     case RECORD_REVISION: /* these belong to the store (shard 0), not to a shard */

@@ -15,7 +15,6 @@
  * all unconfirmed changes from its rows.
  */
 #include "storage/hand_over.h"
-#include "storage/log/record.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/durable.h"
@@ -26,6 +25,7 @@
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
+#include "wire/record.h"
 
 #define FENCE_RETRY_US 20000
 /* The delay before a new primary tries again to restore its prepared transactions after running out

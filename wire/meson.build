@@ -10,6 +10,7 @@ wire_sources = files(
     'message.c',
     'pack.c',
     'published_term.c',
+    'record.c',
     'step.c',
     'unreached.c',
 )

@@ -19,6 +19,7 @@
 #include "wire/bucket_move.h"
 #include "wire/bucket_transfer.h"
 #include "wire/hand_over.h"
+#include "wire/log_feed.h"
 #include "wire/member.h"
 #include "wire/meta.h"
 #include "wire/replicate.h"
@@ -90,6 +91,11 @@
     M(74, DISK_REPORT, disk_report, DISK_REPORT_FIELDS)                                            \
     M(75, DISK_FULL, disk_full, DISK_FULL_FIELDS)                                                  \
     M(76, COVER, cover, COVER_FIELDS)                                                              \
+    M(205, LOG_FETCH, log_fetch, LOG_FETCH_FIELDS)                                                 \
+    M(206, LOG_RECORDS, log_records, LOG_RECORDS_FIELDS)                                           \
+    M(207, LOG_COVER, log_cover, LOG_COVER_FIELDS)                                                 \
+    M(208, LOG_COVERED, log_covered, LOG_COVERED_FIELDS)                                           \
+    M(209, LOG_RELEASE, log_release, LOG_RELEASE_FIELDS)                                           \
     M(150, HAND_OVER, hand_over, HAND_OVER_FIELDS)                                                 \
     M(151, CHECK_SUCCESSOR, check_successor, CHECK_SUCCESSOR_FIELDS)                               \
     M(152, SUCCESSOR_CHECKED, successor_checked, SUCCESSOR_CHECKED_FIELDS)                         \

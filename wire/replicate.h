@@ -2,7 +2,7 @@
  *
  * Replication is primary-backup in the style of PacificA (Lin et al., MSR-TR-2008-25). A place in a
  * shard's log is the pair (term, position), where the position counts the records of all terms
- * without gaps. A record has the same bytes in a message as on disk (storage/log/record.h).
+ * without gaps. A record has the same bytes in a message as on disk (wire/record.h).
  */
 #ifndef WIRE_REPLICATE_H
 #define WIRE_REPLICATE_H

@@ -257,8 +257,9 @@ enum met_range {
 /* COMMIT: commits a single-shard transaction. For a transaction that wrote nothing, it only
  * verifies that the shard's term is unchanged and the locks are still held (X6). The shard must
  * have received exactly request_count requests of the transaction (X2). The reply is DONE, with the
- * commit timestamp. */
-#define COMMIT_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u32, request_count)
+ * commit timestamp. `origin` goes into the log record, here and in PREPARE (A2). */
+#define COMMIT_FIELDS(F)                                                                           \
+    F(u32, incarnation) F(u64, txn_number) F(u32, request_count) F(u32, origin, FORMAT_LEVEL_BINLOG)
 
 /* PREPARE: the first phase of a commit across shards (X3). Only the message to first_shard fills
  * `participants`, which lists all shards of the transaction as ascending little-endian u16. The
@@ -273,7 +274,9 @@ enum met_range {
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u32, request_count)                                                                          \
-    F(u16, first_shard) F(bytes, participants) F(bytes, branch) F(bytes, branch_owner)
+    F(u16, first_shard)                                                                            \
+    F(bytes, participants)                                                                         \
+    F(bytes, branch) F(bytes, branch_owner) F(u32, origin, FORMAT_LEVEL_BINLOG)
 /* is_durable is 0 if a power failure could still lose the prepare record. The SQL daemon must then
  * send QUERY_OUTCOME, whose reply waits for the sync, before it sends COMPLETE (D5). */
 #define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u8, is_durable)
@@ -366,11 +369,15 @@ enum listed_wait_kind {
  * and a u32 schema version (E9). `changes` has a u32 table id and a u64 timestamp for each of them.
  * The table has the same rows at all snapshots from that timestamp up to `snapshot`. The timestamp
  * is TABLE_GONE if a read would get OLD_SCHEMA. A table with an undecided change is left out.
+ *
+ * With wants_floor, timestamp_seen in the reply's header is a floor for an XA COMMIT (S1).
  */
 #define SNAPSHOT_COPIES_MAX 256
 #define TABLE_GONE          UINT64_MAX
 #define SNAPSHOT_FIELDS(F)                                                                         \
-    F(u32, incarnation) F(u32, count) F(u64, sequence) F(bytes, copies, FORMAT_LEVEL_ELASTIC)
+    F(u32, incarnation)                                                                            \
+    F(u32, count)                                                                                  \
+    F(u64, sequence) F(bytes, copies, FORMAT_LEVEL_ELASTIC) F(u8, wants_floor, FORMAT_LEVEL_BINLOG)
 #define SNAPSHOT_REPLY_FIELDS(F)                                                                   \
     F(u8, status) F(u64, snapshot) F(u64, fence) F(bytes, changes, FORMAT_LEVEL_ELASTIC)
 

@@ -233,10 +233,12 @@ static enum status decided_status(const struct rpc *rpc, enum branch_decision de
 
 /* Makes sure that the XA branch gets a commit timestamp above every snapshot that was taken before
  * XA COMMIT (T4). Taking a snapshot now raises the daemon's largest seen timestamp above all of
- * them, and the DECIDE message carries that timestamp as a lower bound. */
+ * them, and the DECIDE message carries that timestamp as a lower bound. With a binlog, it is also
+ * above all earlier commits (S1). */
 static enum status branch_raise_floor(struct cluster *cluster, struct waiter *waiter) {
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ};
     struct txn *txn = txn_open(cluster, waiter, &options);
+    txn->pending_snapshot.wants_floor = cluster_format_level(cluster) >= FORMAT_LEVEL_BINLOG;
     enum status status = txn_take_snapshot(txn);
     uint64_t floor;
     txn_rollback(txn, &floor);

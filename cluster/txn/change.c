@@ -379,7 +379,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
         change.parts[i] = part_of_split(&change, &splits[i]);
     change.statement = txn_next_batch(txn);
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
-                       change.part_count == 1 && txn->shard_count == 0;
+                       txn->origin == 0 && change.part_count == 1 && txn->shard_count == 0;
     change.lock_flags = change_lock_flags(&change);
     /* An UPDATE or DELETE by a unique key must not wait for a lock in the shards, because it could
      * deadlock with a writer that moves the key. If it meets a lock, the caller falls back to a

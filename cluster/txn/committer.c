@@ -65,6 +65,7 @@ static struct committer *committer_open(struct txn *txn, enum committer_state fi
     struct arena arena = committer->committer_arena;
     *committer = (struct committer){.cluster = cluster,
                                     .incarnation = txn->incarnation,
+                                    .origin = txn->origin,
                                     .shard_count = txn->shard_count,
                                     .result = result,
                                     .committer_arena = arena};
@@ -178,6 +179,7 @@ static void shard_send_prepare(struct committer_shard *shard) {
         .first_shard = committer->first_shard,
         .participants = is_first ? committer_participants(committer) : SLICE_EMPTY,
         .branch = arena_copy(committer->cluster->out->arena, committer->branch),
+        .origin = committer->origin,
     };
     if (committer->branch.size > 0)
         message->prepare.branch_owner =
@@ -209,7 +211,7 @@ static void shard_send_commit(struct committer_shard *shard) {
     struct message *message =
         rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMMIT, shard->shard);
     message->commit = (struct commit){committer->incarnation, committer->watermark_entry.number,
-                                      shard->request_count};
+                                      shard->request_count, committer->origin};
 }
 
 static void shard_query_outcome(struct committer_shard *shard) {

@@ -49,8 +49,11 @@ static void snapshot_send(struct cluster *cluster) {
     CHECK(snapshots->rpc.state != RPC_SENT && list_is_empty(&snapshots->requested));
     if (cluster->now_us < snapshots->retry_at_us) return;
     uint32_t count = 0;
+    bool wants_floor = false;
     LIST_EACH(link, &snapshots->waiting) {
-        CONTAINER_OF(link, struct pending_snapshot, link)->state = PENDING_REQUESTED;
+        struct pending_snapshot *pending = CONTAINER_OF(link, struct pending_snapshot, link);
+        pending->state = PENDING_REQUESTED;
+        wants_floor |= pending->wants_floor;
         count++;
     }
     if (count == 0) return;
@@ -58,6 +61,7 @@ static void snapshot_send(struct cluster *cluster) {
         rpc_to_shard(cluster, &snapshots->rpc, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){
         .incarnation = cluster->incarnation, .count = count, .sequence = ++snapshots->sequence};
+    message->snapshot.wants_floor = wants_floor;
     message->snapshot.copies = table_copies_list(cluster);
     arena_reset(&snapshots->reply_arena);
     leader_checks_begin(cluster, &snapshots->rpc, message);
@@ -71,6 +75,7 @@ void snapshot_request(struct cluster *cluster, struct pending_snapshot *pending_
     CHECK(!list_holds(&pending_snapshot->link));
     if (snapshots->unsent != NULL) { /* Join the request that has not been sent yet (SNAPSHOT-1). */
         snapshots->unsent->snapshot.count++;
+        snapshots->unsent->snapshot.wants_floor |= pending_snapshot->wants_floor;
         pending_snapshot->state = PENDING_REQUESTED;
         list_push_last(&snapshots->requested, &pending_snapshot->link);
         return;

@@ -33,6 +33,7 @@ struct pending_snapshot {
     struct list_link link;
     enum pending_snapshot_state state;
     struct txn *txn;
+    bool wants_floor; /* The reply must also bring a floor for a commit timestamp (S1). */
 };
 
 struct snapshots {

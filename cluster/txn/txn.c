@@ -231,6 +231,11 @@ void txn_read_nearest(struct txn *txn) {
                          cluster_format_level(txn->cluster) >= FORMAT_LEVEL_ELASTIC;
 }
 
+void txn_set_origin(struct txn *txn, uint32_t server_id) {
+    /* Below this format level, the cluster has no binlog that could tell origins apart (E7). */
+    if (cluster_format_level(txn->cluster) >= FORMAT_LEVEL_BINLOG) txn->origin = server_id;
+}
+
 enum status txn_take_snapshot(struct txn *txn) { return txn_need_snapshot(txn); }
 
 /* ---- statements ---- */

@@ -71,6 +71,7 @@ struct txn {
     /* The daemon's registration number when the transaction began. It changes if the daemon is
      * declared dead, and the transaction must then abort. */
     uint32_t incarnation;
+    uint32_t origin; /* See txn_set_origin. Only COMMIT and PREPARE messages can carry it. */
     struct watermark_entry watermark_entry; /* Holds the transaction's number (TXN-2). */
     uint64_t snapshot, fence;
     /* The newest dictionary version at the time when the snapshot was requested. */

@@ -9,7 +9,7 @@
  */
 #include "storage/log/log_tail.h"
 
-#include "storage/log/record.h"
+#include "wire/record.h"
 
 struct log_tail_chunk {
     struct log_tail_chunk *newer;

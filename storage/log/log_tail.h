@@ -5,7 +5,7 @@
  * without a disk read.
  *
  *   (LOG-TAIL-1) The tail holds the positions `first` to `last` without gaps, encoded as in
- *       storage/log/record.h. A record never spans two chunks.
+ *       wire/record.h. A record never spans two chunks.
  *   - A slice that points to a record is valid until the tail is trimmed or cut past that record.
  */
 #ifndef STORAGE_LOG_LOG_TAIL_H

@@ -3,7 +3,6 @@ sources = files(
     'checkpoint_block.c',
     'checkpoint_item.c',
     'log_tail.c',
-    'record.c',
     'recovery.c',
     'recovery_load.c',
     'recovery_replay.c',

@@ -24,8 +24,8 @@
 #ifndef STORAGE_LOG_REDO_H
 #define STORAGE_LOG_REDO_H
 
-#include "storage/log/record.h"
 #include "wire/configuration.h"
+#include "wire/record.h"
 #include "wire/step.h"
 
 struct json_builder;

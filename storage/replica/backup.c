@@ -8,9 +8,9 @@
  */
 #include "storage/replica/backup.h"
 
-#include "storage/log/record.h"
 #include "storage/log/redo.h"
 #include "storage/state/message.h"
+#include "wire/record.h"
 
 struct following *backup_open(struct shard *shard) {
     struct following *following = arena_new(&shard->store->store_arena, struct following);

@@ -30,9 +30,9 @@
 #ifndef STORAGE_REPLICA_REPLICA_H
 #define STORAGE_REPLICA_REPLICA_H
 
-#include "storage/log/record.h"
 #include "storage/replica/copy.h"
 #include "storage/state/state.h"
+#include "wire/record.h"
 #include "wire/step.h"
 
 #define REPLICA_PEERS_MAX      (2 * GROUP_NODES_MAX) /* an old and a new incarnation of each node */

@@ -28,8 +28,8 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "row/program/program.h"
-#include "storage/log/record.h"
 #include "storage/rows/fragment.h"
+#include "wire/record.h"
 
 /* The size of a table's cache of pushed-down filters and expressions. It is a power of two
  * (ROWS-SCHEMA-2). */

@@ -1,6 +1,6 @@
 /* rows.c: applies the row changes of a log record as committed versions. */
-#include "storage/log/record.h"
 #include "storage/state/state.h"
+#include "wire/record.h"
 
 enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                             uint64_t position) {

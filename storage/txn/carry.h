@@ -14,8 +14,8 @@
 #ifndef STORAGE_TXN_CARRY_H
 #define STORAGE_TXN_CARRY_H
 
-#include "storage/log/record.h"
 #include "storage/state/state.h"
+#include "wire/record.h"
 #include "wire/step.h"
 
 /* These limits bound the time for which a hand-over delays requests. An item is a row version, a

@@ -30,10 +30,10 @@
 
 #include "base/deadline.h"
 #include "base/map.h"
-#include "storage/log/record.h"
 #include "storage/replica/leader_check.h"
 #include "storage/rows/request_queue.h"
 #include "storage/state/state.h"
+#include "wire/record.h"
 #include "wire/step.h"
 
 struct orphan;

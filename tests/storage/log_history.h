@@ -3,7 +3,7 @@
 #ifndef TESTS_STORAGE_LOG_HISTORY_H
 #define TESTS_STORAGE_LOG_HISTORY_H
 
-#include "storage/log/record.h"
+#include "wire/record.h"
 
 #define WORLD_KEYS 24
 

@@ -4,8 +4,8 @@
 
 #include "base/random.h"
 #include "storage/log/log_tail.h"
-#include "storage/log/record.h"
 #include "tests/base/chunks.h"
+#include "wire/record.h"
 
 #define CHUNK_BYTES 1024
 

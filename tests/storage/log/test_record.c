@@ -3,9 +3,9 @@
 #include <criterion/criterion.h>
 
 #include "base/random.h"
-#include "storage/log/record.h"
 #include "tests/base/chunks.h"
 #include "wire/bucket_set.h"
+#include "wire/record.h"
 
 static struct chunks chunks;
 static struct arena arena;
@@ -58,7 +58,8 @@ static const uint8_t kinds[] = {RECORD_RANGES_RELEASED,
                                 RECORD_IDENTITY,
                                 RECORD_HAND_OVER,
                                 RECORD_IMPORT,
-                                RECORD_MOVE};
+                                RECORD_MOVE,
+                                RECORD_BINLOG};
 
 static struct record random_record(struct random *random, uint8_t kind) {
     static const uint8_t shards[] = {1, 0, 2, 0, 9, 0},
@@ -96,6 +97,8 @@ static struct record random_record(struct random *random, uint8_t kind) {
                                            .buckets = set,
                                            .owned = set,
                                            .ranges = random_slice(random, 100)};
+    } else if (kind == RECORD_BINLOG) {
+        record.binlog = (struct record_binlog){7, BINLOG_STEP_CLOCK, 9, random_u64(random)};
     } else if (kind == RECORD_REVISION) {
         record.revision =
             (struct record_revision){.revision = 8, .configuration = random_slice(random, 100)};

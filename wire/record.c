@@ -13,7 +13,7 @@
  *       them later only asserts that they are valid.
  *   (RECORD-4) The decoder never reads outside its input, whatever sizes the input declares.
  */
-#include "storage/log/record.h"
+#include "wire/record.h"
 
 #include <inttypes.h>
 
@@ -70,6 +70,7 @@ static bool op_is_sound(const struct record_op *op) {
         return op->key.size >= RECORD_RANGE_HEAD_BYTES &&
                op->key.data[4] <= RECORD_RANGE_SIDE_MAX && op->key.data[5] <= RECORD_RANGE_SIDE_MAX;
     if (op->kind == RECORD_OP_BRANCH) return op->key.size > 0 && op->row.size <= UINT16_MAX;
+    if (op->kind == RECORD_OP_BEFORE) return op->key.size == 0;
     if (record_op_is_lock(op)) return op->key.size == sizeof(uint64_t) && op->row.size == 0;
     return op->kind == RECORD_OP_PUT || (op->kind == RECORD_OP_DELETE && op->row.size == 0);
 }
@@ -142,6 +143,9 @@ static bool record_is_sound(const struct record *record) {
                (record->hand_over.state == PART_VOID && record->hand_over.offset == 0);
     case RECORD_IMPORT: return rows_are_whole(record->import.rows);
     case RECORD_MOVE: return move_is_sound(&record->move);
+    case RECORD_BINLOG:
+        return record->binlog.binlog_id != 0 && record->binlog.step >= BINLOG_STEP_ON &&
+               record->binlog.step <= BINLOG_STEP_OFF;
     case RECORD_LOW_WATERMARK: return numbers_rise(record->low_watermark.exceptions);
     case RECORD_COMPLETE:
     case RECORD_ABORT_MARKER:

@@ -1,8 +1,8 @@
-/* storage/log/record.h: the format of the logical log records that describe every change to a
+/* wire/record.h: the format of the logical log records that describe every change to a
  * shard.
  *
- * The same bytes are sent to backups in APPEND messages, stored in the redo log, and replayed at
- * restart.
+ * The same bytes are sent to backups in APPEND messages, stored in the redo log, replayed at
+ * restart, and read by stream nodes (wire/log_feed.h).
  *
  *   record: | u32 size | u32 crc32c of the rest | u8 kind | u8 format | u16 shard | u32 term |
  *           | u64 position | body |
@@ -20,9 +20,10 @@
  *   - The size of a record is limited, so a long transaction is logged as several PART records
  *     (storage/txn/chain.h).
  */
-#ifndef STORAGE_LOG_RECORD_H
-#define STORAGE_LOG_RECORD_H
+#ifndef WIRE_RECORD_H
+#define WIRE_RECORD_H
 
+#include "base/format_level.h"
 #include "base/limits.h"
 #include "base/status.h"
 #include "wire/message_field.h"
@@ -35,12 +36,17 @@
 /* COMMIT commits a transaction that involves only this shard. ops holds op_count encoded row
  * changes (struct record_op). schema_version is the version with which the rows were written (V3).
  * matched and changed are the row counts in the reply to the last request. They are logged so that
- * a SQL daemon that lost the reply can get them with the outcome. */
+ * a SQL daemon that lost the reply can get them with the outcome. `origin` is the server id of
+ * the source from which an applier has the transaction, or 0 (A2). */
 #define RECORD_COMMIT_FIELDS(F)                                                                    \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u64, timestamp)                                                                              \
-    F(u32, matched) F(u32, changed) F(u32, schema_version) F(u32, op_count) F(bytes, ops)
+    F(u32, matched)                                                                                \
+    F(u32, changed)                                                                                \
+    F(u32, schema_version) F(u32, op_count) F(bytes, ops) F(u32, origin, FORMAT_LEVEL_BINLOG)
+/* A transaction with this origin is left out of the binlog (sql_log_bin = 0). */
+#define ORIGIN_UNLOGGED UINT32_MAX
 /* The COMMIT of a change of the data dictionary has this incarnation, which no SQL daemon gets, and
  * the txn_number 0. */
 #define RECORD_DICTIONARY_INCARNATION UINT32_MAX
@@ -53,7 +59,9 @@
     F(u64, txn_number)                                                                             \
     F(u64, timestamp)                                                                              \
     F(u64, floor)                                                                                  \
-    F(u16, first_shard) F(u32, schema_version) F(bytes, participants) F(u32, op_count) F(bytes, ops)
+    F(u16, first_shard)                                                                            \
+    F(u32, schema_version)                                                                         \
+    F(bytes, participants) F(u32, op_count) F(bytes, ops) F(u32, origin, FORMAT_LEVEL_BINLOG)
 /* COMPLETE holds the outcome of a prepared transaction: its commit timestamp, or 0 if it aborted.
  */
 #define RECORD_COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
@@ -135,6 +143,18 @@ enum record_move_step {
     MOVE_STEP_SETTLE = 7,  /* The target has taken them, so the source may forget its CEDE. */
     MOVE_STEP_ASSIGN = 8,  /* The shard owns just these buckets, after a lossy recovery (R9). */
 };
+/* BINLOG tells the stream nodes of the binlog `binlog_id` what the following records mean
+ * (wire/log_feed.h). wall_us counts microseconds since 1970, and is 0 outside the system shard. */
+#define RECORD_BINLOG_FIELDS(F)                                                                    \
+    F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \
+    F(u8, step, FORMAT_LEVEL_BINLOG)                                                               \
+    F(u64, timestamp, FORMAT_LEVEL_BINLOG) F(u64, wall_us, FORMAT_LEVEL_BINLOG)
+enum record_binlog_step {
+    BINLOG_STEP_ON = 1,    /* Transactions that begin to log from here on have before-images. */
+    BINLOG_STEP_READY = 2, /* All earlier ones have ended, and none above `timestamp`. */
+    BINLOG_STEP_CLOCK = 3, /* The snapshot counter has reached `timestamp` at wall_us. */
+    BINLOG_STEP_OFF = 4,   /* The shard no longer serves this binlog. */
+};
 /* A RESET record voids all earlier records and rows of its shard, because a full copy from the
  * primary replaces them. RESET records are numbered within one redo log, so that a checkpoint can
  * name the last one that it includes. */
@@ -171,6 +191,7 @@ enum record_move_step {
     R(30, RANGES_RELEASED, ranges_released, RECORD_RANGES_RELEASED_FIELDS)                         \
     R(25, IMPORT, import, RECORD_IMPORT_FIELDS)                                                    \
     R(26, MOVE, move, RECORD_MOVE_FIELDS)                                                          \
+    R(31, BINLOG, binlog, RECORD_BINLOG_FIELDS)                                                    \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -200,6 +221,7 @@ MESSAGE_STRUCT(record_part, RECORD_PART_FIELDS)
 MESSAGE_STRUCT(record_hand_over, RECORD_HAND_OVER_FIELDS)
 MESSAGE_STRUCT(record_import, RECORD_IMPORT_FIELDS)
 MESSAGE_STRUCT(record_move, RECORD_MOVE_FIELDS)
+MESSAGE_STRUCT(record_binlog, RECORD_BINLOG_FIELDS)
 MESSAGE_STRUCT(record_confirmed, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_cut, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_reset, RECORD_RESET_FIELDS)
@@ -271,6 +293,10 @@ enum record_op_kind {
     RECORD_OP_BRANCH = 6,
     /* Like RECORD_OP_RANGE, but the range also stands for shared locks on the rows in it. */
     RECORD_OP_SHARED_RANGE = 7,
+    /* `row` is the committed row that the next operation replaces or deletes, as it is stored, and
+     * `key` is empty (S3). That operation may be the first of the next PART record. Index tables
+     * and the parts of long rows have no such operations. Replicas skip them. */
+    RECORD_OP_BEFORE = 8,
 };
 #define RECORD_RANGE_HEAD_BYTES 6
 #define RECORD_RANGE_SIDE_MAX   2
