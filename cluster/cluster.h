@@ -596,6 +596,7 @@ struct scan_spec {
      * not wait for a locked row that keeps the entry whether its writer commits or not
      * (READ_ENTRY_SUFFICES in wire/request.h). */
     uint8_t needs_entry_only;
+    uint8_t intends_insert; /* See READ_INSERT_INTENTION in wire/request.h. */
     /* The caller needs only the key columns, so a long row may be returned as its stub, which is
      * the row without its long values (row/format/stub.h). The scan must push no program down to
      * the shards. */

@@ -87,6 +87,9 @@ enum read_lock_flags {
     /* A foreign key check locks the index entry instead of the row. It waits for a locked row only
      * if the row's writer has added or removed that entry. */
     READ_ENTRY_SUFFICES = 16,
+    /* An upsert looks up the primary keys that it proposes. If one has no row, the read first waits
+     * for the range locks that would block its insert (X12). */
+    READ_INSERT_INTENTION = 32,
 };
 
 /* READ: SQL daemon -> primary. It reads the rows at a list of keys or key ranges of one index.

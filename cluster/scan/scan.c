@@ -366,6 +366,7 @@ static void scan_choose_locks(struct scan *scan) {
     if (spec->position_kind != POSITION_POINTS || spec->position_count > 1)
         txn_begin_optimistic_locking(txn);
     if (spec->needs_entry_only) scan->lock_flags |= READ_ENTRY_SUFFICES;
+    if (spec->intends_insert) scan->lock_flags |= READ_INSERT_INTENTION;
     if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
         scan_choose_release(scan);
     if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {

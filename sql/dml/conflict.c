@@ -15,6 +15,10 @@
  *       primary key if another unique index could still turn the insert into an update.
  *   (DML-CONFLICT-3) A batch tracks the state of every key that its proposed rows have. Its own
  *       writes update these states, so each row sees the earlier rows as if they were stored.
+ *   (DML-CONFLICT-4) InnoDB inserts into the primary index before it looks at a unique one. A row
+ *       therefore waits for the range locks around its primary key before it locks a conflicting
+ *       row, which the owner of the range may be about to lock. A search that already holds the
+ *       conflicting row does not wait for them.
  */
 #include "sql/dml/conflict.h"
 
@@ -37,6 +41,7 @@ struct key_state {
 struct lookup {
     uint32_t index, count;
     enum wait_policy wait_policy;
+    bool intends_insert; /* DML-CONFLICT-4 */
     struct arena *arena;
     size_t bytes_left;
     struct slice *rows; /* The proposed rows. */
@@ -103,6 +108,7 @@ static struct scan_spec locking_read(const struct conflict_search *search,
         .position_kind = POSITION_POINTS,
         .lock_mode = is_skipped ? LOCK_SHARED : LOCK_EXCLUSIVE,
         .wait_policy = lookup->wait_policy,
+        .intends_insert = lookup->intends_insert && lookup->index == 0,
         .flags = locks_free_key(search, lookup->index) ? 0 : READ_RELEASE_FILTERED};
 }
 
@@ -196,13 +202,15 @@ static enum status read_index(const struct conflict_search *search, struct looku
 /* Looks up the row's key in one index, and locks the stored row that has it. If another transaction
  * has locked that row, it first releases the locks of this search, because waiting with a lock on
  * the index entry could deadlock (DML-CONFLICT-1). It then returns END, and the caller must search
- * again. If the awaited row still has the key, it stays locked and `state` holds it. */
+ * again. If the awaited row still has the key, it stays locked and `state` holds it. `locked` is
+ * such a row from the previous search, or is empty. */
 static enum status find_in_index(const struct conflict_search *search, struct slice row,
-                                 uint32_t index, struct key_state *state) {
+                                 uint32_t index, struct slice locked, struct key_state *state) {
     struct slice primary_key;
     struct lookup lookup = {.index = index,
                             .count = 1,
                             .wait_policy = WAIT_TIMEOUT,
+                            .intends_insert = locked.size == 0,
                             .arena = search->execution->eval->arena,
                             .bytes_left = SIZE_MAX,
                             .rows = &row,
@@ -237,7 +245,7 @@ static enum status find_once(const struct conflict_search *search, const struct 
         if (locked_io->size > 0 && conflict_keys_equal(search, index, proposal->row, *locked_io))
             state = (struct key_state){KEY_STORED, *locked_io};
         else
-            status = find_in_index(search, proposal->row, index, &state);
+            status = find_in_index(search, proposal->row, index, *locked_io, &state);
         if (status == STATUS_END) *locked_io = state.row;
         conflict_io->row = state.row;
         if (status != STATUS_OK || state.status == KEY_STORED) return status;
@@ -300,6 +308,7 @@ enum status conflict_batch_load(struct conflict_search *search, const struct pro
     search->keys = arena_array(arena, struct value_table, index_count);
     search->states = arena_alloc_zeroed(arena, (size_t)count * index_count * sizeof(void *));
     struct lookup lookup = {.wait_policy = WAIT_NOWAIT,
+                            .intends_insert = true,
                             .arena = arena,
                             .bytes_left = LOADED_BYTES_MAX,
                             .rows = arena_array(arena, struct slice, count),

@@ -146,6 +146,22 @@ enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arr
     return LOCK_GRANTED;
 }
 
+enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table *table,
+                                            const struct fragment_key *key,
+                                            const struct txn_lock *lock) {
+    const struct lock_table *locks = run->shard->locks;
+    const struct txn_arrival arrival = {.table = table, .key = key->bytes};
+    const struct range_entry entry = {
+        .place = {table->table_id, 0}, .key = key->bytes, .owner = run->txn->slot};
+    struct lock_name gate;
+    bool is_blocked = range_is_in(locks, entry.place) &&
+                      fragment_key_is_vacant(table->fragment, key) &&
+                      lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE &&
+                      entry_is_blocked(run, &arrival, &entry, &gate);
+    if (!is_blocked) return LOCK_GRANTED;
+    return txn_wait_for_gate(run, gate, lock->wait_policy, lock->wait_ms);
+}
+
 /* ---- rows that a range covers (RANGE-LOCK-6) ---- */
 
 /* Finds the row's last committed version. Returns false if there is none. */

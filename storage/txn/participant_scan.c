@@ -227,6 +227,10 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
     scan->locked_row = SLICE_EMPTY;
     *skip_out = false;
     if (scan->position_kind == POSITION_POINTS && scan->ordinal == 0) {
+        if ((scan->lock_flags & (READ_INSERT_INTENTION | READ_PROBE)) == READ_INSERT_INTENTION) {
+            enum lock_outcome gap = txn_pass_insert_intention(scan->run, scan->table, key, &lock);
+            if (gap != LOCK_GRANTED) return position_scan_locked(scan, gap, skip_out);
+        }
         txn_choose_search_lock(scan->run, scan->table, key, scan->flags, &lock);
         *skip_out = lock.mode == LOCK_NONE;
         if (*skip_out) return SCAN_STOP_NONE;

@@ -204,6 +204,11 @@ struct txn_arrival {
     uint32_t wait_ms;
 };
 enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arrival);
+/* Like txn_pass_ranges, for a primary key that an upsert is about to lock. It grants a key that has
+ * a row, and one that the transaction has already locked. */
+enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table *table,
+                                            const struct fragment_key *key,
+                                            const struct txn_lock *lock);
 /* Returns whether another transaction has locked the row with this primary key in shared mode
  * through a range lock, after lock escalation (RANGE-LOCK-6). If so, *gate_out is the lock on which
  * to wait for that transaction. `owner` is the requester's slot, and may be WRITER_NONE. */
