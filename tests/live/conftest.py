@@ -16,16 +16,20 @@ def pytest_addoption(parser):
     parser.addoption("--seconds", type=float, help="how long each test with a random workload runs")
     parser.addoption("--seed", type=int, default=1, help="the seed of the random workloads")
     parser.addoption("--matching", action="append", metavar="TEXT", help="run only tests whose names contain the text")
+    parser.addoption("--slow", action="store_true", help="run only the tests that are marked as slow")
 
 
 def pytest_collection_modifyitems(config, items):
-    """Applies --matching. Unlike -k it takes any text, and it knows a SQL file by its path."""
+    """Applies --matching. Unlike -k it takes any text, and it knows a SQL file by its path.
+    A slow test runs only with --slow, or if a pattern names it."""
     def matches(item, pattern):
         is_sql_file = item.path.name == "test_suite.py"
         return pattern in f"tests/live/{item.nodeid}" or (is_sql_file and pattern in f"tests/suite/{item.callspec.id}")
 
     if patterns := config.getoption("matching"):
         items[:] = [item for item in items if any(matches(item, pattern) for pattern in patterns)]
+    elif not config.getoption("keyword"):
+        items[:] = [item for item in items if bool(item.get_closest_marker("slow")) == config.getoption("slow")]
 
 
 def pytest_configure():

@@ -23,6 +23,7 @@ foreach script : [
     'privileges.sh',
     'schemas.py',
     'simulator.sh',
+    'slow_live.sh',
     'stalls.py',
     'three_hosts.py',
     'updates.py',

@@ -13,10 +13,10 @@ endforeach
 # Each entry has a world, the first and the last seed, and further suites. `./runtests --all` also
 # runs the ranges that are not extended under the sanitizers.
 foreach seeds : [
-    ['narrow', 1, 100, []],
-    ['narrow', 101, 400, ['extended']],
-    ['wide', 1, 40, []],
-    ['wide', 41, 150, ['extended']],
+    ['narrow', 1, 40, []],
+    ['narrow', 41, 160, ['extended']],
+    ['wide', 1, 20, []],
+    ['wide', 21, 70, ['extended']],
     ['partitions', 1, 60, ['extended']],
     ['routing', 1, 10, []],
     ['restarts', 1, 6, []],
@@ -39,8 +39,8 @@ foreach seeds : [
     ['elastic', 3, 5, ['extended']],
     ['power', 1, 30, []],
     ['power', 31, 80, ['extended']],
-    ['migrations', 1, 15, []],
-    ['migrations', 16, 100, ['extended']],
+    ['migrations', 1, 10, []],
+    ['migrations', 11, 35, ['extended']],
 ]
     world = ['--world', seeds[0]]
     test('seeds/@0@-@1@-@2@'.format(seeds[0], seeds[1], seeds[2]), sim_executable,

@@ -92,6 +92,7 @@ def test_the_placement_moves_to_etcd_and_survives_a_restart_of_all_hosts(machine
     has_whole_etcd(second)
 
 
+@pytest.mark.slow
 def test_a_member_that_has_lost_its_data_is_added_again(machines):
     first, second, third, _ = machines
     second.tool("stop", "etcd2")
@@ -104,6 +105,7 @@ def test_a_member_that_has_lost_its_data_is_added_again(machines):
     first.tool("restart", "store1")
 
 
+@pytest.mark.slow
 def test_the_first_host_survives_a_lost_controller_directory_and_an_old_member(machines, tmp_path):
     first, second, third, _ = machines
     first.tool("stop", "etcd1")
@@ -134,6 +136,7 @@ def test_a_new_host_replaces_the_member_of_a_dead_one(machines):
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
 
 
+@pytest.mark.slow
 def test_a_running_host_succeeds_a_voter_that_leaves(machines):
     first, second, third, fourth = machines
     fourth.join(first.invite())
@@ -153,6 +156,7 @@ def test_a_running_host_succeeds_a_voter_that_leaves(machines):
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
 
 
+@pytest.mark.slow
 def test_etcd_locks_out_a_removed_host_that_has_all_its_files(machines):
     first, second, third, _ = machines
     pinned, of_cluster, key = (f"{second.data}/{name}.pem" for name in ("meta2/pinned-cert", "certificates/host-cert", "certificates/host-key"))
@@ -170,6 +174,7 @@ def test_etcd_locks_out_a_removed_host_that_has_all_its_files(machines):
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
 
 
+@pytest.mark.slow
 def test_one_member_can_continue_after_the_others_have_lost_their_data(machines):
     first, second, third, _ = machines
     for machine, name in ((second, "etcd2"), (third, "etcd3")):
@@ -187,6 +192,7 @@ def test_one_member_can_continue_after_the_others_have_lost_their_data(machines)
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
 
 
+@pytest.mark.slow
 def test_two_lost_hosts_are_replaced_one_at_a_time(machines):
     first, second, third, fourth = machines
     for machine, name in ((second, "meta2"), (second, "etcd2"), (third, "meta3"), (third, "etcd3")):
@@ -202,6 +208,7 @@ def test_two_lost_hosts_are_replaced_one_at_a_time(machines):
         has_whole_etcd(first)
 
 
+@pytest.mark.slow
 def test_the_placement_is_rebuilt_after_all_members_have_lost_their_data(machines):
     first, second, third, _ = machines
     first.tool("restart", "store1")
@@ -219,6 +226,7 @@ def test_the_placement_is_rebuilt_after_all_members_have_lost_their_data(machine
     has_whole_etcd(first)
 
 
+@pytest.mark.slow
 def test_a_host_that_leaves_stops_its_member(machines):
     first, second, third, fourth = machines
     first.tool("leave", "third")
@@ -245,6 +253,7 @@ def test_a_missing_program_is_reported_and_can_be_installed_later(tmp_path, monk
         has_whole_etcd(first)
 
 
+@pytest.mark.slow
 def test_a_host_stays_while_etcd_needs_its_member(machines):
     first, second, third, _ = machines
     third.tool("stop", "etcd3")

@@ -130,6 +130,7 @@ def test_rolling_restart_aborts_nothing(cluster):
     assert all(cluster.pid(name) != pid for name, pid in before.items())
 
 
+@pytest.mark.slow
 @needs_etcd
 def test_three_hosts_restart_and_one_goes_down_without_an_abort():
     with Machine("first") as first, Machine("second") as second, Machine("third") as third:
@@ -178,6 +179,7 @@ def test_an_idle_transaction_keeps_its_writes_savepoints_and_locks(cluster):
     assert run(other, "SELECT id, n FROM t FORCE INDEX (n) WHERE n < 100 ORDER BY n") == ((3, 3), (1, 15))
 
 
+@pytest.mark.slow
 def test_a_snapshot_survives_the_restart_of_one_replica(cluster):
     reader, writer = connect(cluster.port), connect(cluster.port)
     run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
@@ -209,6 +211,7 @@ def await_naming(process, connection, reason):
     pytest.fail("".join(lines))
 
 
+@pytest.mark.slow
 def test_rolling_restart_waits_for_a_snapshot(cluster):
     reader = connect(cluster.sql_ports()[1])
     run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
@@ -227,6 +230,7 @@ def test_rolling_restart_waits_for_a_snapshot(cluster):
         run(reader, "COMMIT")
 
 
+@pytest.mark.slow
 def test_rolling_restart_waits_for_a_large_transaction_and_for_a_named_lock(cluster):
     writer, holder = connect(cluster.sql_ports()[1]), connect(cluster.sql_ports()[0])
     run(writer, "CREATE TABLE wide (id INT PRIMARY KEY AUTO_INCREMENT, filler TEXT)")
@@ -267,6 +271,7 @@ def test_rolling_restart_names_a_daemon_that_dies_while_it_waits(cluster):
         cluster.tool("start")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sql_count", ["1", "2"])
 def test_a_sql_daemon_accepts_clients_again_after_an_interrupted_rolling_restart(sql_count):
     def states():
@@ -296,6 +301,7 @@ def test_a_sql_daemon_accepts_clients_again_after_an_interrupted_rolling_restart
         assert "7" in running.tool("sql", "-e", "SELECT n FROM d.t WHERE id = 1")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_forced", [False, True])
 def test_leave_waits_for_a_transaction_of_its_sql_daemon(is_forced):
     with Cluster("--hosts", "3", "--storage", "3", "--replicas", "3", "--sql", "3") as running:
@@ -340,6 +346,7 @@ def test_a_sql_daemon_waits_for_open_transactions(cluster):
     assert run(connect(cluster.port), "SELECT n FROM t WHERE id = 1") == ((7,),)
 
 
+@pytest.mark.slow
 def test_a_sql_daemon_does_not_wait_for_ever(cluster):
     busy = connect(cluster.sql_ports()[0])
     run(busy, "BEGIN")

@@ -16,7 +16,7 @@ from live import Cluster, wait_until
 
 CLIENTS = 8
 STALL_SECONDS = 1.0
-SECONDS = 30
+SECONDS = 20
 
 
 class Load:

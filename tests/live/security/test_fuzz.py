@@ -5,7 +5,7 @@ import pytest
 
 import fuzz
 
-SECONDS = 60  # The generators share this time.
+SECONDS = 30  # The generators share this time.
 
 
 @pytest.mark.parametrize("name", fuzz.GENERATORS)

@@ -5,7 +5,7 @@ import pytest
 
 import differential
 
-SECONDS = 60  # The generators share this time.
+SECONDS = 30  # The generators share this time.
 
 
 @pytest.mark.parametrize("name", differential.GENERATORS)

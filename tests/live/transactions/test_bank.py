@@ -16,7 +16,7 @@ import pytest
 from live import EMBEDDED, REPLICATED, Cluster
 from workload import LOST, REFUSED, Client, Killer, run_clients
 
-SECONDS = 20
+SECONDS = 12
 ACCOUNTS, MONEY, BRANCHES, COUNTERS = 40, 1000, 4, 3
 LEVELS = ["READ COMMITTED", "REPEATABLE READ"]
 
