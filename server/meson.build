@@ -3,6 +3,12 @@ server_sources = files(
     'machine_meta.c',
     'machine_store.c',
     'machines.c',
+    'archive/archive.c',
+    'archive/directory_store.c',
+    'archive/s3_client.c',
+    'archive/s3_settings.c',
+    'archive/s3_store.c',
+    'archive/sealed_object.c',
     'driver/discard.c',
     'driver/disk_files.c',
     'driver/driver.c',
@@ -105,7 +111,8 @@ server_below = [
     base_dep,
 ]
 # The library is compiled with the headers of all modules, but each program links only those that it uses.
-server_compiled_with = []
+# libcurl is loaded only when a backup goes to S3 (archive/s3_client.c), so no program links it.
+server_compiled_with = [dependency('libcurl').partial_dependency(compile_args: true, includes: true)]
 foreach below : server_below
     server_compiled_with += below.partial_dependency(compile_args: true, includes: true)
 endforeach

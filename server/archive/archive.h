@@ -1,7 +1,7 @@
 /* archive.h: the backup store, which holds named objects in a directory or in an S3 bucket.
  *
  * An object is written once as a stream, and is read as a stream. The store compresses it with
- * zstd, adds checksums, and encrypts it if it has a key (sealed_object.h has the format).
+ * zstd, adds checksums, and encrypts it if it has a key (sealed_object.c has the format).
  *
  *   (ARCHIVE-1) An object appears whole or not at all, and is durable when its commit returns. A
  *       later object of the same name replaces it atomically.
