@@ -32,7 +32,7 @@
 #define BINLOG_KEEP_BYTES_DEFAULT (16 * GIB)
 #define BINLOG_LOG_BYTES_DEFAULT  (8 * GIB)
 
-enum binlog_stage { BINLOG_OFF = 0, BINLOG_STARTING = 1, BINLOG_RUNNING = 2 };
+enum binlog_stage { BINLOG_ABSENT = 0, BINLOG_STARTING = 1, BINLOG_RUNNING = 2 };
 
 /* The operator's choices. */
 struct binlog_limits {
@@ -59,7 +59,7 @@ struct binlog_state {
 };
 
 static inline bool binlog_is_on(const struct binlog_state *state) {
-    return state->stage != BINLOG_OFF;
+    return state->stage != BINLOG_ABSENT;
 }
 /* Returns NULL if the node is not a member. */
 const struct binlog_member *binlog_member_find(const struct binlog_state *state, uint16_t node);
