@@ -3,6 +3,12 @@ binlog_format_sources = files(
 )
 
 binlog_sources = files(
+    'stream/changes.c',
+    'stream/feed.c',
+    'stream/merger.c',
+    'stream/merger_checkpoint.c',
+    'stream/stream_node.c',
+    'stream/tie_order.c',
 )
 
 binlog_format_below = [row_dep, base_dep]

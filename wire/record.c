@@ -87,7 +87,7 @@ static bool op_read(struct reader *reader, struct record_op *op_out) {
     return !reader->failed;
 }
 
-static bool ops_are_whole(struct slice ops, uint32_t op_count) {
+bool record_ops_are_whole(struct slice ops, uint32_t op_count) {
     struct reader reader = reader_of(ops);
     struct record_op op;
     uint32_t count = 0;
@@ -131,13 +131,13 @@ static bool move_is_sound(const struct record_move *move) {
 static bool record_is_sound(const struct record *record) {
     if (!record_is_local(record) && (record->term == 0 || record->position == 0)) return false;
     switch ((enum record_kind)record->kind) {
-    case RECORD_COMMIT: return ops_are_whole(record->commit.ops, record->commit.op_count);
+    case RECORD_COMMIT: return record_ops_are_whole(record->commit.ops, record->commit.op_count);
     case RECORD_PREPARE:
-        return ops_are_whole(record->prepare.ops, record->prepare.op_count) &&
+        return record_ops_are_whole(record->prepare.ops, record->prepare.op_count) &&
                shards_rise(record->prepare.participants);
     case RECORD_PART:
         return record->part.state <= PART_VOID && record->part.first_position < record->position &&
-               ops_are_whole(record->part.ops, record->part.op_count);
+               record_ops_are_whole(record->part.ops, record->part.op_count);
     case RECORD_HAND_OVER:
         return record->hand_over.state < PART_VOID ||
                (record->hand_over.state == PART_VOID && record->hand_over.offset == 0);

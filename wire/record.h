@@ -315,6 +315,8 @@ static inline bool record_op_is_range(const struct record_op *op) {
 }
 size_t record_op_size(const struct record_op *op);
 void record_op_append(struct buffer *ops, const struct record_op *op);
+/* Returns whether untrusted bytes are a valid list of so many operations. */
+bool record_ops_are_whole(struct slice ops, uint32_t op_count);
 /* Reads the next operation, or returns false at the end. The list must be valid, so it must come
  * from a decoded record or from record_op_append.
  *     struct reader ops = reader_of(record.commit.ops);

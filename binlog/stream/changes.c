@@ -1,0 +1,165 @@
+/* changes.c: reads the row changes of a merged transaction. changes.h has the contract.
+ *
+ *     | BEFORE | PUT |  an update       | PUT |  an insert       | BEFORE | DELETE |  a delete
+ *
+ * A DELETE without a before-image removes a part of a long value or an index entry.
+ */
+#include "binlog/stream/changes.h"
+
+#include "row/format/stub.h"
+#include "row/table/dictionary_table.h"
+#include "wire/pack.h"
+
+#define STEP_OPS_MAX (4 * STEP_ROWS_MAX)
+
+/* An after-image that is a stub. Its parts may come before or after it. */
+struct long_row {
+    struct long_row *next;
+    struct render_change *change;
+    uint32_t table_id;
+    struct slice key;
+};
+
+static struct op_cursor op_cursor_of(const struct merged_share *share) {
+    return (struct op_cursor){.share = share, .ops = share->first};
+}
+
+static bool op_next(struct op_cursor *cursor, struct record_op *op_out) {
+    while (!record_op_next(&cursor->reader, op_out)) {
+        while (cursor->ops == NULL) {
+            if (cursor->share->next == NULL) return false;
+            *cursor = op_cursor_of(cursor->share->next);
+        }
+        cursor->reader = reader_of(slice_of(cursor->ops->bytes, cursor->ops->size));
+        cursor->ops = cursor->ops->next;
+    }
+    return true;
+}
+
+/* Reads the next operation other than a before-image, and its before-image if it has one. */
+static bool op_next_with_before(struct op_cursor *cursor, struct record_op *op_out,
+                                struct slice *before_out) {
+    *before_out = SLICE_EMPTY;
+    if (!op_next(cursor, op_out)) return false;
+    if (op_out->kind != RECORD_OP_BEFORE) return true;
+    *before_out = op_out->row;
+    return op_next(cursor, op_out);
+}
+
+static size_t txn_op_count(const struct merged_txn *txn) {
+    size_t count = 0;
+    for (const struct merged_share *share = txn->shares; share != NULL; share = share->next)
+        for (const struct merged_ops *ops = share->first; ops != NULL; ops = ops->next)
+            count += ops->count;
+    return count;
+}
+
+/* ---- long rows ---- */
+
+static void changes_note_part(struct changes *changes, const struct record_op *op) {
+    struct buffer name = buffer_of(changes->arena);
+    pack_u32(&name, op->table_id);
+    buffer_append(&name, op->key);
+    struct slice *part = arena_new(changes->arena, struct slice);
+    *part = op->row;
+    slice_map_put(&changes->parts, buffer_slice(&name), part);
+}
+
+static const struct slice *part_find(const struct changes *changes, const struct long_row *row,
+                                     const struct stub_part *part, struct buffer *name) {
+    const struct stub stub = stub_open(row->change->after);
+    name->size = 0;
+    pack_u32(name, row->table_id);
+    stub_part_key(&stub, row->key, part, name);
+    return slice_map_find(&changes->parts, buffer_slice(name));
+}
+
+/* Replaces a stub by the complete row, if the transaction has written its parts. It has written
+ * either all of them or none, because new values get a new tag (STUB-3). */
+static enum status long_row_expand(struct changes *changes, const struct long_row *row) {
+    const struct row_layout *layout = render_table_layout(row->change->table);
+    if (stub_verify(layout, row->change->after) != STATUS_OK) return STATUS_CORRUPT;
+    const struct stub stub = stub_open(row->change->after);
+    struct buffer name = buffer_of(changes->arena);
+    struct slice whole = SLICE_EMPTY;
+    bool lacks_part = false;
+    for (struct stub_part part = {0}; stub_next_part(&stub, &part);) {
+        if (layout->slot_columns[part.slot] == ROW_NO_COLUMN) continue; /* STUB-4 */
+        const struct slice *stored = part_find(changes, row, &part, &name);
+        lacks_part |= stored == NULL;
+        if (stored == NULL) continue;
+        if (whole.size == 0) whole = stub_expand(&stub, layout, NULL, changes->arena);
+        const struct slice place = stub_part_place(layout, whole, &part);
+        const struct slice bytes = stub_part_bytes(*stored);
+        if (place.size != bytes.size) return STATUS_CORRUPT;
+        memcpy((uint8_t *)place.data, bytes.data, bytes.size);
+    }
+    if (whole.size > 0) row->change->after = whole;
+    return whole.size > 0 && lacks_part ? STATUS_CORRUPT : STATUS_OK;
+}
+
+/* ---- rows ---- */
+
+void changes_open(struct changes *changes, const struct merged_txn *txn,
+                  struct stream_schema *schema, struct arena *arena) {
+    *changes = (struct changes){
+        .list = arena_alloc(arena, txn_op_count(txn) * sizeof(struct render_change)),
+        .schema = schema,
+        .arena = arena,
+        .cursor = op_cursor_of(txn->shares)};
+    slice_map_open(&changes->parts, arena->source, txn->timestamp);
+}
+
+void changes_close(struct changes *changes) { slice_map_close(&changes->parts); }
+
+static void changes_add(struct changes *changes, const struct record_op *op, struct slice before) {
+    if (op->kind != RECORD_OP_PUT && before.size == 0) return;
+    struct stream_table *table = stream_schema_find(changes->schema, op->table_id);
+    if (table == NULL) return;
+    if (row_is_part(op->row)) {
+        changes_note_part(changes, op);
+        return;
+    }
+    if (table->rendered == NULL)
+        table->rendered = render_table_open(table->definition, table->arena);
+    struct render_change *change = &changes->list[changes->count++];
+    *change = (struct render_change){table->rendered, before, op->row};
+    if (!row_is_stub(op->row)) return;
+    struct long_row *row = arena_new(changes->arena, struct long_row);
+    *row = (struct long_row){changes->long_rows, change, op->table_id, op->key};
+    changes->long_rows = row;
+}
+
+enum status changes_step(struct changes *changes) {
+    struct record_op op;
+    struct slice before;
+    for (uint32_t count = 0; op_next_with_before(&changes->cursor, &op, &before);) {
+        changes_add(changes, &op, before);
+        if (++count == STEP_OPS_MAX) return STATUS_BUSY;
+    }
+    const struct long_row *row = changes->long_rows;
+    if (row == NULL || changes->parts.count == 0) return STATUS_OK;
+    changes->long_rows = row->next;
+    return long_row_expand(changes, row) == STATUS_OK ? STATUS_BUSY : STATUS_CORRUPT;
+}
+
+/* ---- the dictionary ---- */
+
+bool changes_are_of_dictionary(const struct merged_txn *txn) {
+    return load_be32(txn->id) == RECORD_DICTIONARY_INCARNATION;
+}
+
+enum status changes_apply_dictionary(const struct merged_txn *txn, struct stream_schema *schema,
+                                     struct arena *arena, struct stream_statement *statement_out) {
+    struct dictionary_row *rows = arena_array(arena, struct dictionary_row, txn_op_count(txn));
+    struct op_cursor cursor = op_cursor_of(txn->shares);
+    uint32_t count = 0;
+    struct record_op op;
+    for (struct slice before; op_next_with_before(&cursor, &op, &before);) {
+        if (op.table_id != DICTIONARY_TABLE_ID) continue;
+        if (op.kind == RECORD_OP_PUT) rows[count++] = (struct dictionary_row){op.row, false};
+        if (op.kind == RECORD_OP_DELETE && before.size > 0)
+            rows[count++] = (struct dictionary_row){before, true};
+    }
+    return stream_schema_apply(schema, rows, count, statement_out);
+}

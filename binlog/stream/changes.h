@@ -1,0 +1,52 @@
+/* changes.h: turns the logged operations of a transaction into the renderer's row changes (S4, S5).
+ *
+ * A shard logs each row of a transaction once, with its last value, and a bucket does not move
+ * while a transaction uses it (E5). The operations are therefore the net changes already. This
+ * module pairs them with their before-images, drops those of tables that are not in the stream, and
+ * puts long rows together again.
+ */
+#ifndef BINLOG_STREAM_CHANGES_H
+#define BINLOG_STREAM_CHANGES_H
+
+#include "base/slice_map.h"
+#include "binlog/render/render.h"
+#include "binlog/schema/stream_schema.h"
+#include "binlog/stream/merger.h"
+
+/* A position in the operations of a transaction. */
+struct op_cursor {
+    const struct merged_share *share;
+    const struct merged_ops *ops;
+    struct reader reader;
+};
+
+struct long_row;
+
+struct changes {
+    /* The result, which is complete when changes_step has returned OK. */
+    struct render_change *list;
+    size_t count;
+
+    struct stream_schema *schema;
+    struct arena *arena;
+    struct op_cursor cursor;
+    struct slice_map parts;     /* The parts of long values, by their table id and key. */
+    struct long_row *long_rows; /* The after-images that are still stubs. */
+};
+
+/* The result lives in `arena`, and borrows from the transaction and from the schema. */
+void changes_open(struct changes *changes, const struct merged_txn *txn,
+                  struct stream_schema *schema, struct arena *arena);
+void changes_close(struct changes *changes);
+/* Does a bounded part of the work. Returns OK at the end, BUSY if more steps must follow, or
+ * CORRUPT if a long row is damaged. */
+MUST_USE enum status changes_step(struct changes *changes);
+
+/* Returns whether the transaction is a change of the data dictionary (V7). */
+bool changes_are_of_dictionary(const struct merged_txn *txn);
+/* Applies such a transaction to the schema, with the results of stream_schema_apply. */
+MUST_USE enum status changes_apply_dictionary(const struct merged_txn *txn,
+                                              struct stream_schema *schema, struct arena *arena,
+                                              struct stream_statement *statement_out);
+
+#endif

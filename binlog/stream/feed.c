@@ -1,0 +1,452 @@
+/* feed.c: follows the logs of all shards. feed.h has the invariants.
+ *
+ * One follower for each shard has at most one LOG_FETCH and one LOG_COVER under way:
+ *
+ *     a timestamp is wanted --> the system shard takes a snapshot --> the others cover it
+ *     a cover's position is reached by the fetches --> the shard's bound is that snapshot
+ *
+ * A follower normally reads from the primary. A primary that was built by a copy lacks the older
+ * log, so the follower then tries the other in-sync replicas in turn.
+ */
+#include "binlog/stream/feed.h"
+
+#include "base/deadline.h"
+#include "base/grow.h"
+#include "wire/pack.h"
+
+/* The wait after a refusal, and between two looks at a full window. */
+#define RETRY_US 5000
+/* The wait for a reply that its sender does not hold back. */
+#define REPLY_US 100000
+/* A follower that has caught up lets records accumulate this long, to save messages. */
+#define FETCH_PAUSE_US (FEED_ROUND_US / 2)
+/* How long missing records may still be on a replica that is out of sync. */
+#define MISSING_US      30000000
+#define FETCH_BYTES_MIN (4 * KIB)
+
+struct request_slot {
+    uint16_t node; /* The receiver of the unanswered request, or 0 if there is none. */
+    uint64_t id;
+    uint64_t at_us; /* When that request was sent, or else when the next one may be. */
+};
+
+/* The search for records that the primary no longer has. */
+struct search {
+    /* The place of the asked backup in the in-sync set, from 1. It is 0 for the primary. */
+    uint8_t replica;
+    uint8_t missing_count; /* The replicas that have answered NOT_FOUND in this pass. */
+    uint32_t durable_term;
+    uint64_t durable_position;
+    uint64_t since_us; /* When the next record was first missed, or 0. */
+};
+
+struct follower {
+    struct deadline timer;
+    struct merger_shard *shard;
+    uint32_t term, version; /* The shard's state in the configuration that was seen last. */
+    struct request_slot fetch, cover;
+    struct search search;
+    /* A cover whose position has not been reached yet. The snapshot is 0 if there is none. */
+    uint64_t promised_snapshot, promised_position;
+    /* The first positions after the checkpoint that is being written, and after the durable one. */
+    uint64_t saved_position, released_position;
+};
+
+struct feed {
+    struct feed_options options;
+    struct arena feed_arena; /* It holds this struct and the followers. */
+    struct follower **followers;
+    uint32_t follower_count, follower_capacity;
+    struct follower **by_shard;
+    struct deadline_heap timers;
+    uint64_t binlog_id, revision, request_id;
+    uint64_t snapshot; /* The newest one from the system shard. */
+    uint64_t wanted;
+    uint64_t release_us; /* When the next LOG_RELEASE is due. */
+    uint64_t now_us;
+    struct feed_unsaved unsaved;
+    struct stream_failure failure;
+};
+
+struct feed *feed_open(const struct feed_options *options) {
+    struct arena arena;
+    arena_open(&arena, options->source, 0);
+    struct feed *feed = arena_new(&arena, struct feed);
+    feed->by_shard = arena_array(&arena, struct follower *, SHARDS_TOTAL_MAX + 1);
+    feed->options = *options;
+    feed->feed_arena = arena;
+    feed->binlog_id = binlog_files_configuration(options->files)->binlog.generation;
+    /* The upper half of a request's id tells its reply from those for another stream. */
+    feed->request_id = feed->binlog_id << 32;
+    feed->release_us = DEADLINE_NEVER;
+    deadline_open(&feed->timers, options->source);
+    return feed;
+}
+
+void feed_close(struct feed *feed) {
+    deadline_close(&feed->timers);
+    struct arena arena = feed->feed_arena;
+    arena_close(&arena);
+}
+
+struct stream_failure feed_failure(const struct feed *feed) {
+    return feed->failure;
+}
+struct feed_unsaved feed_unsaved(const struct feed *feed) {
+    return feed->unsaved;
+}
+
+static void feed_fail(struct feed *feed, const struct follower *follower, const char *reason) {
+    if (feed->failure.reason != NULL) return;
+    feed->failure.reason =
+        arena_printf(&feed->feed_arena, "shard %u, after position %llu of its log: %s",
+                     follower->shard->id, (unsigned long long)follower->shard->position, reason);
+}
+
+static void follower_wake(struct feed *feed, struct follower *follower) {
+    deadline_arm(&feed->timers, &follower->timer, 0);
+}
+
+static const struct configuration_shard *follower_placement(const struct feed *feed,
+                                                            const struct follower *follower) {
+    return configuration_shard_find(binlog_files_configuration(feed->options.files),
+                                    follower->shard->id);
+}
+
+/* Returns the position to fetch next. It is 0 for the record that turns the binlog on. */
+static uint64_t shard_next_position(const struct merger_shard *shard) {
+    return shard->position == 0 ? 0 : shard->position + 1;
+}
+
+/* ---- requests ---- */
+
+static struct message *request_send(struct feed *feed, const struct follower *follower,
+                                    struct request_slot *slot, enum message_kind kind) {
+    struct message *message = binlog_files_message(feed->options.files, kind, slot->node);
+    feed->request_id = feed->binlog_id << 32 | (uint32_t)(feed->request_id + 1);
+    slot->id = message->header.request_id = feed->request_id;
+    slot->at_us = feed->now_us;
+    message->header.shard = follower->shard->id;
+    return message;
+}
+
+/* Moves the search to the next backup, or back to the primary after the last one. */
+static void search_advance(struct search *search, const struct configuration_shard *placed) {
+    do search->replica++;
+    while (search->replica <= placed->replica_count &&
+           placed->replicas[search->replica - 1].node == placed->primary);
+    if (search->replica > placed->replica_count) search->replica = 0;
+}
+
+static bool follower_has_room(const struct feed *feed, const struct follower *follower) {
+    const struct merger_progress progress = merger_progress(feed->options.merger);
+    if (progress.held_bytes <= feed->options.window_bytes) return true;
+    return progress.passed == progress.closed && follower->shard->bound <= progress.bound_min;
+}
+
+/* Sends a fetch if one is due, and returns when to look again. */
+static uint64_t follower_fetch(struct feed *feed, struct follower *follower,
+                               const struct configuration_shard *placed) {
+    struct request_slot *fetch = &follower->fetch;
+    struct search *search = &follower->search;
+    /* A primary holds a fetch only while it has no further record. */
+    const bool is_behind = follower->promised_snapshot != 0 || search->replica != 0;
+    const uint64_t wait_us = is_behind ? REPLY_US : LOG_FEED_WAIT_US + REPLY_US;
+    const uint64_t due_us = fetch->at_us + (fetch->node != 0 ? wait_us : 0);
+    if (due_us > feed->now_us) return due_us;
+    if (!follower_has_room(feed, follower)) return feed->now_us + RETRY_US; /* FEED-3 */
+    if (fetch->node != 0 && search->replica != 0) search_advance(search, placed);
+    fetch->node =
+        search->replica == 0 ? placed->primary : placed->replicas[search->replica - 1].node;
+    const uint64_t share_bytes = feed->options.window_bytes / feed->follower_count;
+    struct message *message = request_send(feed, follower, fetch, MESSAGE_LOG_FETCH);
+    message->log_fetch = (struct log_fetch){
+        .binlog_id = feed->binlog_id,
+        .position = shard_next_position(follower->shard),
+        .bytes_max = (uint32_t)MIN(MAX(share_bytes, FETCH_BYTES_MIN), (uint64_t)LOG_FEED_BYTES_MAX),
+        .durable_position = search->replica == 0 ? 0 : search->durable_position,
+        .durable_term = search->replica == 0 ? 0 : search->durable_term};
+    return feed->now_us + wait_us;
+}
+
+/* Sends a cover if one is due, and returns when to look again (FEED-2). */
+static uint64_t follower_cover(struct feed *feed, struct follower *follower,
+                               const struct configuration_shard *placed) {
+    struct request_slot *cover = &follower->cover;
+    const bool is_system = follower->shard->id == SHARD_SYSTEM;
+    const bool is_needed =
+        is_system ? feed->snapshot < feed->wanted : follower->shard->bound < feed->snapshot;
+    if (!is_needed || follower->promised_snapshot != 0) return DEADLINE_NEVER;
+    const uint64_t due_us = cover->at_us + (cover->node != 0 ? REPLY_US : 0);
+    if (due_us > feed->now_us) return due_us;
+    cover->node = placed->primary;
+    request_send(feed, follower, cover, MESSAGE_LOG_COVER)->log_cover =
+        (struct log_cover){feed->binlog_id, is_system ? 0 : feed->snapshot};
+    return feed->now_us + REPLY_US;
+}
+
+/* A follower without a primary sleeps until the configuration changes. */
+static void follower_drive(struct feed *feed, struct follower *follower) {
+    const struct configuration_shard *placed = follower_placement(feed, follower);
+    if (follower->shard->is_finished || placed == NULL || placed->primary == 0) return;
+    uint64_t fetch_us = follower_fetch(feed, follower, placed);
+    deadline_arm(&feed->timers, &follower->timer,
+                 deadline_min(fetch_us, follower_cover(feed, follower, placed)));
+}
+
+/* ---- replies ---- */
+
+static void follower_keep_promise(struct follower *follower) {
+    if (follower->shard->position < follower->promised_position) return;
+    merger_cover(follower->shard, follower->promised_snapshot);
+    follower->promised_snapshot = follower->promised_position = 0;
+}
+
+static void on_covered(struct feed *feed, struct follower *follower,
+                       const struct message *message) {
+    const struct log_covered *covered = &message->log_covered;
+    const bool is_system = follower->shard->id == SHARD_SYSTEM;
+    struct request_slot *cover = &follower->cover;
+    if (cover->node != 0 && cover->id == message->header.request_id) {
+        cover->node = 0;
+        if (covered->status != STATUS_OK) cover->at_us = feed->now_us + RETRY_US;
+        if (covered->status == STATUS_OK && is_system) cover->at_us += FEED_ROUND_US;
+    }
+    if (covered->status != STATUS_OK || follower->promised_snapshot != 0) return;
+    follower->promised_snapshot = covered->snapshot;
+    follower->promised_position = covered->position;
+    follower_keep_promise(follower);
+    /* The wait for a fetch, or the pause before one, begins anew now that records are expected. */
+    if (follower->promised_snapshot != 0) follower->fetch.at_us = feed->now_us;
+    if (!is_system || covered->snapshot <= feed->snapshot) return;
+    feed->snapshot = covered->snapshot;
+    for (uint32_t i = 0; i < feed->follower_count; i++) follower_wake(feed, feed->followers[i]);
+}
+
+static bool record_is_next(const struct feed *feed, const struct merger_shard *shard,
+                           const struct record *record) {
+    if (record->shard != shard->id || record_is_local(record)) return false;
+    if (shard->position != 0) return record->position == shard->position + 1;
+    return record->kind == RECORD_BINLOG && record->binlog.step == BINLOG_STEP_ON &&
+           record->binlog.binlog_id == feed->binlog_id;
+}
+
+/* Gives the merger the records of a reply that it does not have yet (FEED-1). Returns whether it
+ * then has all of them. */
+static bool follower_take(struct feed *feed, struct follower *follower, struct slice records) {
+    struct merger_shard *shard = follower->shard;
+    struct slice bytes;
+    struct record record;
+    enum status status;
+    while ((status = record_next(&records, &bytes, &record)) == STATUS_OK) {
+        if (record.position <= shard->position) continue;
+        if (!record_is_next(feed, shard, &record)) return false;
+        /* The stream has ended, and the configuration that says so is on its way. */
+        if (record.kind == RECORD_BINLOG &&
+            (record.binlog.binlog_id != feed->binlog_id || record.binlog.step == BINLOG_STEP_OFF))
+            return false;
+        status = merger_take(feed->options.merger, shard, &record);
+        if (status != STATUS_OK) break;
+        feed->unsaved.bytes += bytes.size;
+        follower->search.since_us = 0;
+    }
+    feed->failure.is_defect = status != STATUS_END;
+    if (status == STATUS_WRONG_ORDER)
+        feed_fail(feed, follower, "a transaction commits at a timestamp that was closed");
+    else if (status != STATUS_END)
+        feed_fail(feed, follower, "a record is damaged, or contradicts an earlier one");
+    return status == STATUS_END;
+}
+
+static uint32_t group_size(const struct cluster_configuration *configuration, uint16_t group) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < configuration->node_count; i++)
+        count += configuration->nodes[i].group == group;
+    return count;
+}
+
+static void follower_on_missing(struct feed *feed, struct follower *follower,
+                                const struct log_records *reply) {
+    const struct configuration_shard *placed = follower_placement(feed, follower);
+    struct search *search = &follower->search;
+    if (placed == NULL) return;
+    if (search->since_us == 0) search->since_us = feed->now_us;
+    if (search->replica == 0)
+        *search = (struct search){.durable_term = reply->durable_term,
+                                  .durable_position = reply->durable_position,
+                                  .since_us = search->since_us};
+    search->missing_count++;
+    search_advance(search, placed);
+    if (search->replica != 0) return;
+    follower->fetch.at_us = feed->now_us + REPLY_US;
+    const struct cluster_configuration *all = binlog_files_configuration(feed->options.files);
+    const bool may_return = placed->replica_count < group_size(all, placed->group) &&
+                            feed->now_us < search->since_us + MISSING_US;
+    if (search->missing_count >= placed->replica_count && !may_return)
+        feed_fail(feed, follower, "no replica has the following records any more");
+}
+
+static void on_records(struct feed *feed, struct follower *follower,
+                       const struct message *message) {
+    const struct log_records *reply = &message->log_records;
+    struct request_slot *fetch = &follower->fetch;
+    const bool is_whole =
+        reply->status == STATUS_OK && follower_take(feed, follower, reply->records);
+    follower_keep_promise(follower);
+    if (fetch->node == 0 || fetch->id != message->header.request_id) return;
+    *fetch = (struct request_slot){.at_us = feed->now_us};
+    if (is_whole && reply->is_final) {
+        merger_finish_shard(feed->options.merger, follower->shard);
+        feed->unsaved.has_finished_shard = true;
+    } else if (is_whole) {
+        bool has_more = follower->shard->position < reply->durable_position;
+        if (!has_more && follower->promised_snapshot == 0) fetch->at_us += FETCH_PAUSE_US;
+    } else if (reply->status == STATUS_NOT_FOUND) {
+        follower_on_missing(feed, follower, reply);
+    } else {
+        const struct configuration_shard *placed = follower_placement(feed, follower);
+        if (reply->status == STATUS_END || placed == NULL) follower->search.replica = 0;
+        if (follower->search.replica != 0) search_advance(&follower->search, placed);
+        fetch->at_us += RETRY_US;
+    }
+}
+
+/* Repeats the requests that a broken connection may have lost. */
+static void on_peer(struct feed *feed, const struct peer *peer) {
+    if (peer->peer_state != PEER_OPEN || !node_is_storage(peer->node)) return;
+    for (uint32_t i = 0; i < feed->follower_count; i++) {
+        struct follower *follower = feed->followers[i];
+        if (follower->fetch.node != peer->node && follower->cover.node != peer->node) continue;
+        follower->fetch = follower->cover = (struct request_slot){0};
+        follower_wake(feed, follower);
+    }
+}
+
+/* ---- the set of shards ---- */
+
+static void feed_on_configuration(struct feed *feed,
+                                  const struct cluster_configuration *configuration) {
+    feed->revision = configuration->revision;
+    for (uint32_t i = 0; i < configuration->shard_count; i++)
+        (void)merger_add_shard(feed->options.merger, configuration->shards[i].shard);
+    for (uint32_t i = 0; i < feed->follower_count; i++) {
+        struct follower *follower = feed->followers[i];
+        const struct configuration_shard *placed = follower_placement(feed, follower);
+        if (placed == NULL) continue;
+        if (placed->term == follower->term && placed->version == follower->version) continue;
+        follower->term = placed->term;
+        follower->version = placed->version;
+        follower->fetch = follower->cover = (struct request_slot){0};
+        follower->search = (struct search){.since_us = follower->search.since_us};
+        follower_wake(feed, follower);
+    }
+}
+
+static void follower_open(struct feed *feed, struct merger_shard *shard) {
+    struct follower *follower = arena_new(&feed->feed_arena, struct follower);
+    follower->shard = shard;
+    const struct configuration_shard *placed = follower_placement(feed, follower);
+    follower->term = placed == NULL ? 0 : placed->term;
+    follower->version = placed == NULL ? 0 : placed->version;
+    feed->followers = (struct follower **)array_grow(&feed->feed_arena, (void *)feed->followers,
+                                                     feed->follower_count, &feed->follower_capacity,
+                                                     sizeof(void *));
+    feed->followers[feed->follower_count++] = feed->by_shard[shard->id] = follower;
+    follower_wake(feed, follower);
+}
+
+/* Gives a follower to each shard that the configuration or a log has named. */
+static void feed_update_shards(struct feed *feed) {
+    const struct cluster_configuration *configuration =
+        binlog_files_configuration(feed->options.files);
+    const bool is_new = configuration->revision != feed->revision;
+    const uint32_t first = is_new ? 0 : feed->follower_count;
+    if (is_new) feed_on_configuration(feed, configuration);
+    struct merger_shard *shard;
+    while ((shard = merger_shard_at(feed->options.merger, feed->follower_count)) != NULL)
+        follower_open(feed, shard);
+    for (uint32_t i = first; i < feed->follower_count; i++) {
+        shard = feed->followers[i]->shard;
+        if (!shard->is_finished && configuration_shard_is_retired(configuration, shard->id))
+            feed_fail(feed, feed->followers[i], "the shard has retired");
+    }
+}
+
+void feed_on_message(struct feed *feed, const struct message *message, uint64_t now_us) {
+    const struct message_header *header = &message->header;
+    feed->now_us = now_us;
+    if (header->kind == MESSAGE_PEER) on_peer(feed, &message->peer);
+    if (header->kind != MESSAGE_LOG_RECORDS && header->kind != MESSAGE_LOG_COVERED) return;
+    if (header->request_id >> 32 != feed->binlog_id || header->shard > SHARDS_TOTAL_MAX) return;
+    struct follower *follower = feed->by_shard[header->shard];
+    if (follower == NULL || follower->shard->is_finished || feed->failure.reason != NULL) return;
+    if (header->kind == MESSAGE_LOG_RECORDS)
+        on_records(feed, follower, message);
+    else
+        on_covered(feed, follower, message);
+    follower_wake(feed, follower);
+}
+
+/* ---- releasing the logs ---- */
+
+void feed_on_saved(struct feed *feed) {
+    feed_update_shards(feed);
+    feed->unsaved = (struct feed_unsaved){0};
+    for (uint32_t i = 0; i < feed->follower_count; i++) {
+        const struct merger_shard *shard = feed->followers[i]->shard;
+        feed->followers[i]->saved_position =
+            shard->is_finished ? LOG_FEED_FINISHED : shard_next_position(shard);
+    }
+}
+
+void feed_on_durable(struct feed *feed) {
+    for (uint32_t i = 0; i < feed->follower_count; i++)
+        feed->followers[i]->released_position = feed->followers[i]->saved_position;
+    feed->release_us = 0;
+}
+
+/* Lists the released positions of one node group's shards. */
+static struct slice group_positions(const struct feed *feed,
+                                    const struct cluster_configuration *configuration,
+                                    uint16_t group, struct arena *arena) {
+    struct buffer positions = buffer_of(arena);
+    for (uint32_t i = 0; i < configuration->shard_count; i++) {
+        if (configuration->shards[i].group != group) continue;
+        const struct follower *follower = feed->by_shard[configuration->shards[i].shard];
+        if (follower->released_position == 0) continue;
+        pack_u16(&positions, follower->shard->id);
+        pack_u64(&positions, follower->released_position);
+    }
+    return buffer_slice(&positions);
+}
+
+/* Each storage node gets only the positions of its group, so that the bytes do not grow with the
+ * square of the cluster (N6). */
+static void feed_release(struct feed *feed, struct effects *out) {
+    const struct cluster_configuration *configuration =
+        binlog_files_configuration(feed->options.files);
+    feed->release_us = feed->now_us + LOG_FEED_RELEASE_US;
+    for (uint32_t i = 0; i < configuration->node_count; i++) {
+        const struct configuration_node *node = &configuration->nodes[i];
+        if (node->role != ROLE_STORAGE || !node->is_live || node->group == 0) continue;
+        binlog_files_message(feed->options.files, MESSAGE_LOG_RELEASE, node->node)->log_release =
+            (struct log_release){feed->binlog_id,
+                                 group_positions(feed, configuration, node->group, out->arena)};
+    }
+}
+
+void feed_drive(struct feed *feed, uint64_t wanted, uint64_t now_us, struct effects *out) {
+    feed->now_us = now_us;
+    feed_update_shards(feed);
+    /* While the window is full, an idle shard must not keep the lowest bound (FEED-3). */
+    if (merger_progress(feed->options.merger).held_bytes > feed->options.window_bytes)
+        wanted = UINT64_MAX;
+    struct follower *system = feed->by_shard[SHARD_SYSTEM];
+    if (wanted != feed->wanted && system != NULL) follower_wake(feed, system);
+    feed->wanted = wanted;
+    struct deadline *timer;
+    while ((timer = deadline_pop(&feed->timers, now_us)) != NULL)
+        follower_drive(feed, CONTAINER_OF(timer, struct follower, timer));
+    if (feed->release_us <= now_us) feed_release(feed, out);
+    effects_deadline(out, deadline_min(deadline_earliest_us(&feed->timers), feed->release_us));
+}

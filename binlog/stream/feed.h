@@ -1,0 +1,57 @@
+/* feed.h: the stream node's side of wire/log_feed.h. It fetches the log of every shard for the
+ * merger, obtains the covers that close timestamps (S2), and releases the logs (S6).
+ *
+ *   (FEED-1) Every reply states a fact that no failover changes. A late or repeated one is
+ *       therefore used if it fits, and a request is simply sent again when in doubt.
+ *   (FEED-2) Covers are requested only while a timestamp is wanted, and the snapshot is renewed at
+ *       most every FEED_ROUND_US. An idle cluster gets none.
+ *   (FEED-3) While the merger holds more than window_bytes, the feed reads only the shards with the
+ *       lowest bound, and only if the merger has nothing to return. So a stalled shard or a slow
+ *       disk stops the others, whose logs wait on the storage nodes.
+ */
+#ifndef BINLOG_STREAM_FEED_H
+#define BINLOG_STREAM_FEED_H
+
+#include "binlog/file/files.h"
+#include "binlog/stream/merger.h"
+
+#define FEED_ROUND_US 10000
+
+struct feed_options {
+    struct chunk_source *source;
+    struct binlog_files *files; /* It has the configuration, and sends the messages. */
+    struct merger *merger;
+    uint64_t window_bytes;
+};
+
+struct feed;
+
+/* The feed follows the stream of the present configuration, from the merger's positions. */
+struct feed *feed_open(const struct feed_options *options);
+void feed_close(struct feed *feed);
+
+/* Handles a message, and ignores those that are not for the feed. */
+void feed_on_message(struct feed *feed, const struct message *message, uint64_t now_us);
+/* Sends the requests that are due, and sets a deadline. `wanted` is the timestamp to close. */
+void feed_drive(struct feed *feed, uint64_t wanted, uint64_t now_us, struct effects *out);
+
+/* Why a node cannot continue the stream. */
+struct stream_failure {
+    const char *reason; /* It is NULL if there is no failure. */
+    bool is_defect;     /* Only a bug or damaged data explains it, and no limit does. */
+};
+/* The text lives as long as the feed. */
+struct stream_failure feed_failure(const struct feed *feed);
+
+/* What the feed has given to the merger since the last checkpoint began. */
+struct feed_unsaved {
+    uint64_t bytes;
+    bool has_finished_shard; /* That shard cannot retire before the next checkpoint. */
+};
+struct feed_unsaved feed_unsaved(const struct feed *feed);
+/* The first notes that a checkpoint has saved the merger. The second notes that this checkpoint is
+ * durable, so that the logs are released up to its positions. */
+void feed_on_saved(struct feed *feed);
+void feed_on_durable(struct feed *feed);
+
+#endif

@@ -1,0 +1,429 @@
+/* stream_node.c: moves one transaction at a time through the parts of a stream node.
+ *
+ *     idle --rows--> collecting --> rendering --> idle
+ *       '--a change of the dictionary with a statement--^
+ *
+ * The state of the stream exists only while the files are EMPTY or WRITING. While they are EMPTY,
+ * the node merges the logs but writes nothing, until the stream may begin (S3).
+ *
+ *   (STREAM-NODE-1) The bytes depend only on the logs and on the timestamp at which the stream
+ *       began. Pauses, restarts and the moments of checkpoints change none of them.
+ *   (STREAM-NODE-2) A checkpoint is taken between two timestamps. Its part from this file is
+ *           | u8 version | u64 begin timestamp | u64 size | schema | merger |
+ *   (STREAM-NODE-3) A transaction that cannot be written makes the node give up its files. It is
+ *       never skipped.
+ */
+#include "binlog/stream/stream_node.h"
+
+#include "base/machine.h"
+#include "binlog/stream/changes.h"
+#include "binlog/stream/feed.h"
+#include "row/json/json_build.h"
+#include "wire/pack.h"
+
+#define WINDOW_BYTES_DEFAULT  (64 * MIB)
+#define CHECKPOINT_US_DEFAULT 1000000
+#define CHECKPOINT_VERSION    1
+/* A larger checkpoint waits until twice its size has been read from the logs, or until
+ * CHECKPOINT_PATIENCE intervals have passed. */
+#define CHECKPOINT_SMALL_BYTES MIB
+#define CHECKPOINT_PATIENCE    60
+/* The work of one step, in bytes of events. Each stage of a transaction costs at least the second
+ * number. */
+#define STEP_BYTES_MAX  (256 * KIB)
+#define STAGE_BYTES_MIN ((size_t)256)
+
+enum txn_stage { TXN_IDLE, TXN_COLLECTING, TXN_RENDERING };
+static const struct machine_state txn_stages[] = {
+    [TXN_IDLE] = {"idle", TO(TXN_COLLECTING) | TO(TXN_RENDERING)},
+    [TXN_COLLECTING] = {"collecting", TO(TXN_RENDERING) | TO(TXN_IDLE)},
+    [TXN_RENDERING] = {"rendering", TO(TXN_IDLE)},
+};
+
+struct stream {
+    struct merger *merger; /* It is NULL while the node follows no stream. */
+    struct stream_schema *schema;
+    struct feed *feed;
+    uint64_t begin_timestamp;
+    uint64_t resumed_timestamp; /* The closed timestamp of the checkpoint that was loaded. */
+    uint64_t written_timestamp;
+    bool has_input; /* The merger has got something since it has last advanced. */
+    struct stream_failure failure;
+
+    struct machine stage; /* enum txn_stage */
+    struct merged_txn *txn;
+    struct changes changes;
+    struct stream_statement statement;
+    uint32_t time_s; /* The time of the transaction's events. */
+
+    bool is_saving; /* A checkpoint is under way. */
+    uint64_t saved_us, saved_count, schema_bytes;
+};
+
+struct stream_node {
+    struct stream_node_options options;
+    struct binlog_files *files;
+    struct renderer *renderer;
+    struct arena txn_arena;
+    struct stream stream;
+    uint64_t now_us;
+    uint32_t loss_count, defect_count;
+};
+
+static bool is_writing(const struct stream_node *node) {
+    return binlog_files_phase(node->files) == BINLOG_FILES_WRITING;
+}
+
+static uint32_t seconds_of(uint64_t wall_us) { return (uint32_t)(wall_us / 1000000); }
+
+/* ---- one transaction ---- */
+
+static void txn_end(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    if (stream->stage.state == TXN_COLLECTING) changes_close(&stream->changes);
+    if (stream->stage.state != TXN_IDLE) machine_move(&stream->stage, TXN_IDLE);
+    merger_free(stream->merger, stream->txn);
+    stream->txn = NULL;
+    arena_reset(&node->txn_arena);
+}
+
+static void txn_fail(struct stream_node *node, const char *activity, enum status status) {
+    node->stream.failure.is_defect = status != STATUS_UNSUPPORTED && status != STATUS_TOO_LARGE;
+    node->stream.failure.reason = arena_printf(
+        &node->txn_arena, "cannot %s the transaction with timestamp %llu: %s", activity,
+        (unsigned long long)node->stream.txn->timestamp, status_text(status));
+}
+
+/* Completes `rendered` with the transaction's identity, and gives it to the renderer. */
+static void txn_begin_rendering(struct stream_node *node, struct render_txn *rendered) {
+    const struct cluster_configuration *configuration = binlog_files_configuration(node->files);
+    rendered->gtid.source = gtid_source_of(configuration->binlog.uuid);
+    rendered->gtid.number = binlog_files_count(node->files) + 1;
+    if (rendered->server_id == 0) rendered->server_id = binlog_server_id(configuration->cluster_id);
+    node->stream.time_s = seconds_of(node->stream.txn->wall_us);
+    render_begin(node->renderer, rendered, binlog_files_offset(node->files));
+    machine_move(&node->stream.stage, TXN_RENDERING);
+}
+
+static void txn_begin_dictionary(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    struct stream_statement *statement = &stream->statement;
+    enum status status =
+        changes_apply_dictionary(stream->txn, stream->schema, &node->txn_arena, statement);
+    /* A statement before the beginning of the stream need not be replayed. */
+    if (status != STATUS_OK && (status != STATUS_UNSUPPORTED || is_writing(node))) {
+        txn_fail(node, "follow the schema change of", status);
+    } else if (!is_writing(node) || !statement->is_present ||
+               statement->origin == ORIGIN_UNLOGGED) {
+        txn_end(node);
+    } else {
+        struct render_txn rendered = {.commit_us = stream->txn->wall_us,
+                                      .server_id = statement->origin,
+                                      .statement = &statement->query};
+        txn_begin_rendering(node, &rendered);
+    }
+}
+
+/* Takes the next transaction from the merger. Returns false if there is none. */
+static bool txn_begin(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    enum status status = merger_next(stream->merger, &stream->txn);
+    if (status == STATUS_CORRUPT)
+        stream->failure =
+            (struct stream_failure){"the shards' logs order transactions in a cycle", true};
+    if (status != STATUS_OK) return false;
+    if (changes_are_of_dictionary(stream->txn)) {
+        txn_begin_dictionary(node);
+    } else if (!is_writing(node) || stream->txn->origin == ORIGIN_UNLOGGED) {
+        txn_end(node);
+    } else {
+        changes_open(&stream->changes, stream->txn, stream->schema, &node->txn_arena);
+        machine_move(&stream->stage, TXN_COLLECTING);
+    }
+    return true;
+}
+
+/* These two do one step of their stage, and return its cost in bytes. */
+static size_t txn_collect(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    enum status status = changes_step(&stream->changes);
+    if (status == STATUS_BUSY) return STEP_BYTES_MAX;
+    if (status != STATUS_OK) {
+        txn_fail(node, "read a long row of", status);
+        return 0;
+    }
+    struct render_txn rendered = {.commit_us = stream->txn->wall_us,
+                                  .server_id = stream->txn->origin,
+                                  .changes = stream->changes.list,
+                                  .change_count = stream->changes.count};
+    changes_close(&stream->changes);
+    txn_begin_rendering(node, &rendered);
+    return 0;
+}
+
+static size_t txn_render(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    struct slice events = SLICE_EMPTY;
+    enum status status = render_step(node->renderer, &events);
+    if (status != STATUS_OK && status != STATUS_BUSY && status != STATUS_END) {
+        txn_fail(node, "render", status);
+        return 0;
+    }
+    if (status != STATUS_END && events.size > 0) binlog_files_append(node->files, events);
+    if (status == STATUS_BUSY) return STEP_BYTES_MAX;
+    if (status == STATUS_OK)
+        binlog_files_commit(node->files, stream->txn->timestamp, stream->time_s);
+    txn_end(node);
+    return events.size;
+}
+
+/* ---- checkpoints ---- */
+
+static void stream_save(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    struct arena checkpoint_arena;
+    arena_open(&checkpoint_arena, node->options.files.source, 0);
+    struct buffer bytes = buffer_of(&checkpoint_arena);
+    buffer_append_byte(&bytes, CHECKPOINT_VERSION);
+    pack_u64(&bytes, stream->begin_timestamp);
+    pack_u64(&bytes, 0);
+    const size_t schema_at = bytes.size;
+    stream_schema_save(stream->schema, &bytes);
+    stream->schema_bytes = bytes.size - schema_at;
+    store_le64(bytes.data + schema_at - sizeof(uint64_t), stream->schema_bytes);
+    feed_on_saved(stream->feed);
+    merger_save(stream->merger, &bytes);
+    binlog_files_checkpoint(node->files, buffer_slice(&bytes));
+    arena_close(&checkpoint_arena);
+    stream->is_saving = true;
+    stream->saved_us = node->now_us;
+    stream->saved_count = binlog_files_count(node->files);
+}
+
+static enum status stream_load(struct stream *stream, struct slice bytes) {
+    struct reader reader = reader_of(bytes);
+    if (reader_u8(&reader) != CHECKPOINT_VERSION) return STATUS_CORRUPT;
+    stream->begin_timestamp = reader_u64(&reader);
+    stream->schema_bytes = reader_u64(&reader);
+    const struct slice schema = reader_take(&reader, stream->schema_bytes);
+    if (reader.failed || stream_schema_load(stream->schema, schema) != STATUS_OK)
+        return STATUS_CORRUPT;
+    if (merger_load(stream->merger, &reader) != STATUS_OK) return STATUS_CORRUPT;
+    stream->resumed_timestamp = merger_progress(stream->merger).closed;
+    return reader_left(&reader) == 0 ? STATUS_OK : STATUS_CORRUPT;
+}
+
+/* Returns when the next checkpoint is due. A checkpoint copies all that the merger holds, so a huge
+ * transaction that is being read is not written again and again. */
+static uint64_t stream_save_due_us(const struct stream_node *node) {
+    const struct stream *stream = &node->stream;
+    if (!is_writing(node) || stream->is_saving) return UINT64_MAX;
+    const struct feed_unsaved unsaved = feed_unsaved(stream->feed);
+    if (unsaved.has_finished_shard) return 0;
+    if (unsaved.bytes == 0 && stream->saved_count == binlog_files_count(node->files))
+        return UINT64_MAX;
+    const uint64_t held_bytes = merger_progress(stream->merger).held_bytes;
+    const uint64_t bytes = held_bytes + stream->schema_bytes;
+    if (bytes <= MAX(CHECKPOINT_SMALL_BYTES, unsaved.bytes / 2))
+        return stream->saved_us + node->options.checkpoint_us;
+    if (held_bytes > node->options.window_bytes) return UINT64_MAX;
+    return stream->saved_us + CHECKPOINT_PATIENCE * node->options.checkpoint_us;
+}
+
+/* ---- the stream ---- */
+
+static void stream_close(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    if (stream->merger == NULL) return;
+    if (stream->txn != NULL) txn_end(node);
+    feed_close(stream->feed);
+    stream_schema_close(stream->schema);
+    merger_close(stream->merger);
+    *stream = (struct stream){0};
+}
+
+static void stream_open(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    struct chunk_source *source = node->options.files.source;
+    const uint32_t generation = binlog_files_configuration(node->files)->binlog.generation;
+    *stream = (struct stream){.merger = merger_open(source, node->options.fault),
+                              .schema = stream_schema_open(source, generation),
+                              .saved_us = node->now_us};
+    machine_open(&stream->stage, txn_stages, TXN_IDLE);
+    stream->feed = feed_open(
+        &(struct feed_options){source, node->files, stream->merger, node->options.window_bytes});
+    if (binlog_files_phase(node->files) != BINLOG_FILES_RECOVERED) return;
+    if (stream_load(stream, binlog_files_recovered(node->files)) != STATUS_OK) {
+        stream->failure = (struct stream_failure){"the checkpoint cannot be read", true};
+        return;
+    }
+    binlog_files_resume(node->files);
+    stream->saved_count = binlog_files_count(node->files);
+    feed_on_saved(stream->feed);
+    feed_on_durable(stream->feed);
+}
+
+/* Does what is due between two transactions: the beginning of the stream, and checkpoints. */
+static void stream_pause(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    const struct merger_progress progress = merger_progress(stream->merger);
+    if (!progress.is_between_timestamps) return;
+    if (!is_writing(node) && progress.may_begin && stream_schema_is_complete(stream->schema)) {
+        stream->begin_timestamp = progress.passed;
+        binlog_files_found(node->files, progress.passed, seconds_of(progress.wall_us));
+        stream_save(node);
+    }
+    if (stream_save_due_us(node) <= node->now_us) stream_save(node);
+    if (!is_writing(node)) return;
+    stream->written_timestamp = progress.passed;
+    /* The files take this as proof that the node can follow the shards. */
+    if (progress.passed > stream->resumed_timestamp)
+        binlog_files_note_closed(node->files, progress.passed);
+}
+
+/* Writes transactions until none is left, the disk is behind, or the step has done enough. */
+static void stream_write(struct stream_node *node, struct effects *out) {
+    struct stream *stream = &node->stream;
+    for (size_t spent = 0; stream->failure.reason == NULL; spent += STAGE_BYTES_MIN) {
+        if (stream->stage.state == TXN_IDLE) stream_pause(node);
+        if (is_writing(node) && !binlog_files_has_room(node->files)) return;
+        if (spent >= STEP_BYTES_MAX) {
+            effects_deadline(out, node->now_us);
+            return;
+        }
+        switch ((enum txn_stage)stream->stage.state) {
+        case TXN_COLLECTING: spent += txn_collect(node); break;
+        case TXN_RENDERING: spent += txn_render(node); break;
+        case TXN_IDLE:
+            if (txn_begin(node)) break;
+            if (stream->failure.reason == NULL)
+                stream_pause(node); /* It may have passed clock readings. */
+            return;
+        }
+    }
+}
+
+static uint64_t stream_wanted_timestamp(const struct stream_node *node) {
+    const struct stream *stream = &node->stream;
+    const uint64_t wanted =
+        MAX(merger_progress(stream->merger).wanted, stream->resumed_timestamp + 1);
+    const uint64_t asked = is_writing(node) ? binlog_files_wanted_timestamp(node->files) : 0;
+    return MAX(wanted, asked);
+}
+
+/* Replies are only taken as they arrive. The merger advances at the deadline that follows, once for
+ * all replies of a turn. */
+static void stream_step(struct stream_node *node, const struct event *event, struct effects *out) {
+    struct stream *stream = &node->stream;
+    if (stream->is_saving && !binlog_files_is_checkpointing(node->files)) {
+        stream->is_saving = false;
+        feed_on_durable(stream->feed);
+    }
+    if (event->kind == EVENT_DEADLINE && stream->has_input) {
+        stream->has_input = false;
+        merger_advance(stream->merger);
+    }
+    stream_write(node, out);
+    if (stream->failure.reason != NULL) return;
+    feed_drive(stream->feed, stream_wanted_timestamp(node), node->now_us, out);
+    if (stream->has_input) effects_deadline(out, node->now_us);
+    /* A checkpoint that is overdue waits for the end of a transaction, which has its own event. */
+    const uint64_t save_us = stream_save_due_us(node);
+    if (save_us > node->now_us) effects_deadline(out, save_us);
+    if (merger_progress(stream->merger).held_bytes > node->options.memory_bytes)
+        stream->failure.reason =
+            "the unfinished transactions are larger than the stream node's memory";
+}
+
+static void stream_on_message(struct stream_node *node, const struct message *message) {
+    const uint8_t kind = message->header.kind;
+    feed_on_message(node->stream.feed, message, node->now_us);
+    node->stream.has_input |= kind == MESSAGE_LOG_RECORDS || kind == MESSAGE_LOG_COVERED;
+}
+
+static struct stream_failure stream_failure(const struct stream *stream) {
+    return stream->failure.reason != NULL ? stream->failure : feed_failure(stream->feed);
+}
+
+/* Gives up the node's files after a failure (STREAM-NODE-3). */
+static void stream_lose(struct stream_node *node, struct effects *out) {
+    const struct stream_failure failure = stream_failure(&node->stream);
+    node->loss_count++;
+    node->defect_count += failure.is_defect;
+    binlog_files_lose(node->files, arena_text(out->arena, slice_of_text(failure.reason)));
+    stream_close(node);
+}
+
+void stream_node_step(struct stream_node *node, const struct event *event, struct effects *out) {
+    struct stream *stream = &node->stream;
+    node->now_us = event->now_us;
+    const bool is_for_writer = binlog_files_begin_step(node->files, event, out);
+    if (binlog_files_phase(node->files) == BINLOG_FILES_WAITING)
+        stream_close(node);
+    else if (stream->merger == NULL)
+        stream_open(node);
+    if (stream->merger != NULL) {
+        if (is_for_writer && event->kind == EVENT_MESSAGE) stream_on_message(node, event->message);
+        if (stream_failure(stream).reason == NULL) stream_step(node, event, out);
+        if (stream_failure(stream).reason != NULL) stream_lose(node, out);
+    }
+    binlog_files_end_step(node->files);
+}
+
+/* ---- the node ---- */
+
+struct stream_node *stream_node_open(const struct stream_node_options *options, uint64_t now_us,
+                                     struct effects *out) {
+    struct chunk_source *source = options->files.source;
+    struct stream_node *node = source->take(source, sizeof *node);
+    *node = (struct stream_node){.options = *options,
+                                 .files = binlog_files_open(&options->files, now_us, out),
+                                 .renderer = renderer_open(source)};
+    if (options->memory_bytes == 0) node->options.memory_bytes = STREAM_MEMORY_BYTES_DEFAULT;
+    if (options->window_bytes == 0)
+        node->options.window_bytes = MIN(WINDOW_BYTES_DEFAULT, node->options.memory_bytes / 4);
+    if (options->checkpoint_us == 0) node->options.checkpoint_us = CHECKPOINT_US_DEFAULT;
+    arena_open(&node->txn_arena, source, 0);
+    return node;
+}
+
+void stream_node_close(struct stream_node *node) {
+    struct chunk_source *source = node->options.files.source;
+    stream_close(node);
+    arena_close(&node->txn_arena);
+    renderer_close(node->renderer);
+    binlog_files_close(node->files);
+    source->give(source, node, sizeof *node);
+}
+
+struct binlog_files *stream_node_files(const struct stream_node *node) {
+    return node->files;
+}
+
+struct stream_node_state stream_node_state(const struct stream_node *node) {
+    const struct stream *stream = &node->stream;
+    struct stream_node_state state = {.written_timestamp = stream->written_timestamp,
+                                      .begin_timestamp = stream->begin_timestamp,
+                                      .loss_count = node->loss_count,
+                                      .defect_count = node->defect_count};
+    if (stream->merger == NULL) return state;
+    state.held_bytes = merger_progress(stream->merger).held_bytes;
+    uint64_t lowest = stream_wanted_timestamp(node);
+    const struct merger_shard *shard;
+    for (uint32_t i = 0; (shard = merger_shard_at(stream->merger, i)) != NULL; i++) {
+        const uint64_t bound = shard->is_ready ? shard->bound : 0;
+        if (bound >= lowest) continue;
+        lowest = bound;
+        state.awaited_shard = shard->id;
+    }
+    return state;
+}
+
+void stream_node_describe(const struct stream_node *node, struct json_builder *json) {
+    const struct stream_node_state state = stream_node_state(node);
+    binlog_files_describe(node->files, json);
+    json_add_number(json, "written_timestamp", state.written_timestamp);
+    json_add_number(json, "held_bytes", state.held_bytes);
+    json_add_number(json, "losses", state.loss_count);
+    json_add_number(json, "awaited_shard", state.awaited_shard);
+}
