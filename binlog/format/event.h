@@ -30,8 +30,9 @@ enum binlog_event_type {
     BINLOG_QUERY = 2,
     BINLOG_STOP = 3,
     BINLOG_ROTATE = 4,
-    BINLOG_INTVAR = 5, /* This and the next five belong to statement-based logging. */
+    BINLOG_INTVAR = 5, /* This and the next six belong to statement-based logging. */
     BINLOG_APPEND_BLOCK = 9,
+    BINLOG_DELETE_FILE = 11,
     BINLOG_RAND = 13,
     BINLOG_USER_VAR = 14,
     BINLOG_BEGIN_LOAD_QUERY = 17,
@@ -49,6 +50,7 @@ enum binlog_event_type {
     BINLOG_GTID = 33,
     BINLOG_ANONYMOUS_GTID = 34,
     BINLOG_PREVIOUS_GTIDS = 35,
+    BINLOG_TRANSACTION_CONTEXT = 36,
     BINLOG_VIEW_CHANGE = 37,
     BINLOG_XA_PREPARE = 38,
     BINLOG_PARTIAL_UPDATE_ROWS = 39,
@@ -125,7 +127,8 @@ struct binlog_query {
     uint16_t auto_increment_increment, auto_increment_offset;
     uint16_t time_names; /* the number of lc_time_names */
     struct slice time_zone;
-    uint32_t microseconds;                   /* the fraction of the header's time */
+    /* The value of NOW() in the statement. If time_s is 0, the event has the writer's time. */
+    uint32_t time_s, microseconds;
     struct slice invoker_user, invoker_host; /* CURRENT_USER() */
     uint64_t ddl_xid;                        /* marks an atomic DDL statement */
     uint8_t explicit_defaults_for_timestamp; /* enum binlog_setting */
@@ -216,6 +219,7 @@ struct binlog_writer {
      * events have no position. */
     uint64_t position;
     bool omits_checksums;
+    bool defers_checksums; /* The caller completes each event with binlog_event_move. */
 };
 
 /* Appends the Format_description with which each file begins, after BINLOG_MAGIC. */

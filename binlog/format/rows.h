@@ -15,8 +15,6 @@
 
 /* The type codes that only the binlog has, besides those of enum mysql_type. */
 enum { BINLOG_TYPE_TIMESTAMP2 = 17, BINLOG_TYPE_DATETIME2 = 18, BINLOG_TYPE_TIME2 = 19 };
-/* The array of a multi-valued index, which is a hidden column. Its value is binary JSON. */
-enum { BINLOG_TYPE_TYPED_ARRAY = 20 };
 
 struct binlog_column {
     /* An enum mysql_type or BINLOG_TYPE_*. It is ENUM or SET where the event hides those in STRING.
@@ -68,8 +66,8 @@ bool binlog_column_fits(const struct binlog_column *column, const struct column_
 
 /* --- values --- */
 
-/* Appends a value that is not NULL and fits the column. Returns CORRUPT for a damaged JSON value.
- * It allocates in `scratch`, which must not be the arena of `out`. */
+/* Appends a value that is not NULL and fits the column. Returns CORRUPT for a damaged JSON value,
+ * and TOO_LARGE for a value that MySQL cannot hold. It allocates in `scratch`. */
 MUST_USE enum status binlog_value_encode(const struct binlog_column *column,
                                          const struct value *value, struct arena *scratch,
                                          struct buffer *out);

@@ -1,0 +1,354 @@
+/* render.c: the state machine that writes the events of a transaction in bounded steps.
+ *
+ * The Gtid event comes first but states the size of the whole transaction. So the other events are
+ * written and held until they are complete, and get their positions and checksums afterwards. A
+ * transaction with too many to hold is written twice, and the first result is only measured.
+ *
+ *   IDLE --begin--> CLASSIFYING --> HOLDING ------------------------------> IDLE
+ *                                      '--> MEASURING --> STREAMING ------> IDLE
+ *
+ * Writing makes three passes over the changes: for deletes, updates and inserts (RENDER-2). Where
+ * an event or a statement ends depends only on the rows, so both results are the same (RENDER-1).
+ */
+#include "base/map.h"
+#include "binlog/render/private.h"
+#include "row/type/temporal.h"
+
+#define STEP_BYTES (256 * KIB)
+#define HELD_BYTES (4 * MIB)
+/* A rows event ends after the row that exceeds this, which is binlog_row_event_max_size's default.
+ */
+#define EVENT_BYTES (8 * KIB)
+/* A statement ends in the same way. mysqlbinlog prints each as one BINLOG statement, which must fit
+ * into max_allowed_packet. */
+#define STATEMENT_BYTES (256 * KIB)
+/* The room in front of the other events, into which the Gtid is copied. */
+#define GTID_ROOM_BYTES 128
+/* The work of a change, besides its bytes. */
+#define CHANGE_WORK_BYTES 64
+
+enum render_state {
+    RENDER_IDLE,
+    RENDER_CLASSIFYING,
+    RENDER_HOLDING,
+    RENDER_MEASURING,
+    RENDER_STREAMING
+};
+enum pass { PASS_DELETES, PASS_UPDATES, PASS_INSERTS, PASS_END };
+
+struct renderer {
+    struct chunk_source *source;
+    struct arena txn_arena, row_arena, events_arena;
+    enum render_state state;
+    struct render_txn txn;
+    uint8_t *kinds; /* an enum change_kind for each change */
+    bool is_visible;
+    /* For each table, the kind of its first update that changes a unique key. */
+    struct map unique_updates;
+    enum pass pass;
+    size_t next; /* the index of the next change to classify or write */
+    struct buffer events;
+    struct binlog_writer writer;
+    uint64_t measured_bytes; /* of the events that were written and discarded */
+    uint64_t position;       /* of the next event that is given out */
+};
+
+struct renderer *renderer_open(struct chunk_source *source) {
+    struct renderer *renderer = source->take(source, sizeof *renderer);
+    *renderer = (struct renderer){.source = source};
+    arena_open(&renderer->txn_arena, source, 0);
+    arena_open(&renderer->row_arena, source, 0);
+    arena_open(&renderer->events_arena, source, 0);
+    map_open(&renderer->unique_updates, source);
+    renderer->events = buffer_of(&renderer->events_arena);
+    return renderer;
+}
+
+void renderer_close(struct renderer *renderer) {
+    arena_close(&renderer->txn_arena);
+    arena_close(&renderer->row_arena);
+    arena_close(&renderer->events_arena);
+    map_close(&renderer->unique_updates);
+    renderer->source->give(renderer->source, renderer, sizeof *renderer);
+}
+
+void render_begin(struct renderer *renderer, const struct render_txn *txn, uint64_t position) {
+    CHECK(txn->statement == NULL || txn->change_count == 0);
+    arena_reset(&renderer->txn_arena);
+    map_close(&renderer->unique_updates);
+    if (renderer->events.capacity > HELD_BYTES) {
+        arena_reset(&renderer->events_arena);
+        renderer->events = buffer_of(&renderer->events_arena);
+    }
+    renderer->state = RENDER_CLASSIFYING;
+    renderer->txn = *txn;
+    renderer->kinds = arena_alloc(&renderer->txn_arena, txn->change_count);
+    renderer->is_visible = txn->statement != NULL;
+    renderer->next = 0;
+    renderer->measured_bytes = 0;
+    renderer->position = position;
+    renderer->writer = (struct binlog_writer){.out = &renderer->events,
+                                              .server_id = txn->server_id,
+                                              .time_s = (uint32_t)(txn->commit_us / US_PER_SECOND),
+                                              .defers_checksums = true};
+}
+
+/* ---- classifying ---- */
+
+static void note_unique_update(struct renderer *renderer, size_t index) {
+    const uint64_t table_id = renderer->txn.changes[index].table->definition->id;
+    uint8_t *kind = &renderer->kinds[index], *first = map_find(&renderer->unique_updates, table_id);
+    if (first == NULL) {
+        map_put(&renderer->unique_updates, table_id, kind);
+    } else {
+        *first = *kind = CHANGE_REPLACE; /* RENDER-2 */
+    }
+}
+
+/* Classifies the changes of one step. Returns BUSY if more remain. */
+static enum status classify_some(struct renderer *renderer) {
+    for (size_t work = 0; renderer->next < renderer->txn.change_count; renderer->next++) {
+        if (work >= STEP_BYTES) return STATUS_BUSY;
+        const struct render_change *change = &renderer->txn.changes[renderer->next];
+        enum change_kind kind;
+        const enum status status = change_classify(change, &renderer->row_arena, &kind);
+        arena_reset(&renderer->row_arena);
+        if (status != STATUS_OK) return status;
+        renderer->kinds[renderer->next] = (uint8_t)kind;
+        if (kind == CHANGE_UNIQUE_UPDATE) note_unique_update(renderer, renderer->next);
+        renderer->is_visible = renderer->is_visible || kind != CHANGE_NONE;
+        work += CHANGE_WORK_BYTES + change->before.size + change->after.size;
+    }
+    return renderer->is_visible ? STATUS_OK : STATUS_END;
+}
+
+/* ---- writing ---- */
+
+/* Returns the next change to write, without consuming it, or NULL after the last pass. */
+static const struct render_change *peek_change(struct renderer *renderer) {
+    static const uint32_t kinds_of_pass[PASS_END] = {
+        [PASS_DELETES] = 1u << CHANGE_DELETE | 1u << CHANGE_REPLACE,
+        [PASS_UPDATES] = 1u << CHANGE_UPDATE | 1u << CHANGE_UNIQUE_UPDATE,
+        [PASS_INSERTS] = 1u << CHANGE_INSERT | 1u << CHANGE_REPLACE,
+    };
+    for (; renderer->pass < PASS_END; renderer->pass++, renderer->next = 0) {
+        for (; renderer->next < renderer->txn.change_count; renderer->next++) {
+            if (kinds_of_pass[renderer->pass] >> renderer->kinds[renderer->next] & 1)
+                return &renderer->txn.changes[renderer->next];
+        }
+    }
+    return NULL;
+}
+
+/* Returns whether the next change can go into the statement or event that began at `start`. */
+static bool goes_on(struct renderer *renderer, const struct render_table *table, size_t start,
+                    size_t bytes_max) {
+    const struct render_change *change = peek_change(renderer);
+    return change != NULL && change->table->definition->id == table->definition->id &&
+           renderer->events.size - start < bytes_max;
+}
+
+struct images {
+    struct image before, after; /* One is all zero if the pass has no such image. */
+};
+
+static struct images images_of_next(struct renderer *renderer) {
+    const struct render_change *change = peek_change(renderer);
+    struct images images = {0};
+    if (renderer->pass != PASS_INSERTS)
+        images.before = image_before(change->table, change->before, &renderer->row_arena);
+    if (renderer->pass != PASS_DELETES)
+        images.after = image_after(change->table, change->after, &renderer->row_arena);
+    return images;
+}
+
+static enum status write_image(struct renderer *renderer, const struct render_table *table,
+                               const struct image *image) {
+    if (image->values == NULL) return STATUS_OK;
+    return binlog_image_encode(&table->map, image->columns, image->values, &renderer->row_arena,
+                               &renderer->events);
+}
+
+static enum status write_row(struct renderer *renderer, const struct images *images) {
+    const struct render_change *change = &renderer->txn.changes[renderer->next++];
+    /* Growing once spares a long row the copies and the doubling of the buffer. */
+    buffer_reserve(&renderer->events, change->before.size + change->after.size + EVENT_BYTES);
+    const enum status status = write_image(renderer, change->table, &images->before);
+    return status == STATUS_OK ? write_image(renderer, change->table, &images->after) : status;
+}
+
+/* Writes the rows that follow the first of an event, as long as they have the same columns. */
+static enum status write_more_rows(struct renderer *renderer, const struct render_table *table,
+                                   const struct binlog_rows *rows, size_t start) {
+    const enum pass pass = renderer->pass;
+    const struct arena_mark mark = arena_mark(&renderer->row_arena);
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && goes_on(renderer, table, start, EVENT_BYTES) &&
+           renderer->pass == pass) {
+        const struct images images = images_of_next(renderer);
+        if (!slice_equal(images.before.columns, rows->before_columns) ||
+            !slice_equal(images.after.columns, rows->after_columns))
+            break;
+        status = write_row(renderer, &images);
+        arena_release(&renderer->row_arena, &mark);
+    }
+    return status;
+}
+
+/* Writes a rows event, but does not end it, because its flags depend on what follows. */
+static enum status write_rows(struct renderer *renderer, const struct render_table *table,
+                              size_t *start_out) {
+    static const uint8_t types[PASS_END] = {[PASS_DELETES] = BINLOG_DELETE_ROWS,
+                                            [PASS_UPDATES] = BINLOG_UPDATE_ROWS,
+                                            [PASS_INSERTS] = BINLOG_WRITE_ROWS};
+    const struct images first = images_of_next(renderer);
+    const struct binlog_rows rows = {.type = types[renderer->pass],
+                                     .table_id = table->map.id,
+                                     .column_count = table->map.column_count,
+                                     .before_columns = first.before.columns,
+                                     .after_columns = first.after.columns};
+    *start_out = binlog_rows_begin(&renderer->writer, &rows);
+    enum status status = write_row(renderer, &first);
+    if (status == STATUS_OK) status = write_more_rows(renderer, table, &rows, *start_out);
+    arena_reset(&renderer->row_arena);
+    const size_t size = renderer->events.size - *start_out + BINLOG_CHECKSUM_BYTES;
+    return status == STATUS_OK && size > BINLOG_EVENT_BYTES_MAX ? STATUS_TOO_LARGE : status;
+}
+
+static enum status write_statement(struct renderer *renderer, const struct render_table *table) {
+    struct binlog_writer *writer = &renderer->writer;
+    const size_t statement = binlog_event_begin(writer, BINLOG_TABLE_MAP, 0);
+    buffer_append(&renderer->events, table->map_body);
+    binlog_event_end(writer, statement);
+    for (bool is_last = false; !is_last;) {
+        size_t start;
+        const enum status status = write_rows(renderer, table, &start);
+        if (status != STATUS_OK) return status;
+        is_last = !goes_on(renderer, table, statement, STATEMENT_BYTES);
+        /* The rows include the effects of cascades, and parents may come after their children. */
+        binlog_rows_set_flags(writer, start,
+                              BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS |
+                                  (is_last ? BINLOG_ROWS_STATEMENT_END : 0));
+        binlog_event_end(writer, start);
+    }
+    return STATUS_OK;
+}
+
+static void clear_events(struct renderer *renderer) {
+    renderer->events.size = 0;
+    buffer_reserve(&renderer->events, GTID_ROOM_BYTES);
+    renderer->events.size = GTID_ROOM_BYTES;
+}
+
+static void start_writing(struct renderer *renderer) {
+    static const struct binlog_query begin = {.text = {(const uint8_t *)"BEGIN", 5},
+                                              .client_collation = COLLATION_DEFAULT,
+                                              .connection_collation = COLLATION_DEFAULT,
+                                              .server_collation = COLLATION_DEFAULT,
+                                              .suppresses_use = true};
+    const struct binlog_query *statement = renderer->txn.statement;
+    clear_events(renderer);
+    renderer->pass = PASS_DELETES;
+    renderer->next = 0;
+    binlog_put_query(&renderer->writer, statement != NULL ? statement : &begin);
+}
+
+/* Writes the statements of one step. Returns BUSY if more remain. */
+static enum status write_some(struct renderer *renderer) {
+    const size_t start = renderer->events.size;
+    for (const struct render_change *change; (change = peek_change(renderer)) != NULL;) {
+        if (renderer->events.size - start >= STEP_BYTES) return STATUS_BUSY;
+        const enum status status = write_statement(renderer, change->table);
+        if (status != STATUS_OK) return status;
+    }
+    if (renderer->txn.statement == NULL)
+        binlog_put_xid(&renderer->writer, renderer->txn.gtid.number);
+    return STATUS_OK;
+}
+
+/* ---- giving events out ---- */
+
+/* Puts the Gtid in front of the events, and returns its offset. */
+static size_t prepend_gtid(struct renderer *renderer, uint64_t rest_bytes) {
+    const struct render_txn *txn = &renderer->txn;
+    /* Each transaction depends on the one before, so a parallel replica keeps the order. */
+    const struct binlog_gtid gtid = {.gtid = txn->gtid,
+                                     .may_have_statements = txn->statement != NULL,
+                                     .last_committed = txn->gtid.number - 1,
+                                     .sequence_number = txn->gtid.number,
+                                     .commit_us = txn->commit_us,
+                                     .original_commit_us = txn->commit_us};
+    struct buffer event = buffer_of(&renderer->txn_arena);
+    struct binlog_writer writer = renderer->writer;
+    writer.out = &event;
+    binlog_put_gtid(&writer, &gtid, rest_bytes);
+    CHECK(event.size <= GTID_ROOM_BYTES);
+    memcpy(renderer->events.data + GTID_ROOM_BYTES - event.size, event.data, event.size);
+    return GTID_ROOM_BYTES - event.size;
+}
+
+/* Gives the events from offset `start` on their positions and checksums. */
+static struct slice seal_events(struct renderer *renderer, size_t start) {
+    const struct slice events = slice_part(buffer_slice(&renderer->events), start, SIZE_MAX);
+    struct slice rest = events, event;
+    for (; binlog_next_event(&rest, &event) == STATUS_OK; start += event.size) {
+        renderer->position += event.size;
+        binlog_event_move(renderer->events.data + start, (uint32_t)renderer->position);
+    }
+    return events;
+}
+
+static size_t written_bytes(const struct renderer *renderer) {
+    return renderer->events.size - GTID_ROOM_BYTES;
+}
+
+static enum status step_holding(struct renderer *renderer, struct slice *events_out) {
+    const enum status status = write_some(renderer);
+    if (status == STATUS_OK)
+        *events_out = seal_events(renderer, prepend_gtid(renderer, written_bytes(renderer)));
+    if (status == STATUS_BUSY && written_bytes(renderer) > HELD_BYTES)
+        renderer->state = RENDER_MEASURING;
+    return status;
+}
+
+static enum status step_classifying(struct renderer *renderer, struct slice *events_out) {
+    const enum status status = classify_some(renderer);
+    if (status != STATUS_OK) return status;
+    renderer->state = RENDER_HOLDING;
+    start_writing(renderer);
+    return step_holding(renderer, events_out);
+}
+
+static enum status step_measuring(struct renderer *renderer, struct slice *events_out) {
+    renderer->measured_bytes += written_bytes(renderer);
+    clear_events(renderer);
+    const enum status status = write_some(renderer);
+    if (status != STATUS_OK) return status;
+    renderer->measured_bytes += written_bytes(renderer);
+    renderer->state = RENDER_STREAMING;
+    start_writing(renderer);
+    *events_out = seal_events(renderer, prepend_gtid(renderer, renderer->measured_bytes));
+    return STATUS_BUSY;
+}
+
+static enum status step_streaming(struct renderer *renderer, struct slice *events_out) {
+    clear_events(renderer);
+    const enum status status = write_some(renderer);
+    CHECK(status == STATUS_OK || status == STATUS_BUSY); /* The same rows were measured. */
+    *events_out = seal_events(renderer, GTID_ROOM_BYTES);
+    return status;
+}
+
+enum status render_step(struct renderer *renderer, struct slice *events_out) {
+    *events_out = SLICE_EMPTY;
+    enum status status = STATUS_OK;
+    switch (renderer->state) {
+    case RENDER_IDLE: UNREACHABLE();
+    case RENDER_CLASSIFYING: status = step_classifying(renderer, events_out); break;
+    case RENDER_HOLDING: status = step_holding(renderer, events_out); break;
+    case RENDER_MEASURING: status = step_measuring(renderer, events_out); break;
+    case RENDER_STREAMING: status = step_streaming(renderer, events_out); break;
+    }
+    if (status != STATUS_BUSY) renderer->state = RENDER_IDLE;
+    return status;
+}
