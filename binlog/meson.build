@@ -23,6 +23,7 @@ binlog_sources = files(
     'stream/tie_order.c',
     'render/image.c',
     'render/render.c',
+    'schema/stream_schema.c',
 )
 
 binlog_format_below = [row_dep, base_dep]

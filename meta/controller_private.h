@@ -251,6 +251,7 @@ struct changes {
     uint32_t forgotten_version;
     struct schema_run drop_run, fence_run;
     struct shard_load load;
+    struct schema_run stream_run; /* Waits until the system shard keeps its log (stream.c). */
     /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
     bool is_fence_due;
     uint32_t drop_table_id; /* The table whose rows the shards are dropping, or 0. */

@@ -65,9 +65,9 @@ void proposed_add_shard(struct decision *decision, const struct configuration_sh
 
 /* ---- key-value pairs ---- */
 
-/* Adds or replaces the pair for a key. The pairs are in a hash map because dropping a database with
- * many partitions writes thousands of them. */
-static void decision_put(struct decision *decision, struct slice key, struct slice value) {
+/* The pairs are in a hash map because dropping a database with many partitions writes thousands of
+ * them. */
+void decision_put(struct decision *decision, struct slice key, struct slice value) {
     struct config_store_pair *pair = slice_map_find(&decision->by_key, key);
     if (pair == NULL) {
         pair = arena_new(decision->arena, struct config_store_pair);
@@ -416,6 +416,7 @@ static struct slice statement_key(struct decision *decision, uint64_t nonce) {
 
 void decision_put_statement(struct decision *decision, const struct ddl *ddl) {
     if (ddl->statement.size == 0) return;
+    stream_on_request(decision, ddl);
     struct buffer value = buffer_of(decision->arena);
     put_text(&value, ddl->current_database);
     buffer_append(&value, ddl->statement);
@@ -429,6 +430,7 @@ static void statement_end(struct decision *decision, const struct meta_done *don
     const struct meta_object *stored =
         map_find(&decision->state->dictionary.statements, done->nonce);
     if (put == NULL && stored == NULL) return;
+    stream_on_done(decision, done);
     struct reader value = reader_of(put != NULL ? put->value : stored->bytes);
     struct pack_history entry = {.version = done->version, .database = reader_slice(&value)};
     entry.statement = reader_take(&value, reader_left(&value));

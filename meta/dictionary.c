@@ -43,6 +43,8 @@
 #define JOBS_BYTES_MAX  (4 * (uint64_t)DEFINITION_BYTES_MAX)
 /* The pause between two passes over the dropped tables whose rows could not be deleted yet. */
 #define DROP_PAUSE_US 20000
+/* The turns that follow those of the job slots. */
+enum { TURN_QUEUE = META_JOBS_MAX, TURN_STREAM, TURN_COUNT };
 
 void dictionary_open(struct controller *controller) {
     struct changes *changes = &controller->changes;
@@ -59,6 +61,7 @@ void dictionary_open(struct controller *controller) {
     arena_open(&changes->versions_arena, controller->options.source, 0);
     run_open(&changes->drop_run, controller->options.source);
     run_open(&changes->fence_run, controller->options.source);
+    run_open(&changes->stream_run, controller->options.source);
     shard_load_open(controller);
     changes->request_sequence = controller->options.seed & UINT32_MAX;
 }
@@ -71,6 +74,7 @@ void dictionary_close(struct controller *controller) {
     arena_close(&changes->versions_arena);
     run_close(&changes->drop_run);
     run_close(&changes->fence_run);
+    run_close(&changes->stream_run);
     shard_load_close(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
         run_close(&changes->jobs[slot].run);
@@ -258,6 +262,7 @@ void dictionary_on_done(struct controller *controller, const struct message *mes
         if (run_on_done(controller, &changes->jobs[slot].run, message)) return;
     if (run_on_done(controller, &changes->fence_run, message)) return;
     if (run_on_done(controller, &changes->load.run, message)) return;
+    if (run_on_done(controller, &changes->stream_run, message)) return;
     (void)run_on_done(controller, &changes->drop_run, message);
 }
 
@@ -539,6 +544,7 @@ void dictionary_work(struct controller *controller) {
     }
     answers_work(controller);
     shard_load_work(controller);
+    stream_work(controller);
     fence_work(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         job_work(controller, &changes->jobs[slot]);
@@ -552,12 +558,13 @@ void dictionary_on_peer(struct controller *controller, const struct peer *peer) 
     run_on_open(controller, &controller->changes.drop_run, peer->node);
     run_on_open(controller, &controller->changes.fence_run, peer->node);
     run_on_open(controller, &controller->changes.load.run, peer->node);
+    run_on_open(controller, &controller->changes.stream_run, peer->node);
 }
 
 uint64_t dictionary_deadline(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     uint64_t at_us = MIN(run_deadline(&changes->drop_run), run_deadline(&changes->fence_run));
-    at_us = MIN(at_us, shard_load_deadline(controller));
+    at_us = MIN(at_us, MIN(shard_load_deadline(controller), run_deadline(&changes->stream_run)));
     if (changes->drop_table_id == 0 && controller->state.dictionary.drops.count > 0)
         at_us = MIN(at_us, changes->drop_again_us);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
@@ -584,16 +591,21 @@ static bool slot_decide(struct controller *controller, uint32_t slot, struct dec
     return true;
 }
 
-/* The jobs and the queue take turns, so that none of them starves. */
+static bool turn_decide(struct controller *controller, uint32_t turn, struct decision *decision) {
+    if (turn == TURN_QUEUE) return queue_decide(controller, decision);
+    if (turn == TURN_STREAM) return stream_decide(controller, decision);
+    return slot_decide(controller, turn, decision);
+}
+
+/* The jobs, the queue and a new binlog take turns, so that none of them starves. */
 void dictionary_decide(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     changes->deciding = NULL;
     drop_decide(controller, decision);
-    for (uint32_t i = 0; i <= META_JOBS_MAX; i++) {
+    for (uint32_t i = 0; i < TURN_COUNT; i++) {
         uint32_t turn = changes->turn;
-        changes->turn = (turn + 1) % (META_JOBS_MAX + 1);
-        if (turn < META_JOBS_MAX ? slot_decide(controller, turn, decision)
-                                 : queue_decide(controller, decision)) {
+        changes->turn = (turn + 1) % TURN_COUNT;
+        if (turn_decide(controller, turn, decision)) {
             controller->is_decision_wanted = true;
             return;
         }

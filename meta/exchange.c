@@ -174,6 +174,7 @@ void exchange_switch(struct running_job *running, struct decision *decision) {
     target->creation_version = sides.after->creation_version = job.version;
     decision_forget_table(decision, job.old_table_id);
     if (exchange_is_swap(&job, arena)) {
+        stream_on_visible(decision, job.nonce);
         job.step = EXCHANGE_SETTLE;
         job.target = job_definition_bytes(target, arena);
         job.partitioned = job_definition_bytes(sides.after, arena);

@@ -260,6 +260,7 @@ static void job_publish(struct controller *controller, struct running_job *runni
     const struct meta_table *old = map_find(&dictionary->tables, job.old_table_id);
     if (job.old_table_id != 0 && old != NULL) decision_drop_table(decision, old);
     if (is_child || job_is_select(&job)) {
+        stream_on_visible(decision, job.nonce);
         job.phase = JOB_DRAIN;
         job.version = decision->dictionary_version;
         job_store(decision, &job);

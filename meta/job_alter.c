@@ -65,6 +65,7 @@ void job_alter_published(struct decision *decision, struct job *job) {
     struct table_definition next;
     if (job->step == ALTER_COMMIT) {
         job->is_committed = 1;
+        stream_on_visible(decision, job->nonce);
         rename_with_job(decision, job);
     }
     if (job_alter_is_settled(job) && !cleanup_of(job, decision->arena, &next)) {

@@ -115,6 +115,12 @@ void claims_forget_changes(struct changes *changes, uint32_t version);
 bool claims_have_changed(const struct changes *changes, const struct claims *claims,
                          uint32_t since_version);
 
+/* ---- the first state of a new binlog (stream.c) ---- */
+
+void stream_work(struct controller *controller);
+/* Adds the next table definitions to the decision. Returns false if none are due. */
+bool stream_decide(struct controller *controller, struct decision *decision);
+
 /* ---- the steps of an online rebuild (rebuild_online.c) ---- */
 
 /* Adds the first step to the decision. job->target must be set. */

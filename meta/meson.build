@@ -47,6 +47,7 @@ meta_sources = files(
     'shard_load.c',
     'state.c',
     'stored.c',
+    'stream.c',
     'upgrade.c',
     'takeover.c',
     'verdict.c',

@@ -5,6 +5,7 @@
  * it would otherwise decide on an incomplete state.
  */
 #include "meta/state.h"
+#include "row/table/dictionary_table.h"
 
 #define DONE_BYTES ((META_DONE_MAX + META_OLD_DONE_MAX) * sizeof(struct meta_done))
 
@@ -35,6 +36,7 @@ static void dictionary_half_open(struct meta_state *state) {
     map_open(&dictionary->tables, source);
     map_open(&dictionary->drops, source);
     map_open(&dictionary->statements, source);
+    map_open(&dictionary->logged, source);
     map_open(&dictionary->done_by_nonce, source);
     dictionary->done = memset(source->take(source, DONE_BYTES), 0, DONE_BYTES);
     owner_ledger_open(state);
@@ -55,6 +57,13 @@ static void database_give(struct meta_state *state, struct meta_database *databa
 static void object_give(struct meta_state *state, struct meta_object *object) {
     size_t size = sizeof *object + object->key.size + object->bytes.size;
     state->source->give(state->source, object, size);
+}
+
+static void statements_close(struct meta_state *state, struct map *statements) {
+    uint64_t cursor = 0;
+    for (void *statement; (statement = map_next(statements, &cursor, NULL)) != NULL;)
+        object_give(state, statement);
+    map_close(statements);
 }
 
 static void table_give(struct meta_state *state, struct meta_table *table) {
@@ -83,10 +92,8 @@ static void dictionary_half_close(struct meta_state *state) {
     for (struct meta_drop *drop; (drop = map_next(&dictionary->drops, &cursor, NULL)) != NULL;)
         state->source->give(state->source, drop, sizeof *drop);
     map_close(&dictionary->drops);
-    cursor = 0;
-    for (void *statement; (statement = map_next(&dictionary->statements, &cursor, NULL)) != NULL;)
-        object_give(state, statement);
-    map_close(&dictionary->statements);
+    statements_close(state, &dictionary->statements);
+    statements_close(state, &dictionary->logged);
     map_close(&dictionary->done_by_nonce);
     state->source->give(state->source, dictionary->done, DONE_BYTES);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) job_forget(state, slot);
@@ -403,10 +410,9 @@ static enum status apply_object(struct meta_state *state, struct slice key, stru
     return read_end(reader);
 }
 
-static enum status apply_statement(struct meta_state *state, struct slice nonce,
-                                   struct slice value) {
+static enum status apply_statement(struct meta_state *state, struct map *statements,
+                                   struct slice nonce, struct slice value) {
     if (nonce.size != sizeof(uint64_t)) return STATUS_CORRUPT;
-    struct map *statements = &state->dictionary.statements;
     struct meta_object *statement = map_remove(statements, load_le64(nonce.data));
     if (statement != NULL) object_give(state, statement);
     if (value.size == 0) return STATUS_OK;
@@ -414,6 +420,12 @@ static enum status apply_statement(struct meta_state *state, struct slice nonce,
     *statement = (struct meta_object){.key = nonce, .bytes = value};
     map_put(statements, load_le64(nonce.data), statement);
     return STATUS_OK;
+}
+
+static enum status apply_stream(struct meta_dictionary *dictionary, struct reader *reader) {
+    dictionary->stream_generation = reader_u32(reader);
+    dictionary->stream_table_id = reader_u32(reader);
+    return reader->failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
 /* Allocates a table in one block: | struct | database, 0, name | definition | */
@@ -582,7 +594,12 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (key_after(pair->key, "database/", &rest)) return apply_database(state, rest, &reader);
     if (key_after(pair->key, "table/", &rest)) return apply_table(state, key_number(rest), &reader);
     if (key_after(pair->key, "object/", &rest)) return apply_object(state, rest, &reader);
-    if (key_after(pair->key, "statement/", &rest)) return apply_statement(state, rest, pair->value);
+    if (key_after(pair->key, "statement/", &rest))
+        return apply_statement(state, &dictionary->statements, rest, pair->value);
+    if (key_after(pair->key, "logged/", &rest))
+        return apply_statement(state, &dictionary->logged, rest, pair->value);
+    if (slice_equal(pair->key, DICTIONARY_KEY_STREAM_TABLES))
+        return apply_stream(dictionary, &reader);
     if (key_after(pair->key, "owner/", &rest)) return owner_apply(state, rest, pair->value);
     if (key_after(pair->key, "drop/", &rest)) return apply_drop(state, key_number(rest), &reader);
     return STATUS_OK; /* Ignore unknown keys, which a later release may have written. */

@@ -34,6 +34,8 @@
  *
  *     epoch               written by the shard (storage/txn/dictionary.c)
  *     statement/NONCE     the database and text of a running job's statement, for the history
+ *     logged/NONCE        what that statement adds to the binlog (meta/stream.c)
+ *     stream/statement, stream/tables    for the stream nodes (row/table/dictionary_table.h)
  *     dictionary          u32 version, u32 next table id
  *     database/NAME       u32 version, bytes
  *     table/0000000017    u32 version, u32 next index id, definition (row/table/table.h)
@@ -215,6 +217,9 @@ struct meta_dictionary {
     struct slice_map objects;   /* Maps meta_object.key to its struct meta_object. */
     /* Maps the nonce of a running job to a struct meta_object with the value of its statement. */
     struct map statements;
+    struct map logged; /* The same for the pairs logged/NONCE. */
+    /* The head of the pair stream/tables. */
+    uint32_t stream_generation, stream_table_id;
     struct map drops; /* Maps a table id to its struct meta_drop. */
     /* The encoded schema change jobs. A free slot has an empty slice. */
     struct slice jobs[META_JOBS_MAX];
@@ -335,6 +340,8 @@ void decision_end_drop(struct decision *decision, uint32_t table_id);
  * with STATUS_OK, the text becomes a row of the dictionary's history. */
 void decision_put_statement(struct decision *decision, const struct ddl *ddl);
 void decision_put_done(struct decision *decision, const struct meta_done *done);
+/* Adds or replaces the pair for a key. An empty value deletes it. Both slices are borrowed. */
+void decision_put(struct decision *decision, struct slice key, struct slice value);
 /* Deletes a dictionary pair of format 1 from the configuration store. */
 void decision_drop_old_pair(struct decision *decision, struct slice key);
 /* Adds the pair `cluster` or `dictionary`, and fills in `pairs`. Call it exactly once, before the
@@ -352,6 +359,15 @@ void placement_remove_shard(struct placement *placement, uint16_t shard);
 struct table_definition *meta_table_definition(const struct meta_table *table, struct arena *arena);
 const struct meta_table *dictionary_table(const struct meta_dictionary *dictionary,
                                           struct slice database, struct slice name);
+
+/* ---- the statements of the binlog (stream.c) ---- */
+
+/* Keeps what an accepted request adds to the binlog. */
+void stream_on_request(struct decision *decision, const struct ddl *ddl);
+/* Says that this decision makes the effect of a request visible, although its job goes on. */
+void stream_on_visible(struct decision *decision, uint64_t nonce);
+/* Says that a request which has a statement ends with this decision. */
+void stream_on_done(struct decision *decision, const struct meta_done *done);
 
 /* ---- the tables whose foreign keys reference a table (child_index.c) ---- */
 

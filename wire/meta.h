@@ -6,6 +6,7 @@
 #ifndef WIRE_META_H
 #define WIRE_META_H
 
+#include "base/format_level.h"
 #include "wire/message_field.h"
 
 enum ddl_kind {
@@ -69,6 +70,9 @@ enum ddl_kind {
  *     rename       For an ALTER TABLE with RENAME TO, one struct pack_rename. Otherwise empty.
  *     confirms     The change must not commit before the requester has answered a BUSY. A CREATE
  *                  TABLE .. SELECT then fills its table, and an ALTER TABLE locks its table again.
+ *     logged       What the binlog gets for the change (S5): a Query event, and another that takes
+ *                  it back if a CREATE TABLE .. SELECT fails. Each has a varint size, which is 0 if
+ *                  there is none. A change with a `statement` but without this cannot be replayed.
  *
  * The reply is DDL_DONE, once the change is public on every live SQL daemon. Its `revision`
  * identifies the configuration that lists those daemons. Three replies use `table_id` specially:
@@ -94,7 +98,9 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(u32, wait_s)                                                                                 \
     F(u8, holds_lock)                                                                              \
     F(bytes, owner)                                                                                \
-    F(u64, owner_bytes_max) F(u64, all_bytes_max) F(u8, only_waits) F(bytes, locked_names)
+    F(u64, owner_bytes_max)                                                                        \
+    F(u64, all_bytes_max)                                                                          \
+    F(u8, only_waits) F(bytes, locked_names) F(bytes, logged, FORMAT_LEVEL_BINLOG)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 
@@ -167,6 +173,9 @@ enum schema_change {
     /* Changes nothing. Its log record is synced like every schema record, so the reply shows that
      * all earlier commits of the shard are on disk, even with `replicated` durability (V9). */
     SCHEMA_SYNC = 10,
+    /* Changes and logs nothing. The reply is BUSY until the shard keeps its log for the binlog
+     * whose generation is `revision` (S5). */
+    SCHEMA_AWAIT_STREAM = 11,
 };
 #define SCHEMA_FIELDS(F)                                                                           \
     F(u8, schema_change)                                                                           \

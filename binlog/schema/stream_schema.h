@@ -7,8 +7,8 @@
  *     a transaction with rows of DICTIONARY_TABLE_ID --> stream_schema_apply --> its statement
  *     a row of any other table                       --> stream_schema_find  --> its definition
  *
- * The controller writes three pairs for this purpose (row/table/dictionary_table.h). One has the
- * statement of a change. With the other two it repeats all definitions after the stream was turned
+ * The controller writes two pairs for this purpose (row/table/dictionary_table.h). One has the
+ * statement of a change. With the other it repeats all definitions after the stream was turned
  * on, so the first state comes from the log as well.
  *
  *   (STREAM-SCHEMA-1) The state and the statements are a pure function of the stream's id and of
@@ -65,7 +65,7 @@ struct stream_table {
 
 /* Returns the table to which the rows of a physical table belong. The result is valid until the
  * next stream_schema_apply. Returns NULL if the rows are not in the stream, as for index tables,
- * the copy of an ALTER TABLE, the tables of the database `mysql` and dropped tables. */
+ * the copy of an ALTER TABLE, the server's own tables and dropped tables. */
 struct stream_table *stream_schema_find(struct stream_schema *schema, uint32_t table_id);
 
 /* Appends the state, for a checkpoint. Equal states give equal bytes. */

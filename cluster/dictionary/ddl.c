@@ -65,6 +65,7 @@ static void ddl_send(struct cluster *cluster, struct rpc *rpc, const struct ddl 
     message->ddl.owner = arena_copy(arena, ddl->owner);
     message->ddl.locked_names = arena_copy(arena, ddl->locked_names);
     message->ddl.definition = arena_copy(arena, ddl->definition);
+    message->ddl.logged = arena_copy(arena, ddl->logged);
     message->ddl.rename = arena_copy(arena, ddl->rename);
 }
 
@@ -267,6 +268,8 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .owner_bytes_max = change->quota.owner_bytes_max,
         .all_bytes_max = change->quota.all_bytes_max,
     };
+    if (cluster_format_level(cluster) >= FORMAT_LEVEL_BINLOG)
+        call.ddl.logged = arena_copy(arena, change->logged);
     if (change->held != NULL) schema_release(cluster, change->held);
     bool is_too_large = call.ddl.definition.size + call.ddl.rename.size > DEFINITION_BYTES_MAX;
     enum status status = is_too_large ? STATUS_TOO_LARGE : ddl_run(&call);

@@ -58,6 +58,8 @@ struct ddl_change {
     /* The text for the dictionary's history, or empty if the change gets no row there, and
      * the default database with which that text was run. */
     struct slice statement, current_database;
+    /* The change's statement for the binlog, in the format of wire/meta.h. */
+    struct slice logged;
     struct slice database, name;
     /* For DDL_LIST, the changes, which are made atomically. */
     const struct pack_change *parts;

@@ -36,6 +36,25 @@ enum {
     HISTORY_COLUMN_COUNT
 };
 
+/* The controller writes these two pairs for the binlog (S5):
+ *
+ *     stream/statement  u8 enum stream_statement_kind, and the Query event of this very change
+ *     stream/tables     u32 generation of a stream, u32 highest table id that has been repeated for
+ *                       it, (u32 table id, definition with a varint size) ..
+ */
+#define DICTIONARY_KEY_STREAM_STATEMENT SLICE_LITERAL("stream/statement")
+#define DICTIONARY_KEY_STREAM_TABLES    SLICE_LITERAL("stream/tables")
+#define STREAM_TABLES_COMPLETE          UINT32_MAX /* The highest id after the last repetition. */
+enum stream_statement_kind {
+    STREAM_STATEMENT_EVENT = 1,
+    STREAM_STATEMENT_LOST = 2, /* The change has no statement that a consumer could run. */
+};
+
+/* Returns whether the table's rows are in the binlog and in backups. That excludes the copy of an
+ * ALTER TABLE and the server's own tables. It includes the table that a CREATE TABLE .. SELECT is
+ * filling, although that is still hidden. */
+bool table_is_published(const struct table_definition *table);
+
 static inline bool table_id_is_dictionary(uint32_t table_id) {
     return table_id >= DICTIONARY_TABLE_ID;
 }

@@ -302,6 +302,7 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
                    : STATUS_BUSY;
     case SCHEMA_SYNC: return STATUS_OK;
     case SCHEMA_FENCE:
+    case SCHEMA_AWAIT_STREAM:
     case SCHEMA_AWAIT: break; /* these requests change no schema */
     }
     return STATUS_INVALID;
@@ -590,6 +591,7 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
         return table_awaits_reclaim(table, change) ? schema_reclaim(schema, table) : STATUS_OK;
     case SCHEMA_SYNC: return STATUS_OK;
     case SCHEMA_FENCE:
+    case SCHEMA_AWAIT_STREAM:
     case SCHEMA_AWAIT: break; /* these requests are never logged */
     }
     return STATUS_CORRUPT;

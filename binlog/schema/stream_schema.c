@@ -1,0 +1,262 @@
+/* stream_schema.c: follows the rows of the data dictionary (stream_schema.h).
+ *
+ * Definitions stay encoded until a row of their table appears, because most tables of a large
+ * dictionary are idle. A checkpoint has the form of the controller's repetition:
+ *
+ *     | u8 is complete | (u32 table id, definition with a varint size) .. |
+ */
+#include "binlog/schema/stream_schema.h"
+
+#include <stdlib.h>
+
+#include "base/map.h"
+#include "base/text.h"
+#include "row/table/dictionary_table.h"
+
+#define TABLE_KEY_PREFIX SLICE_LITERAL("table/")
+/* In the value of such a key, the definition follows a version and an index id (meta/state.h). */
+#define TABLE_VALUE_HEAD_BYTES 8
+
+/* A published table, in one allocation:  | struct | ids | definition | */
+struct schema_entry {
+    size_t size;
+    uint32_t id;
+    struct slice definition_bytes;
+    struct arena definition_arena;
+    struct stream_table table; /* Its definition is NULL until the first row. */
+    uint32_t id_count;
+    uint32_t ids[]; /* The physical tables that hold its rows. */
+};
+
+struct stream_schema {
+    struct chunk_source *source;
+    struct arena schema_arena, change_arena;
+    uint64_t stream_id;
+    bool is_complete;
+    const struct row_layout *pair_layout;
+    struct map by_id;        /* Maps the id of a definition to its struct schema_entry. */
+    struct map by_stored_id; /* The same for the ids of its partitions, or else its own. */
+};
+
+struct stream_schema *stream_schema_open(struct chunk_source *source, uint64_t stream_id) {
+    struct stream_schema *schema = source->take(source, sizeof *schema);
+    *schema = (struct stream_schema){.source = source, .stream_id = stream_id};
+    arena_open(&schema->schema_arena, source, 0);
+    arena_open(&schema->change_arena, source, 0);
+    map_open(&schema->by_id, source);
+    map_open(&schema->by_stored_id, source);
+    schema->pair_layout =
+        row_layout_of_table(dictionary_table_definition(DICTIONARY_TABLE_ID, &schema->schema_arena),
+                            &schema->schema_arena);
+    return schema;
+}
+
+static void entry_give(struct stream_schema *schema, struct schema_entry *entry) {
+    arena_close(&entry->definition_arena);
+    schema->source->give(schema->source, entry, entry->size);
+}
+
+void stream_schema_close(struct stream_schema *schema) {
+    uint64_t cursor = 0;
+    for (struct schema_entry *entry; (entry = map_next(&schema->by_id, &cursor, NULL)) != NULL;)
+        entry_give(schema, entry);
+    map_close(&schema->by_id);
+    map_close(&schema->by_stored_id);
+    arena_close(&schema->change_arena);
+    arena_close(&schema->schema_arena);
+    schema->source->give(schema->source, schema, sizeof *schema);
+}
+
+bool stream_schema_is_complete(const struct stream_schema *schema) { return schema->is_complete; }
+
+/* ---- tables ---- */
+
+static void table_remove(struct stream_schema *schema, uint32_t id) {
+    struct schema_entry *entry = map_remove(&schema->by_id, id);
+    if (entry == NULL) return;
+    /* EXCHANGE PARTITION may already have given a physical table to another definition. */
+    for (uint32_t i = 0; i < entry->id_count; i++)
+        if (map_find(&schema->by_stored_id, entry->ids[i]) == entry)
+            (void)map_remove(&schema->by_stored_id, entry->ids[i]);
+    entry_give(schema, entry);
+}
+
+static void table_add(struct stream_schema *schema, uint32_t id, struct slice bytes,
+                      const struct partitioning *partitioning) {
+    uint32_t count = partitioning == NULL ? 1 : partitioning->count;
+    size_t size = sizeof(struct schema_entry) + count * sizeof(uint32_t) + bytes.size;
+    struct schema_entry *entry = schema->source->take(schema->source, size);
+    *entry = (struct schema_entry){.size = size, .id = id, .id_count = count};
+    entry->definition_bytes =
+        slice_of(memcpy(entry->ids + count, bytes.data, bytes.size), bytes.size);
+    arena_open(&entry->definition_arena, schema->source, 0);
+    (void)map_put(&schema->by_id, id, entry);
+    for (uint32_t i = 0; i < count; i++) {
+        entry->ids[i] = partitioning == NULL ? id : (uint32_t)partitioning->items[i].table_id;
+        (void)map_put(&schema->by_stored_id, entry->ids[i], entry);
+    }
+}
+
+static enum status table_put(struct stream_schema *schema, uint32_t id, struct slice bytes) {
+    const struct arena_mark mark = arena_mark(&schema->change_arena);
+    struct table_definition *definition;
+    table_remove(schema, id);
+    enum status status = table_decode(bytes, &schema->change_arena, &definition);
+    if (status == STATUS_OK && table_is_published(definition))
+        table_add(schema, id, bytes, definition->partitioning);
+    arena_release(&schema->change_arena, &mark);
+    return status;
+}
+
+static enum status tables_put(struct stream_schema *schema, struct reader *tables) {
+    while (reader_left(tables) > 0) {
+        uint32_t id = reader_u32(tables);
+        struct slice bytes = reader_slice(tables);
+        if (tables->failed || table_put(schema, id, bytes) != STATUS_OK) return STATUS_CORRUPT;
+    }
+    return tables->failed ? STATUS_CORRUPT : STATUS_OK;
+}
+
+struct stream_table *stream_schema_find(struct stream_schema *schema, uint32_t table_id) {
+    struct schema_entry *entry = map_find(&schema->by_stored_id, table_id);
+    if (entry == NULL) return NULL;
+    if (entry->table.definition != NULL) return &entry->table;
+    struct arena *arena = &entry->definition_arena;
+    struct table_definition *definition;
+    enum status status = table_decode(entry->definition_bytes, arena, &definition);
+    CHECK(status == STATUS_OK); /* table_put has decoded the same bytes. */
+    entry->table =
+        (struct stream_table){definition, row_layout_of_table(definition, arena), arena, NULL};
+    return &entry->table;
+}
+
+/* ---- pairs ---- */
+
+static enum status apply_table(struct stream_schema *schema, struct slice number,
+                               struct slice value) {
+    uint64_t id;
+    if (text_parse_u64(number, &id) != STATUS_OK || id > UINT32_MAX) return STATUS_CORRUPT;
+    if (value.size == 0) {
+        table_remove(schema, (uint32_t)id);
+        return STATUS_OK;
+    }
+    if (value.size <= TABLE_VALUE_HEAD_BYTES) return STATUS_CORRUPT;
+    return table_put(schema, (uint32_t)id, slice_part(value, TABLE_VALUE_HEAD_BYTES, value.size));
+}
+
+static enum status apply_repetition(struct stream_schema *schema, struct slice value) {
+    struct reader reader = reader_of(value);
+    uint32_t generation = reader_u32(&reader);
+    uint32_t last_id = reader_u32(&reader);
+    if (generation == schema->stream_id && last_id == STREAM_TABLES_COMPLETE)
+        schema->is_complete = true;
+    return tables_put(schema, &reader);
+}
+
+static enum status apply_statement(const struct stream_schema *schema, struct slice value,
+                                   struct stream_statement *statement_out) {
+    if (!schema->is_complete) return STATUS_OK;
+    if (value.data[0] != STREAM_STATEMENT_EVENT) return STATUS_UNSUPPORTED;
+    struct binlog_decoder decoder = {.has_checksums = true};
+    struct binlog_event event;
+    if (binlog_decode(&decoder, slice_part(value, 1, value.size), &event) != STATUS_OK ||
+        event.header.type != BINLOG_QUERY)
+        return STATUS_CORRUPT;
+    event.query.time_s = event.header.time_s;
+    *statement_out =
+        (struct stream_statement){true, event.header.server_id, event.header.time_s, event.query};
+    return STATUS_OK;
+}
+
+/* An empty value deletes the pair. */
+static enum status apply_pair(struct stream_schema *schema, struct slice key, struct slice value,
+                              struct stream_statement *statement_out) {
+    if (slice_equal(slice_part(key, 0, TABLE_KEY_PREFIX.size), TABLE_KEY_PREFIX))
+        return apply_table(schema, slice_part(key, TABLE_KEY_PREFIX.size, key.size), value);
+    if (value.size == 0) return STATUS_OK;
+    if (slice_equal(key, DICTIONARY_KEY_STREAM_TABLES)) return apply_repetition(schema, value);
+    if (slice_equal(key, DICTIONARY_KEY_STREAM_STATEMENT))
+        return apply_statement(schema, value, statement_out);
+    return STATUS_OK;
+}
+
+/* ---- rows ---- */
+
+struct piece {
+    struct slice key;
+    uint32_t number;
+    struct slice bytes; /* Empty if the row was deleted. */
+};
+
+static int piece_order(const void *a, const void *b) {
+    const struct piece *left = a, *right = b;
+    int order = slice_compare(left->key, right->key);
+    return order != 0 ? order : (left->number > right->number) - (left->number < right->number);
+}
+
+static enum status piece_read(struct stream_schema *schema, const struct dictionary_row *row,
+                              struct piece *piece_out) {
+    struct value values[PAIR_COLUMN_COUNT];
+    if (row_verify(schema->pair_layout, row->row) != STATUS_OK) return STATUS_CORRUPT;
+    row_values(schema->pair_layout, row->row, &schema->change_arena, values);
+    *piece_out = (struct piece){value_slice(&values[PAIR_NAME]), (uint32_t)values[PAIR_PIECE].u,
+                                row->is_deleted ? SLICE_EMPTY : value_slice(&values[PAIR_VALUE])};
+    return STATUS_OK;
+}
+
+enum status stream_schema_apply(struct stream_schema *schema, const struct dictionary_row *rows,
+                                uint32_t row_count, struct stream_statement *statement_out) {
+    struct arena *arena = &schema->change_arena;
+    arena_reset(arena);
+    *statement_out = (struct stream_statement){0};
+    struct piece *pieces = arena_array(arena, struct piece, row_count);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < row_count && status == STATUS_OK; i++)
+        status = piece_read(schema, &rows[i], &pieces[i]);
+    if (status == STATUS_OK && row_count > 1) qsort(pieces, row_count, sizeof *pieces, piece_order);
+    for (uint32_t at = 0; at < row_count && status == STATUS_OK;) {
+        const struct slice key = pieces[at].key;
+        struct buffer value = buffer_of(arena);
+        /* A change writes all pieces of a value, and deletes the later ones of the old value. */
+        for (uint32_t first = at; at < row_count && slice_equal(pieces[at].key, key); at++) {
+            if (pieces[at].number != at - first) return STATUS_CORRUPT;
+            buffer_append(&value, pieces[at].bytes);
+        }
+        status = apply_pair(schema, key, buffer_slice(&value), statement_out);
+    }
+    return status;
+}
+
+/* ---- checkpoints ---- */
+
+static int entry_order(const void *a, const void *b) {
+    uint32_t left = (*(const struct schema_entry *const *)a)->id;
+    uint32_t right = (*(const struct schema_entry *const *)b)->id;
+    return (left > right) - (left < right);
+}
+
+void stream_schema_save(const struct stream_schema *schema, struct buffer *out) {
+    struct arena scratch;
+    arena_open(&scratch, schema->source, 0);
+    size_t count = schema->by_id.count;
+    const void **entries = arena_array(&scratch, const void *, count);
+    uint64_t cursor = 0;
+    for (size_t i = 0; i < count; i++) entries[i] = map_next(&schema->by_id, &cursor, NULL);
+    if (count > 1) qsort((void *)entries, count, sizeof *entries, entry_order);
+    buffer_append_byte(out, schema->is_complete);
+    for (size_t i = 0; i < count; i++) {
+        const struct schema_entry *entry = entries[i];
+        uint8_t head[4 + 10];
+        store_le32(head, entry->id);
+        const uint8_t *end = varint_write(head + 4, entry->definition_bytes.size);
+        buffer_append(out, slice_of(head, (size_t)(end - head)));
+        buffer_append(out, entry->definition_bytes);
+    }
+    arena_close(&scratch);
+}
+
+enum status stream_schema_load(struct stream_schema *schema, struct slice bytes) {
+    struct reader reader = reader_of(bytes);
+    schema->is_complete = reader_u8(&reader) != 0;
+    return tables_put(schema, &reader);
+}
