@@ -24,6 +24,14 @@ binlog_sources = files(
     'render/image.c',
     'render/render.c',
     'schema/stream_schema.c',
+    'file/append.c',
+    'file/checkpoint.c',
+    'file/copy.c',
+    'file/files.c',
+    'file/membership.c',
+    'file/requests.c',
+    'file/retention.c',
+    'file/tail.c',
 )
 
 binlog_format_below = [row_dep, base_dep]

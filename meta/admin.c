@@ -107,8 +107,8 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_JOIN: hosts_decide_join(controller, decision, pending_request); return;
     case ADMIN_LABEL_ZONE: zones_decide_label(decision, pending_request); return;
     case ADMIN_PREFER_ZONE: zones_decide_preference(decision, pending_request); return;
-    case ADMIN_BINLOG_ON:
-    case ADMIN_BINLOG_OFF:
+    case ADMIN_BINLOG_ON: binlog_decide_on(controller, decision, pending_request); return;
+    case ADMIN_BINLOG_OFF: binlog_decide_off(decision); return;
     case ADMIN_FIND_BLOCKERS:
     case ADMIN_KILL_BLOCKERS:
     case ADMIN_LIMIT_MEMORY: break; /* These are for other daemons. */

@@ -399,6 +399,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     bucket_map_decide(controller, decision);
     zones_decide_voters(controller, decision);
     shard_load_decide(controller, decision);
+    binlog_decide(controller, decision);
     moves_decide(controller, decision);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
@@ -455,6 +456,7 @@ static void on_changed(struct controller *controller, const struct config_store_
         return;
     }
     decision_log(controller, decision);
+    binlog_log(controller, &controller->state.placement.binlog, &decision->proposed.binlog);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
         const struct config_store_pair *pair = &decision->pairs[i];
         if (!state_key_is_placement(pair->key)) continue; /* An old dictionary pair is deleted. */
@@ -548,6 +550,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_PROPOSE: inbox_add(controller, message); return;
     case MESSAGE_ADMIN: admin_on_request(controller, message); return;
     case MESSAGE_OWNERSHIP: bucket_map_on_report(controller, message); return;
+    case MESSAGE_BINLOG_REPORT: binlog_on_report(controller, message); return;
     case MESSAGE_SUSPECT: members_on_suspect(controller, &message->suspect); return;
     case MESSAGE_UNREACHED: reachability_on_report(controller, message); return;
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
@@ -575,7 +578,8 @@ static void on_deadline(struct controller *controller) {
     if (MIN(placement_deadline(controller), zones_deadline(controller)) <= controller->now_us)
         controller->is_decision_wanted = true;
     if (log_floors_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
-    if (moves_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
+    if (MIN(moves_deadline(controller), binlog_deadline(controller)) <= controller->now_us)
+        controller->is_placement_due = true;
 }
 
 static void controller_set_deadline(struct controller *controller) {
@@ -587,7 +591,7 @@ static void controller_set_deadline(struct controller *controller) {
      * placement, so these deadlines apply only in the state LEADING. */
     if (controller->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
-        at_us = MIN(at_us, log_floors_deadline(controller));
+        at_us = MIN(at_us, MIN(log_floors_deadline(controller), binlog_deadline(controller)));
         at_us = MIN(at_us, MIN(moves_deadline(controller), zones_deadline(controller)));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
@@ -708,4 +712,5 @@ void controller_describe(const struct controller *controller, struct json_builde
     moves_describe(controller, json);
     zones_describe(placement, json);
     shape_describe(controller, json);
+    binlog_describe(placement, json);
 }

@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/machine.h"
 #include "meta/admin.h"
+#include "meta/binlog.h"
 #include "meta/bucket_map.h"
 #include "meta/dictionary_store.h"
 #include "meta/election.h"
@@ -70,6 +71,7 @@ struct member {
     struct member_vote vote;
     struct member_move move;
     struct member_program program;
+    struct binlog_report binlog_report; /* A stream node's report that awaits a decision. */
 };
 
 /* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
@@ -399,6 +401,7 @@ struct controller {
     struct reachability reachability;
     struct zones zones;
     struct moves moves;
+    uint64_t binlog_tick_us; /* When to look at the dead members of the binlog again. */
     struct shape shape;
     struct bucket_map bucket_map;
     struct bucket_orders bucket_orders;

@@ -35,6 +35,7 @@ static void log_node(const struct report *report, const struct meta_node *node) 
     moves_log(report->controller, before, node);
     bool is_new = before == NULL || before->incarnation != node->incarnation;
     if (!is_new && before->is_live == node->is_live) return;
+    if (node->role == ROLE_STREAM && node->incarnation == 0) return; /* It is yet to be started. */
     struct buffer text = line_begin(report);
     append_node(report, node->node, &text);
     if (is_new)

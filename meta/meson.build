@@ -3,6 +3,7 @@ meta_sources = files(
     'admin.c',
     'alter.c',
     'alter_step.c',
+    'binlog.c',
     'bucket_map.c',
     'bucket_order.c',
     'bucket_plan.c',

@@ -79,6 +79,10 @@ struct controller_options {
     uint16_t shards_per_group;
     enum durability durability;
     uint8_t format_level; /* The level of a new cluster. 0 selects the program's highest. */
+    /* If file_bytes is not 0, a cluster that has never had a binlog gets one. Only tests set it. */
+    struct binlog_limits binlog_limits;
+    /* A stream node that is dead for this long is replaced. 0 selects the default of 2 minutes. */
+    uint32_t stream_gone_ms;
     /* The controller acts as if rebalancing were always paused, so that spares stay spares. Only
      * tests set this. */
     bool is_shape_fixed;

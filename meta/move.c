@@ -311,6 +311,8 @@ static enum departure node_next_stage(struct controller *controller,
                                       const struct placement *placement,
                                       const struct meta_node *node) {
     bool is_gone = node_is_gone(controller, node);
+    if (binlog_member_find(&placement->binlog, node->node) != NULL) /* META-BINLOG-2 */
+        return DEPARTURE_LEAVING;
     if (node->group != 0 || moves_await_etcd(controller, placement, node)) return DEPARTURE_LEAVING;
     if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
         return DEPARTURE_LEAVING;

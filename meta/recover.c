@@ -261,6 +261,7 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     shards_rebuild(decision, survey, (uint32_t)term);
     groups_rebuild(decision);
     buckets_rebuild(decision, survey);
+    binlog_rebuild(controller, decision, &survey->shape->binlog);
     registration_decide_own(controller, decision);
 }
 

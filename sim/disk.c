@@ -131,7 +131,7 @@ static struct file *file_create(struct sim_disk *disk, const struct disk_file *n
     struct file *file = calloc(1, sizeof *file);
     CHECK(file != NULL);
     file->name = *name;
-    file->is_published = name->kind == DISK_LOG;
+    file->is_published = name->kind != DISK_CHECKPOINT;
     disk->files[place] = file;
     disk->count++;
     return file;

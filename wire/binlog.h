@@ -16,6 +16,7 @@
  *     OLD_TERM      That stream has ended.
  *     NOT_FOUND     The file has been purged, or the moment is before the start of the stream.
  *     OUT_OF_RANGE  The offset is after the end of a complete file.
+ *     CORRUPT       A file of the only node that has the files is damaged.
  *     INVALID       The request is malformed.
  */
 #ifndef WIRE_BINLOG_H
