@@ -2,6 +2,7 @@ server_sources = files(
     'machine_cluster.c',
     'machine_meta.c',
     'machine_store.c',
+    'machine_stream.c',
     'machines.c',
     'archive/archive.c',
     'archive/directory_store.c',
@@ -53,6 +54,9 @@ server_sources = files(
     'process/setting.c',
     'process/suggestion.c',
     'tool/admin_request.c',
+    'tool/binlog.c',
+    'tool/status_binlog.c',
+    'tool/stream_nodes.c',
     'tool/status_request.c',
     'tool/move_watch.c',
     'tool/status_skew.c',
@@ -124,6 +128,7 @@ server_dep = declare_dependency(link_with: server_lib, dependencies: server_belo
 server_directory = meson.current_source_dir()
 server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
+    'tessera-streamd': ['streamd.c', [io_dep, binlog_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],
     'tessera': ['tessera.c', [io_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
     'tessera-sqld': ['sqld.c', server_below],

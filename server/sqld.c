@@ -8,6 +8,7 @@
 
 #include "server/front/front.h"
 #include "server/front/shared_listener.h"
+#include "server/machine_stream.h"
 #include "server/machines.h"
 #include "server/process/directory_level.h"
 
@@ -210,6 +211,21 @@ static void sqld_open_shared_listener(struct sqld *sqld) {
     });
 }
 
+/* Adds the stream node to an embedded server, which then runs it until the process ends. */
+static void sqld_open_stream(struct sqld *sqld) {
+    char directory[4096];
+    struct driven *driven;
+    daemon_path(&sqld->daemon, "stream", directory);
+    machines_open_stream(&sqld->daemon, directory, "stream1", NODE_STREAM_FIRST, &driven);
+    sqld->daemon.on_turn = NULL;
+}
+
+static void sqld_await_binlog(void *context) {
+    struct sqld *sqld = context;
+    const struct cluster_configuration *configuration = driver_configuration(sqld->daemon.driver);
+    if (configuration != NULL && binlog_is_on(&configuration->binlog)) sqld_open_stream(sqld);
+}
+
 static void sqld_open_machines(struct sqld *sqld) {
     char directory[4096];
     if (!sqld->is_embedded) {
@@ -227,6 +243,10 @@ static void sqld_open_machines(struct sqld *sqld) {
     machines_open_meta(&sqld->daemon, sqld->options.data, &meta, &driven);
     daemon_path(&sqld->daemon, "store", directory);
     machines_open_store(&sqld->daemon, directory, "store1", NODE_STORAGE_FIRST, &driven);
+    sqld->daemon.on_turn = sqld_await_binlog;
+    /* The node also has to run if the binlog was turned off before it could delete its files. */
+    daemon_path(&sqld->daemon, "stream", directory);
+    if (file_exists(directory)) sqld_open_stream(sqld);
 }
 
 static void sqld_open_front(struct sqld *sqld, const int fds[2]) {

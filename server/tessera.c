@@ -20,6 +20,7 @@ static const char usage[] =
     "  scale        Change the numbers of this host's daemons, while the cluster serves.\n"
     "  leave        Move the rows of a running or dead host elsewhere, and remove the host.\n"
     "  zone         Put a host into a zone, or choose the zone of the primaries.\n"
+    "  binlog       Turn the cluster's MySQL binlog on or off, or show its state.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
@@ -68,6 +69,7 @@ static const struct {
     {"scale", tool_scale},
     {"leave", tool_leave},
     {"zone", tool_zone},
+    {"binlog", tool_binlog},
     {"upgrade", tool_upgrade},
 };
 

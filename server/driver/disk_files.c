@@ -2,6 +2,8 @@
  *
  *     DISK_LOG         redo/0-<number>.redo     the number has 20 digits, so that names sort
  *     DISK_CHECKPOINT  checkpoint-0-<number>    written as <name>.new until DISK_PUBLISH
+ *     DISK_BINLOG      binlog.000001            as consumers name it (wire/binlog_state.h)
+ *     DISK_BINLOG_INDEX  binlog.000001.index
  *
  * Each operation becomes one job of io/disk.h, on one of three threads, called lanes. Commits wait
  * for the redo log, and a replica that catches up waits for reads. Neither should queue after a
@@ -9,7 +11,8 @@
  *
  *     LANE_READS   DISK_READ, DISK_LIST and DISK_RESERVE
  *     LANE_LOG     writes and syncs of the redo log
- *     LANE_REST    checkpoints, and the removal of files, which is slow for large ones
+ *     LANE_REST    checkpoints, and the removal of files, which is slow for large ones.
+ *                  The binlog is written here too, because a removed name may be used again.
  *
  * There is no order between the lanes. A state machine that needs one waits for the completion of
  * the earlier operation (STEP-1). With `replicated` durability, a small log write for which commits
@@ -26,6 +29,9 @@
 #include "base/list.h"
 #include "server/driver/discard.h"
 #include "server/driver/redo_directory.h"
+#include "wire/binlog_state.h"
+
+#define INDEX_SUFFIX ".index"
 
 enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_COUNT };
 
@@ -55,9 +61,28 @@ static const struct {
 };
 
 void disk_file_name(const struct disk_file *file, char name_out[DISK_NAME_BYTES_MAX]) {
-    CHECK(file->kind >= DISK_LOG && file->kind <= DISK_CHECKPOINT);
+    CHECK(file->kind >= DISK_LOG && file->kind <= DISK_BINLOG_INDEX);
+    if (file->kind >= DISK_BINLOG) {
+        char name[BINLOG_NAME_BYTES];
+        binlog_file_name((uint32_t)(file->number >> 32), (uint32_t)file->number, name);
+        snprintf(name_out, DISK_NAME_BYTES_MAX, "%s%s", name,
+                 file->kind == DISK_BINLOG ? "" : INDEX_SUFFIX);
+        return;
+    }
     snprintf(name_out, DISK_NAME_BYTES_MAX, "%s%020lu%s", kind_names[file->kind].prefix,
              (unsigned long)file->number, kind_names[file->kind].suffix);
+}
+
+static enum status binlog_name_parse(struct slice name, struct disk_file *file_out) {
+    const size_t stem_size = name.size - MIN(name.size, strlen(INDEX_SUFFIX));
+    const bool is_index =
+        slice_equal(slice_part(name, stem_size, name.size), SLICE_LITERAL(INDEX_SUFFIX));
+    uint32_t generation, file;
+    if (!binlog_file_parse(is_index ? slice_part(name, 0, stem_size) : name, &generation, &file))
+        return STATUS_NOT_FOUND;
+    *file_out = (struct disk_file){is_index ? DISK_BINLOG_INDEX : DISK_BINLOG,
+                                   (uint64_t)generation << 32 | file};
+    return STATUS_OK;
 }
 
 enum status disk_file_parse(const char *name, struct disk_file *file_out) {
@@ -70,7 +95,7 @@ enum status disk_file_parse(const char *name, struct disk_file *file_out) {
         disk_file_name(file_out, canonical);
         if (strcmp(canonical, name) == 0) return STATUS_OK;
     }
-    return STATUS_NOT_FOUND;
+    return binlog_name_parse(slice_of_text(name), file_out);
 }
 
 static int listed_compare(const void *a, const void *b) {
@@ -130,7 +155,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     list_open(&files->made);
     directory_drop_unsynced_pages(options->directory, REDO_DIRECTORY);
     discard_if_requested(options->directory);
-    redo_directory_prepare(options->directory);
+    if (options->has_redo_log) redo_directory_prepare(options->directory);
     remove_unpublished(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
         files->lanes[lane] = disk_open(options->loop, options->directory, options->liveness_page);
@@ -168,7 +193,7 @@ static enum disk_job_kind job_kind_of(enum disk_op_kind kind) {
     UNREACHABLE();
 }
 
-static bool op_is_before_publish(const struct disk_op *op) {
+static bool op_may_fail(const struct disk_op *op) {
     if (op->file.kind == DISK_LOG) return false;
     return op->kind == DISK_WRITE || op->kind == DISK_WRITE_SYNC || op->kind == DISK_SYNC;
 }
@@ -196,12 +221,13 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
     job->size = op->size;
     job->bytes = op->bytes;
     if (op->kind == DISK_LIST) {
-        snprintf(job->name, sizeof job->name, REDO_DIRECTORY);
+        if (files->options.has_redo_log) snprintf(job->name, sizeof job->name, REDO_DIRECTORY);
     } else if (op->kind != DISK_RESERVE) {
-        job->may_fail = op_is_before_publish(op);
+        job->may_fail = op_may_fail(op);
         memcpy(job->name, name_of(files, &op->file), sizeof job->name);
         size_t size = strlen(job->name);
-        if (job->may_fail) snprintf(job->name + size, sizeof job->name - size, ".new");
+        if (job->may_fail && op->file.kind == DISK_CHECKPOINT)
+            snprintf(job->name + size, sizeof job->name - size, ".new");
     }
     enum lane lane = lane_of(op);
     if (op->is_awaited && disk_write_inline(files->lanes[lane], job))

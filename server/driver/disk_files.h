@@ -11,6 +11,7 @@ struct disk_files;
 struct disk_files_options {
     struct loop *loop;
     const char *directory; /* The directory must exist. */
+    bool has_redo_log;     /* It is that of a storage node, and not of a stream node. */
     /* The process's liveness page (io/liveness.h), or NULL. The disk threads register there, so
      * that the process counts as dead only when they can no longer write. */
     struct liveness_page *liveness_page;

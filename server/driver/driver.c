@@ -339,6 +339,7 @@ enum status driver_add(struct driver *driver, const struct machine_options *opti
         driven->files = disk_files_open(&(struct disk_files_options){
             .loop = driver->options.loop,
             .directory = options->disk_directory,
+            .has_redo_log = !node_is_stream(options->node),
             .liveness_page = driver->options.liveness_page,
             .arena = &driver->turn_arena,
             .done = driven_on_disk_done,

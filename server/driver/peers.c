@@ -199,9 +199,10 @@ void peers_add(struct peers *peers, uint16_t node, struct slice address) {
     if (peer->link == NULL) peer_connect(peers, peer);
 }
 
-/* Orders the nodes by role and then by number, so that SQL daemons come after all storage nodes. */
+/* Orders the nodes by role and then by number, so that SQL daemons and stream nodes come after all
+ * storage nodes. */
 static uint32_t node_rank(uint16_t node) {
-    return node_is_sql(node) ? NODE_NUMBER_END + node : node;
+    return node_is_sql(node) || node_is_stream(node) ? NODE_NUMBER_END + node : node;
 }
 
 static bool peers_connects_to(const struct peers *peers, const struct configuration_node *node) {

@@ -1,7 +1,8 @@
 /* server/driver/peers.h: the connections between the daemons of a cluster.
  *
  * Of two nodes with a standing link (wire/link_plan.h), the one of the higher rank connects. The
- * ranks rise from controllers over storage nodes to SQL daemons, and then with the number.
+ * ranks rise from controllers over storage nodes and SQL daemons to stream nodes, and then with
+ * the number.
  *
  * Both ends prove that they know the cluster's secret (peer_auth.h) before any other message is
  * accepted. Every TCP connection uses TLS 1.3, and peer_keys.h states which certificates are

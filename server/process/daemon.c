@@ -76,7 +76,7 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .what = "NUMBER",
          .help =
              "The daemon's unique number. Controllers are 1 to 3, storage daemons count from 11, "
-             "and SQL daemons from 201."},
+             "SQL daemons from 201, and stream daemons from 501."},
         {.name = "listen",
          .kind = SETTING_TEXT,
          .value = &options->listen,
@@ -207,6 +207,30 @@ static void daemon_note_controllers(struct daemon *daemon) {
     enum status status = file_write(path, slice_of_text(text));
     if (status == STATUS_OK)
         strcpy(daemon->controllers, list);
+    else
+        log_warning("cannot write %s: %s", path, file_status_text(status));
+}
+
+/* Writes or removes STREAMS_FILE. After a failure, the next configuration tries again. */
+static void daemon_note_streams(struct daemon *daemon) {
+    const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
+    if (configuration == NULL || configuration->revision == daemon->streams_revision ||
+        !node_is_storage(daemon->options.node))
+        return;
+    char path[4096], text[STREAMS_FILE_BYTES] = "";
+    const bool is_first = daemon->streams_revision == 0;
+    daemon->streams_revision = configuration->revision;
+    for (uint32_t i = 0; i < configuration->binlog.member_count; i++) {
+        const uint16_t node = configuration->binlog.members[i].node;
+        if (configuration_remote_host(configuration, (uint16_t)daemon->options.node, node) == NULL)
+            snprintf(text + strlen(text), sizeof text - strlen(text), "%u\n", node);
+    }
+    if (!is_first && strcmp(text, daemon->streams) == 0) return;
+    daemon_path(daemon, STREAMS_FILE, path);
+    if (text[0] == '\0') (void)unlink(path);
+    enum status status = text[0] == '\0' ? STATUS_OK : file_write(path, slice_of_text(text));
+    if (status == STATUS_OK)
+        strcpy(daemon->streams, text);
     else
         log_warning("cannot write %s: %s", path, file_status_text(status));
 }
@@ -395,7 +419,9 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
            !daemon_prepare(daemon, context)) {
         driver_turn(daemon->driver, UINT64_MAX);
         daemon_note_controllers(daemon);
+        daemon_note_streams(daemon);
         daemon_note_level(daemon);
+        if (daemon->on_turn != NULL) daemon->on_turn(context);
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason != NULL) return daemon_stop(daemon, reason);

@@ -26,6 +26,11 @@
  * configuration, a space, and the list of host_controllers. */
 #define CONTROLLERS_FILE "controllers"
 
+/* While the controller wants stream nodes on a host, each of its storage daemons lists their numbers
+ * in this file (server/tool/stream_nodes.h). */
+#define STREAMS_FILE       "streams"
+#define STREAMS_FILE_BYTES 32
+
 /* The longest time for an orderly stop. Docker sends SIGKILL after 10 s. */
 #define DAEMON_DRAIN_US 8000000
 
@@ -61,6 +66,8 @@ struct daemon {
     /* If this is not NULL, it undoes a drain for a restart that was given up (DAEMON-5). It is also
      * called when there is nothing to undo. */
     void (*resume)(void *context);
+    /* If this is not NULL, it is called after each iteration of the event loop. */
+    void (*on_turn)(void *context);
     struct loop *loop;
     struct heap heap;
     struct driver *driver;
@@ -70,6 +77,9 @@ struct daemon {
     /* The last configuration that was compared with CONTROLLERS_FILE, and its controllers. */
     uint64_t controllers_revision;
     char controllers[HOST_CONTROLLERS_BYTES];
+    /* The same for STREAMS_FILE, and its text. */
+    uint64_t streams_revision;
+    char streams[STREAMS_FILE_BYTES];
     struct join_access join_access; /* Empty unless the daemon is a controller with a CA. */
     /* The format level that the directory records, and the last configuration with a higher one. */
     uint8_t recorded_level;
@@ -91,7 +101,7 @@ void daemon_connect_controllers(struct daemon *daemon);
 /* Runs the event loop until a signal or a state machine stops it. Returns the exit status, which is
  * 0 after a signal. `is_ready` is polled after each iteration of the loop until it returns true,
  * and the daemon then reports that it serves. If `is_ready` is NULL, it does so after the first
- * iteration. `context` is also passed to daemon->drain. */
+ * iteration. `context` is also passed to the daemon's callbacks. */
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context);
 /* Reads the cluster's secret like secret_read, and first creates its file if that is missing. */
 struct slice daemon_secret(const struct daemon *daemon);

@@ -6,10 +6,12 @@
  *     DIR/meta1/                       meta.sqlite
  *     DIR/etcd1/                       data/, if the host has an address
  *     DIR/store1/                      redo/, checkpoint-*
- *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite and store/)
+ *     DIR/stream1/                     binlog.*, checkpoint-*, while the host has a stream node
+ *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite, store/, stream/)
  */
 #include "server/process/deployment.h"
 
+#include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,6 +40,7 @@ struct node_list {
 
 static uint16_t role_first(uint8_t role) {
     if (role == ROLE_META) return NODE_META_FIRST;
+    if (role == ROLE_STREAM) return NODE_STREAM_FIRST;
     return role == ROLE_STORAGE ? NODE_STORAGE_FIRST : NODE_SQL_FIRST;
 }
 
@@ -48,6 +51,7 @@ static uint16_t first_or_lowest(uint64_t first, uint8_t role) {
 void deployment_name_node(struct deployment_node *node) {
     const char *kind = node->role == ROLE_META      ? "meta"
                        : node->role == ROLE_STORAGE ? "store"
+                       : node->role == ROLE_STREAM  ? "stream"
                                                     : "sql";
     uint32_t index = node->role == ROLE_STORAGE ? node_storage_index(node->node)
                                                 : (uint32_t)(node->node - role_first(node->role));
@@ -63,6 +67,27 @@ static void node_add(struct node_list *list, uint8_t role, uint16_t number, uint
         snprintf(node->host, sizeof node->host, "host%u", (unsigned)(index % list->hosts + 1));
 }
 
+/* Adds the stream nodes in the order of their numbers. The number also names a simulated host. */
+static void streams_add(struct node_list *list, const char *directory) {
+    bool exists[NODE_STREAM_COUNT] = {false};
+    DIR *entries = opendir(directory);
+    if (entries == NULL) return;
+    for (struct dirent *entry; (entry = readdir(entries)) != NULL;) {
+        if (strncmp(entry->d_name, "stream", strlen("stream")) != 0) continue;
+        const unsigned long index = strtoul(entry->d_name + strlen("stream"), NULL, 10) - 1;
+        struct deployment_node node = {.node = (uint16_t)(NODE_STREAM_FIRST + index),
+                                       .role = ROLE_STREAM};
+        deployment_name_node(&node);
+        if (index < NODE_STREAM_COUNT && strcmp(node.name, entry->d_name) == 0)
+            exists[index] = true;
+    }
+    closedir(entries);
+    for (uint32_t i = 0, count = 0; i < NODE_STREAM_COUNT && count < DEPLOYMENT_STREAMS_MAX; i++) {
+        if (exists[i]) node_add(list, ROLE_STREAM, (uint16_t)(NODE_STREAM_FIRST + i), i);
+        count += exists[i];
+    }
+}
+
 uint32_t deployment_nodes(const struct deployment *deployment,
                           struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]) {
     const struct host_nodes numbers = deployment_host_record(deployment).nodes;
@@ -72,6 +97,7 @@ uint32_t deployment_nodes(const struct deployment *deployment,
         node_add(&list, ROLE_META, numbers.controller, 0);
     for (uint32_t i = 0; i < deployment->storage && !deployment->is_embedded; i++)
         node_add(&list, ROLE_STORAGE, host_nodes_at(&numbers, ROLE_STORAGE, i), i);
+    if (!deployment->is_embedded) streams_add(&list, deployment->directory);
     for (uint32_t i = 0; i < deployment->sql; i++) {
         node_add(&list, ROLE_SQL, host_nodes_at(&numbers, ROLE_SQL, i), i);
         nodes_out[list.count - 1].port = deployment->ports[i];
@@ -257,12 +283,13 @@ bool deployment_node_is_surplus(const struct deployment *deployment,
            node->index + deployment->scaling.surplus_sql >= deployment->sql;
 }
 
-/* One removed node is enough, unless it was surplus or this machine simulates several hosts. */
+/* One removed node is enough, unless it was surplus or a stream node, or this machine simulates
+ * several hosts. */
 bool deployment_is_removed(const struct deployment *deployment) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     if (deployment->hosts > 1) return false;
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
-        if (!deployment_node_is_surplus(deployment, &nodes[i]) &&
+        if (nodes[i].role != ROLE_STREAM && !deployment_node_is_surplus(deployment, &nodes[i]) &&
             deployment_node_is_removed(deployment, &nodes[i]))
             return true;
     return false;
@@ -280,6 +307,7 @@ void deployment_node_mark_removed(const struct deployment *deployment,
 const char *deployment_role_name(const struct deployment *deployment,
                                  const struct deployment_node *node) {
     if (deployment->is_embedded) return "embedded";
+    if (node->role == ROLE_STREAM) return "stream";
     return node->role == ROLE_META ? "meta" : node->role == ROLE_STORAGE ? "storage" : "sql";
 }
 

@@ -15,7 +15,10 @@
 
 #define DEPLOYMENT_PATH_BYTES_MAX 512
 #define DEPLOYMENT_SQL_MAX        64
-#define DEPLOYMENT_NODES_MAX      (HOST_STORAGE_NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX)
+/* A host has one stream node. A machine that simulates several hosts has a few at a time. */
+#define DEPLOYMENT_STREAMS_MAX 8
+#define DEPLOYMENT_NODES_MAX                                                                       \
+    (HOST_STORAGE_NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX + DEPLOYMENT_STREAMS_MAX)
 
 /* The options that `tessera up` passes on to the SQL daemons. An empty text or 0 means the daemon's
  * default. */
@@ -95,7 +98,8 @@ struct deployment_node {
 
 /* Derives the name from the role and the number. Node 13, for example, is store3. */
 void deployment_name_node(struct deployment_node *node);
-/* Lists all nodes of this host in the order in which they start, and returns their number. */
+/* Lists all nodes of this host in the order in which they start, and returns their number. The SQL
+ * daemons come last. The stream nodes are those whose directories exist at the time of the call. */
 uint32_t deployment_nodes(const struct deployment *deployment,
                           struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]);
 /* Gets the node etcdN, which has the number of the controller metaN. Returns false if this host has
@@ -164,7 +168,7 @@ bool deployment_node_is_removed(const struct deployment *deployment,
 bool deployment_is_removed(const struct deployment *deployment);
 void deployment_node_mark_removed(const struct deployment *deployment,
                                   const struct deployment_node *node);
-/* Returns "meta", "storage", "sql" or "embedded". */
+/* Returns "meta", "storage", "stream", "sql" or "embedded". */
 const char *deployment_role_name(const struct deployment *deployment,
                                  const struct deployment_node *node);
 

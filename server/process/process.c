@@ -194,6 +194,7 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     char path[DEPLOYMENT_PATH_BYTES_MAX], program[PATH_MAX], certificates[PATH_MAX];
     program_path(node->role == ROLE_META      ? "tessera-metad"
                  : node->role == ROLE_STORAGE ? "tessera-stored"
+                 : node->role == ROLE_STREAM  ? "tessera-streamd"
                                               : "tessera-sqld",
                  program);
     argument_add(arguments, "%s", program);
@@ -211,8 +212,10 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
         argument_add(arguments, "--batch-rows=%lu", (unsigned long)deployment->batch_rows);
     if (node->role == ROLE_META) arguments_of_meta(deployment, arguments);
     if (node->role == ROLE_SQL) arguments_of_sql(deployment, node, arguments);
-    if (node->role != ROLE_META) arguments_of_layout(deployment, node, arguments);
-    arguments_of_network(deployment, node, arguments);
+    if (node->role == ROLE_STORAGE || node->role == ROLE_SQL)
+        arguments_of_layout(deployment, node, arguments);
+    if (node->role != ROLE_STREAM)
+        arguments_of_network(deployment, node, arguments); /* STREAMD-2 */
     /* A controller with --meta never forms a cluster. */
     if (node->role != ROLE_META || deployment->host.is_joined)
         arguments_of_controllers(deployment, node->role, arguments);

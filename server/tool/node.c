@@ -168,6 +168,8 @@ bool tool_end_all(const struct deployment *deployment) {
     if (way == SUPERVISOR_DRAIN_NODE) all_ended &= end_role(deployment, ROLE_STORAGE, way);
     all_ended &= end_role(deployment, ROLE_META, way);
     all_ended &= end_role(deployment, ROLE_STORAGE, way);
+    /* Until now, the supervisor of a storage daemon could have started one (STREAM-NODES-1). */
+    all_ended &= end_role(deployment, ROLE_STREAM, way);
     all_ended &= end_role(deployment, DEPLOYMENT_ROLE_ETCD, way);
     return all_ended;
 }

@@ -55,7 +55,8 @@ static bool recover_list_nodes(struct tool_recover *recover) {
             return false;
         }
         if (deployment_node_is_removed(&recover->deployment, &nodes[i])) continue;
-        if (nodes[i].role != ROLE_SQL || recover->deployment.is_embedded)
+        if (nodes[i].role == ROLE_META || nodes[i].role == ROLE_STORAGE ||
+            recover->deployment.is_embedded)
             recover->starts[recover->count++].node = nodes[i];
     }
     return true;

@@ -158,7 +158,9 @@ static bool rolling_restart_remote(struct rolling *rolling, const char *name,
 static bool rolling_prepare(struct rolling *rolling, const struct json *node, const char *name,
                             uint64_t incarnation) {
     uint64_t wait_s = rolling->deployment->start_timeout_s;
-    if (rolling->patience == ROLLING_FORCES || number_of(node, "role") == ROLE_META) return true;
+    if (rolling->patience == ROLLING_FORCES || number_of(node, "role") == ROLE_META ||
+        number_of(node, "role") == ROLE_STREAM)
+        return true;
     if (!stop_wait_prepare(rolling->deployment, name, incarnation,
                            wait_s != 0 ? wait_s : WAIT_S_DEFAULT))
         return false;

@@ -3,6 +3,7 @@
  * An embedded server runs the same three nodes as the smallest cluster, so only files move:
  *
  *     sql1/meta.sqlite*  -->  meta1/meta.sqlite*          sql1/store/  -->  store1/
+ *     sql1/stream/       -->  stream1/, if the binlog has been on
  *
  *   (SCALE-EMBEDDED-1) While the files move, cluster.conf says `splitting`, and no command starts a
  *       daemon. Either form of the server would miss some files, and would create an empty cluster.
@@ -61,6 +62,8 @@ static bool files_move(const struct deployment *deployment) {
         deployment_path(deployment, &split.meta, placement_files[i], path);
         if (!entry_move(&split, placement_files[i], path)) return false;
     }
+    deployment_path(deployment, NULL, "stream1", path);
+    if (!entry_move(&split, "stream", path)) return false;
     deployment_path(deployment, NULL, split.store.name, path);
     return entry_move(&split, "store", path) && directory_finish(&split, &split.meta) &&
            directory_finish(&split, &split.store);

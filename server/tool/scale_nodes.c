@@ -123,7 +123,8 @@ bool scale_start_nodes(struct scale *scale) {
     uint32_t count = 0;
     for (uint32_t i = 0, node_count = deployment_nodes(deployment, nodes); i < node_count; i++) {
         uint64_t wanted = nodes[i].role == ROLE_STORAGE ? scale->storage : scale->sql;
-        if (nodes[i].index >= wanted || deployment_node_serves(deployment, &nodes[i])) continue;
+        if (nodes[i].role != ROLE_STREAM && nodes[i].index >= wanted) continue;
+        if (deployment_node_serves(deployment, &nodes[i])) continue;
         enum start_need need = start_need(deployment, &nodes[i]);
         if (need == START_NODE) printf("  starting %s\n", nodes[i].name);
         starts[count].node = nodes[i];

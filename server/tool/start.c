@@ -142,6 +142,10 @@ static enum start_outcome start_look(const struct deployment *deployment, struct
     /* The other nodes of a removed host are locked out, and would wait in vain. */
     if (deployment_node_is_removed(deployment, &start->node))
         return deployment_is_removed(deployment) ? START_ENDED : START_SERVES;
+    /* A stream node that is no longer needed disappears (STREAM-NODES-2). */
+    if (start->node.role == ROLE_STREAM &&
+        !deployment_find(deployment, start->node.name, &(struct deployment_node){0}))
+        return START_SERVES;
     bool is_ours = start_has_supervisor(start);
     /* This command's supervisor exits if another one already holds the node's lock. The wait then
      * continues for the other supervisor's daemon (START-1). */
@@ -229,5 +233,6 @@ void starts_undo(const struct deployment *deployment, const struct start *starts
     undo_role(deployment, starts, count, ROLE_SQL);
     undo_role(deployment, starts, count, ROLE_META);
     undo_role(deployment, starts, count, ROLE_STORAGE);
+    undo_role(deployment, starts, count, ROLE_STREAM);
     undo_role(deployment, starts, count, DEPLOYMENT_ROLE_ETCD);
 }

@@ -39,6 +39,13 @@ static bool is_cut_off(const struct node_state *node) {
     return node->serves && answer != NULL && answer->kind == JSON_TRUE;
 }
 
+static const char *state_of_stream(const struct node_state *node) {
+    const struct json *stream = json_get(node->reply, "stream");
+    const struct json *serves = json_get(stream, "serves");
+    if (serves != NULL && serves->kind == JSON_TRUE) return "serving";
+    return json_is_text(json_get(stream, "state"), "copying") ? "joining" : "starting";
+}
+
 static const char *state_of(const struct status_report *report, const struct node_state *node) {
     if (!node->is_running) return node->supervisor.pid == 0 ? "down" : "exited";
     if (node->is_paused) return "paused";
@@ -49,6 +56,7 @@ static const char *state_of(const struct status_report *report, const struct nod
     if (node->node.role == ROLE_STORAGE)
         return node->serves && shards_in_sync(report, node->node.node) > 0 ? "serving" : "joining";
     if (node->node.role == ROLE_META || node->is_out_of_reach) return "serving";
+    if (node->node.role == ROLE_STREAM) return state_of_stream(node);
     if (json_is_text(json_get(node->reply, "state"), "stopping")) return "stopping";
     return json_is_text(json_get(node->reply, "state"), "serving") ? "serving" : "starting";
 }

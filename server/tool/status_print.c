@@ -102,7 +102,7 @@ const char *size_text(struct arena *arena, uint64_t bytes) {
     return arena_printf(arena, "%.*f%c", size > 0 && size < 9.95 ? 1 : 0, size, *suffix);
 }
 
-static const char *duration_text(struct arena *arena, unsigned long seconds) {
+const char *duration_text(struct arena *arena, unsigned long seconds) {
     unsigned long minutes = seconds / 60, hours = minutes / 60;
     if (minutes == 0) return arena_printf(arena, "%lus", seconds);
     if (hours == 0) return arena_printf(arena, "%lum%02lus", minutes, seconds % 60);
@@ -298,6 +298,8 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     usage_print(report);
     level_print(report);
     etcd_print(report);
+    const char *binlog = report_binlog_text(report);
+    if (binlog[0] != '\0') printf("\n%s", binlog);
     if (report->deployment.port != 0) {
         deployment_listen_address(&report->deployment, report->deployment.port, address);
         printf("\nshared port of all SQL daemons: %s\n", address);
@@ -393,6 +395,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     if (rebalancing_of(report) != NULL) json_add(&json, "rebalancing", rebalancing_of(report));
     json_add(&json, "skewed_tables", &skewed);
     if (report_zones(report) != NULL) json_add(&json, "zones", report_zones(report));
+    if (report_binlog(report) != NULL) json_add(&json, "binlog", report_binlog(report));
     json_add(&json, "nodes", &nodes.value);
     struct slice text = json_build_text(&json);
     printf("%.*s\n", (int)text.size, (const char *)text.data);

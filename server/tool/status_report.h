@@ -5,7 +5,10 @@
 #include "row/json/json_build.h"
 #include "server/tool/supervisor.h"
 
-enum { REPORT_NODES_MAX = META_NODES_MAX + NODES_MAX + SQL_NODES_MAX, NOTE_BYTES_MAX = 400 };
+enum {
+    REPORT_NODES_MAX = META_NODES_MAX + NODES_MAX + SQL_NODES_MAX + DEPLOYMENT_STREAMS_MAX,
+    NOTE_BYTES_MAX = 400
+};
 
 struct node_state {
     struct deployment_node node;
@@ -71,6 +74,15 @@ uint64_t node_row_count(const struct node_state *node);
 /* Returns the node's own description of its replica of a configured shard. The node may be NULL,
  * and so may the result. */
 const struct json *node_replica(const struct node_state *node, const struct json *shard);
+
+/* ---- status_binlog.c ---- */
+
+/* Returns the leading controller's report on the binlog, or NULL. */
+const struct json *report_binlog(const struct status_report *report);
+/* Returns a clause about what is wrong with the binlog, or NULL. */
+const char *report_binlog_problem(const struct status_report *report);
+/* Returns whole lines about the binlog and its stream nodes, or "" if it is off. */
+const char *report_binlog_text(struct status_report *report);
 
 /* ---- status_blockers.c ---- */
 
@@ -142,5 +154,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
 const char *report_notes_text(struct status_report *report);
 /* Formats a size with about three digits, such as 1.5G. */
 const char *size_text(struct arena *arena, uint64_t bytes);
+/* Formats a time in its two largest units, such as 2h05m. */
+const char *duration_text(struct arena *arena, unsigned long seconds);
 
 #endif

@@ -295,6 +295,10 @@ static void other_hosts_add(struct status_report *report) {
             host_node_add(report, &host, ROLE_STORAGE, host_nodes_at(&host.nodes, ROLE_STORAGE, k));
         for (uint32_t k = 0; k < host_nodes_count(&host.nodes, ROLE_SQL); k++)
             host_node_add(report, &host, ROLE_SQL, host_nodes_at(&host.nodes, ROLE_SQL, k));
+        /* The record keeps the number of a stream node that has been dropped. */
+        const uint16_t stream = host_nodes_at(&host.nodes, ROLE_STREAM, 0);
+        if (list_find(json_get(report->newest, "nodes"), "node", stream) != NULL)
+            host_node_add(report, &host, ROLE_STREAM, stream);
     }
 }
 

@@ -280,6 +280,12 @@ struct verdict status_verdict_of(struct status_report *report, const char *data_
     if (report->etcd_problem != NULL && cause.problem >= PROBLEM_ETCD &&
         verdict.health != HEALTH_UNAVAILABLE)
         return verdict_of_etcd(report, verdict, data_option);
+    if (cause.problem == PROBLEM_NONE && verdict.health == HEALTH_HEALTHY &&
+        report_binlog_problem(report) != NULL)
+        return (struct verdict){
+            HEALTH_DEGRADED,
+            arena_printf(arena, "%s, but %s", report_binlog_problem(report), verdict.reason),
+            arena_printf(arena, "tessera binlog status%s", data_option)};
     if (cause.problem == PROBLEM_NONE) {
         bool is_healthy = verdict.health == HEALTH_HEALTHY;
         if (report->is_remote)

@@ -34,6 +34,7 @@
 #include "server/process/setting.h"
 #include "server/tool/etcd_member.h"
 #include "server/tool/promotion.h"
+#include "server/tool/stream_nodes.h"
 #include "server/tool/tool.h"
 
 #define LOCK_FILE "supervisor"
@@ -68,13 +69,17 @@ static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int 
     return read(supervisor->signal_fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
-/* Works like supervisor_wait without a timeout, and starts the nodes of a new voter meanwhile. */
+/* Works like supervisor_wait without a timeout, and meanwhile starts the nodes that the controller
+ * gives to this host. */
 static int supervisor_watch(struct supervisor *supervisor, int pid_fd) {
     struct pollfd fds[] = {{.fd = supervisor->signal_fd, .events = POLLIN},
                            {.fd = pid_fd, .events = POLLIN}};
-    while (promotion_is_watched_by(&supervisor->deployment, &supervisor->node) &&
-           poll(fds, ARRAY_COUNT(fds), PROMOTION_LOOK_MS) <= 0)
-        promotion_look(&supervisor->deployment);
+    const bool promotes = promotion_is_watched_by(&supervisor->deployment, &supervisor->node);
+    const bool starts_streams = stream_nodes_are_watched_by(&supervisor->node);
+    while ((promotes || starts_streams) && poll(fds, ARRAY_COUNT(fds), PROMOTION_LOOK_MS) <= 0) {
+        if (promotes) promotion_look(&supervisor->deployment);
+        if (starts_streams) stream_nodes_look(&supervisor->deployment);
+    }
     return supervisor_wait(supervisor, pid_fd, -1);
 }
 
@@ -129,6 +134,10 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
                         "cannot run with its directory and is not restarted. Its log says why, and "
                         "what to do.");
         return SUPERVISOR_GIVES_UP;
+    }
+    if (exit_status == EXIT_REMOVED && supervisor->node.role == ROLE_STREAM) {
+        stream_node_delete(&supervisor->deployment, &supervisor->node); /* STREAM-NODES-2 */
+        return SUPERVISOR_IS_TOLD_TO_END;
     }
     if (exit_status == EXIT_REMOVED) {
         supervisor_tell(supervisor, LOG_LEVEL_INFO, "has left the cluster and is not restarted.");

@@ -24,6 +24,7 @@ int tool_replicas(int argument_count, char **arguments);
 int tool_scale(int argument_count, char **arguments);
 int tool_leave(int argument_count, char **arguments);
 int tool_zone(int argument_count, char **arguments);
+int tool_binlog(int argument_count, char **arguments);
 int tool_upgrade(int argument_count, char **arguments);
 /* Runs stop, kill, pause, resume or pid, as named by arguments[0]. */
 int tool_node(int argument_count, char **arguments);

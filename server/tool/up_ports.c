@@ -57,8 +57,9 @@ bool up_bind_ports(struct up *up) {
         up->port_fds[i] = up_port_bind(&up->deployment, &up->deployment.ports[i]);
         if (up->port_fds[i] < 0) return false;
     }
-    /* List the nodes again, because the kernel may have picked their ports. */
-    up->node_count = deployment_nodes(&up->deployment, up->nodes);
+    /* The kernel may have picked the ports. */
+    for (uint64_t i = 0; i < up->deployment.sql; i++)
+        up->nodes[first_sql + i].port = up->deployment.ports[i];
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "server/process/secret.h"
+#include "server/tool/binlog.h"
 #include "server/tool/foreground.h"
 #include "server/tool/host.h"
 #include "server/tool/root_password.h"
@@ -145,16 +146,20 @@ static int up_report_late(struct up *up, const struct start *failed) {
     return up->is_in_background ? outcome : foreground_run(&up->deployment);
 }
 
-/* The daemons keep serving if the zone cannot be set. */
+/* The daemons keep serving if the zone cannot be set or the binlog cannot be turned on. The binlog
+ * comes first, because a command in the foreground would have to start its daemon itself. */
 static int up_finish(struct up *up) {
     const struct deployment *deployment = &up->deployment;
     const char *zone = up->given_host.zone;
     (void)host_announce(deployment); /* `tessera invite` tries again. */
+    bool has_binlog = !up->wants_binlog || binlog_turn_on(deployment, &(struct binlog_limits){0});
+    if (!up->is_in_background && !foreground_claim(deployment))
+        return up_fail(up, "the start was undone");
     bool has_zone = zone[0] == '\0' || host_label_zone(deployment, deployment->host.name, zone);
     up_clients_print(deployment, up->given_directory);
     file_unlock(up->lock_fd);
     if (!up->is_in_background) return foreground_run(&up->deployment);
-    return has_zone ? 0 : 1;
+    return has_zone && has_binlog ? 0 : 1;
 }
 
 int up_run(struct up *up) {
@@ -171,10 +176,7 @@ int up_run(struct up *up) {
     if (!up_provide_certificates(up) || !up_start_all(up))
         return up_fail(up, "nothing was started");
     switch (starts_await(&up->deployment, up->starts, up->start_count, &failed)) {
-    case START_SERVES:
-        if (!up->is_in_background && !foreground_claim(&up->deployment))
-            return up_fail(up, "the start was undone");
-        return up_finish(up);
+    case START_SERVES: return up_finish(up);
     case START_ENDED: return up_report_end(up, failed);
     case START_LATE: return up_report_late(up, failed);
     case START_INTERRUPTED: return up_fail(up, "interrupted, so the start was undone");

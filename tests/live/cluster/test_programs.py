@@ -13,7 +13,7 @@ from commands import attempt, fails, sql, succeeds
 from live import BUILD, ROOT, TOOL, Cluster, wait_until
 
 VERSION = re.search(r'TESSERA_VERSION "(.*)"', pathlib.Path(ROOT, "base/version.h").read_text())[1]
-INSTALLED = ["tessera", "tessera-metad", "tessera-sqld", "tessera-stored"]
+INSTALLED = ["tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd"]
 PROGRAMS = [*(f"{BUILD}/server/{name}" for name in INSTALLED), f"{BUILD}/sim/tessera-sim",
             f"{BUILD}/bench/bench_canned", f"{BUILD}/bench/bench_replay",
             *(f"{ROOT}/{name}" for name in ("quickstart", "bench/chart", "bench/scaling", "bench/sysbench", "bench/tpch"))]

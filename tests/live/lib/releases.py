@@ -5,7 +5,7 @@ import shutil
 from live import BUILD
 
 OLD, NEW = os.path.join(BUILD, "tests", "older"), os.path.join(BUILD, "server")
-NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored")
+NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")
 
 
 def install(release, directory):
