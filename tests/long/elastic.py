@@ -5,6 +5,7 @@ The limit on delays applies to the figure in brackets, which leaves out the time
 Without names, all scenarios run. SECONDS is ignored. The last line is "N passed, M failed".
 """
 import collections
+import contextlib
 import os
 import re
 import shutil
@@ -30,7 +31,7 @@ def replicas_of(node):
 def leader_report(status):
     """Returns the leading controller's part of the status, or {} if no controller leads."""
     reports = ((node["detail"] or {}).get("meta", {}) for node in status["nodes"])
-    return next((report for report in reports if "rebalancing" in report), {})
+    return next((report for report in reports if "rebalancing" in report and report["state"] != "standby"), {})
 
 
 def is_at_rest(status):
@@ -99,22 +100,28 @@ def grow_and_shrink():
 
 
 def address_of_party(observer, party):
-    """Returns the address of the host that has this part in a move of buckets, or None if no buckets are moving."""
+    """Returns the address of the host that has this part in a move of buckets, or None if there is none.
+    The observer's host does not count, because the clients run there."""
     status = observer.status()
     for move in leader_report(status).get("rebalancing", {}).get("moves", ()):
         if party == "controller":
             return re.search(r"^(\S+) .* meta\d+\*", observer.tool("status", check=False), re.M)[1]
         for node in status["nodes"]:
-            if any(shard["id"] == move[party] and shard["role"] == "primary" for shard in replicas_of(node)):
+            is_party = any(shard["id"] == move[party] and shard["role"] == "primary" for shard in replicas_of(node))
+            if is_party and node["host"] != observer.address:
                 return node["host"]
     return None
 
 
 def lose_power_in_mid_move(hosts, observer, party):
-    """An old snapshot keeps the move from finishing before the power fails."""
-    expect(wait_until(lambda: address_of_party(observer, party) or time.sleep(0.2), 120), "no buckets move")
-    address = address_of_party(observer, party)
-    victim = next(host for host in hosts if host.address == address)
+    found_addresses = []
+
+    def is_found():
+        found_addresses.append(address_of_party(observer, party))
+        return found_addresses[-1] or time.sleep(0.2)
+
+    expect(wait_until(is_found, 120), f"no move has its {party} on another host:\n" + observer.tool("status", check=False))
+    victim = next(host for host in hosts if host.address == found_addresses[-1])
     print(f"     the power fails on {victim.name}, which has the {party}", flush=True)
     victim.power_off()
     time.sleep(3)
@@ -122,20 +129,30 @@ def lose_power_in_mid_move(hosts, observer, party):
     victim.tool("up", "--background")
 
 
+@contextlib.contextmanager
+def cut_overs_held_up(observer):
+    """Locks rows in every shard. Moves then copy their rows, but cannot finish before the power fails."""
+    with observer.connect() as holder:
+        holder.query("BEGIN")
+        holder.query("SELECT COUNT(*) FROM pegs.t FOR UPDATE")
+        yield
+
+
 def power_fails_in_mid_move():
-    """The source, the target and the leading controller lose power. The clients run on a host without rows."""
-    with Hosts(6) as hosts:
-        first, observer = hosts[1], hosts[6]
+    """The source, the target and the leading controller lose power. The clients' host keeps it."""
+    with Hosts(5) as hosts:
+        first, observer = hosts[1], hosts[3]
         found(first)
         for number in (2, 3):
             join(hosts[number], first)
-        observer.tool("join", *first.invite(), "--address", observer.address, "--storage", "0", "--sql", "1")
         await_even(observer, 3)
+        observer.query("CREATE DATABASE pegs")
+        observer.query("CREATE TABLE pegs.t (id INT PRIMARY KEY)")
+        observer.query("INSERT INTO pegs.t VALUES " + ",".join(f"({number})" for number in range(2000)))
         with bank.Load() as load:
             load.start(observer.connect, *ALL_CLIENTS)
-            for number, parties in ((4, ("source", "controller")), (5, ("target",))):
-                with observer.connect() as reader:
-                    reader.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+            for number, parties in ((4, ("controller", "source")), (5, ("target",))):
+                with cut_overs_held_up(observer):
                     join(hosts[number], first)
                     for party in parties:
                         lose_power_in_mid_move(hosts, observer, party)
