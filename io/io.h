@@ -25,6 +25,7 @@
 #include "io/mailbox.h"
 #include "io/memory.h"
 #include "io/ownership.h"
+#include "io/parallel.h"
 #include "io/pinned_keys.h"
 #include "io/reserve.h"
 #include "io/rsa.h"

@@ -18,6 +18,7 @@ io_sources = files(
     'mailbox.c',
     'memory.c',
     'ownership.c',
+    'parallel.c',
     'pinned_keys.c',
     'reserve.c',
     'ring.c',

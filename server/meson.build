@@ -88,6 +88,8 @@ server_sources = files(
     'tool/rolling.c',
     'tool/root_password.c',
     'tool/sql.c',
+    'tool/sql_link.c',
+    'tool/sql_servers.c',
     'tool/plan_machine.c',
     'tool/promotion.c',
     'tool/recover.c',
@@ -110,6 +112,8 @@ server_sources = files(
     'tool/zone.c',
 )
 
+# Only the tool is a client of the MySQL protocol.
+mariadb_dep = dependency('libmariadb', include_type: 'system')
 server_below = [
     io_dep, protocol_dep, sql_dep, cluster_dep, meta_dep, binlog_dep, storage_dep, wire_dep, row_dep,
     base_dep,
@@ -117,12 +121,12 @@ server_below = [
 # The library is compiled with the headers of all modules, but each program links only those that it uses.
 # libcurl is loaded only when a backup goes to S3 (archive/s3_client.c), so no program links it.
 server_compiled_with = [dependency('libcurl').partial_dependency(compile_args: true, includes: true)]
-foreach below : server_below
+foreach below : server_below + [mariadb_dep]
     server_compiled_with += below.partial_dependency(compile_args: true, includes: true)
 endforeach
 server_lib = static_library('tessera_server', server_sources, sql_headers,
     c_args: frame_args, dependencies: server_compiled_with)
-server_dep = declare_dependency(link_with: server_lib, dependencies: server_below)
+server_dep = declare_dependency(link_with: server_lib, dependencies: server_below + [mariadb_dep])
 
 # Each program has its main() in a file outside the library, and lists the modules that it links.
 server_directory = meson.current_source_dir()
@@ -130,7 +134,7 @@ server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
     'tessera-streamd': ['streamd.c', [io_dep, binlog_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],
-    'tessera': ['tessera.c', [io_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
+    'tessera': ['tessera.c', [io_dep, mariadb_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
     'tessera-sqld': ['sqld.c', server_below],
 }
 server_executables = []

@@ -1,0 +1,192 @@
+/* tool/sql_link.c: connections of the MySQL protocol, through MariaDB Connector/C.
+ *
+ * This file must not include row/, whose names of types clash with those of the library.
+ */
+#include "server/tool/sql_link.h"
+
+#include <errmsg.h>
+#include <mysql.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/limits.h"
+
+enum { CONNECT_TIMEOUT_S = 10 };
+
+/* ---- files that the server asks for ---- */
+
+struct upload {
+    const struct sql_source *source;
+    struct slice bytes;
+};
+
+/* Shape fixed by MariaDB Connector/C, as for the next three functions. */
+static int upload_open(void **upload_out, const char *name, void *context) {
+    const struct sql_link *link = context;
+    struct upload *upload = calloc(1, sizeof *upload);
+    (void)name;
+    if (upload == NULL) die_no_memory("an upload");
+    upload->source = link->source;
+    *upload_out = upload;
+    return link->source == NULL;
+}
+
+static int upload_read(void *context, char *bytes_out, unsigned int size) {
+    struct upload *upload = context;
+    while (upload->bytes.size == 0) {
+        enum status status = upload->source->read(upload->source->context, &upload->bytes);
+        if (status != STATUS_OK) return status == STATUS_END ? 0 : -1;
+    }
+    const struct slice some = slice_part(upload->bytes, 0, size);
+    memcpy(bytes_out, some.data, some.size);
+    upload->bytes = slice_part(upload->bytes, some.size, upload->bytes.size);
+    return (int)some.size;
+}
+
+static void upload_close(void *context) { free(context); }
+
+static int upload_describe(void *context, char *text_out, unsigned int size) {
+    (void)context;
+    snprintf(text_out, size, "the bytes for the statement cannot be read");
+    return CR_UNKNOWN_ERROR;
+}
+
+/* ---- the connection ---- */
+
+void sql_link_close(struct sql_link *link) {
+    /* Freeing a result would read its remaining rows, so the connection is shut down first. */
+    if (link->result != NULL) {
+        (void)mariadb_cancel(link->connection);
+        mysql_free_result(link->result);
+    }
+    if (link->connection != NULL) mysql_close(link->connection);
+    link->connection = link->result = NULL;
+}
+
+static enum status link_fail(struct sql_link *link) {
+    const uint32_t number = link->error_number = mysql_errno(link->connection);
+    snprintf(link->error, sizeof link->error, "%s (%u)", mysql_error(link->connection), number);
+    bool is_of_client = (number >= CR_MIN_ERROR && number <= CR_MAX_ERROR) ||
+                        (number >= CER_MIN_ERROR && number <= CER_MAX_ERROR);
+    if (!is_of_client) return STATUS_ABORTED;
+    sql_link_close(link);
+    return STATUS_UNAVAILABLE;
+}
+
+static void library_open(void) {
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (mysql_library_init(0, NULL, NULL) != 0) die("cannot initialize the MySQL client library");
+}
+
+static void connection_set_tls(MYSQL *connection, const struct sql_servers *servers) {
+    const my_bool yes = 1;
+    if (servers->tls != SQL_TLS_DISABLED) mysql_options(connection, MYSQL_OPT_SSL_ENFORCE, &yes);
+    if (servers->ca_file == NULL) return;
+    mysql_options(connection, MYSQL_OPT_SSL_CA, servers->ca_file);
+    mysql_options(connection, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
+}
+
+enum status sql_link_open(struct sql_link *link, const struct sql_servers *servers, uint32_t index,
+                          uint32_t timeout_s) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, library_open);
+    CHECK(index < servers->count && !sql_link_is_open(link));
+    const struct sql_address *address = &servers->addresses[index];
+    const bool is_tcp = address->port != 0;
+    const unsigned int connect_s = CONNECT_TIMEOUT_S, sends_files = 1;
+    const unsigned int protocol = is_tcp ? MYSQL_PROTOCOL_TCP : MYSQL_PROTOCOL_SOCKET;
+    const size_t packet_bytes_max = GIB;
+    MYSQL *connection = link->connection = mysql_init(NULL);
+    if (connection == NULL) die_no_memory("a connection");
+    mysql_options(connection, MYSQL_OPT_PROTOCOL, &protocol);
+    mysql_options(connection, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
+    mysql_options(connection, MYSQL_OPT_READ_TIMEOUT, &timeout_s);
+    mysql_options(connection, MYSQL_OPT_WRITE_TIMEOUT, &timeout_s);
+    mysql_options(connection, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet_bytes_max);
+    mysql_options(connection, MYSQL_OPT_LOCAL_INFILE, &sends_files);
+    mysql_options(connection, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+    mysql_set_local_infile_handler(connection, upload_open, upload_read, upload_close,
+                                   upload_describe, link);
+    if (is_tcp) connection_set_tls(connection, servers);
+    enum status status = STATUS_OK;
+    if (mysql_real_connect(connection, is_tcp ? address->name : "localhost", servers->user,
+                           servers->password, NULL, address->port, is_tcp ? NULL : address->name,
+                           0) == NULL) {
+        status = link_fail(link);
+    } else if (is_tcp && (servers->tls == SQL_TLS_REQUIRED || servers->ca_file != NULL) &&
+               mysql_get_ssl_cipher(connection) == NULL) {
+        link->error_number = CR_SSL_CONNECTION_ERROR;
+        snprintf(link->error, sizeof link->error, "the server does not offer TLS");
+        status = STATUS_ABORTED;
+    }
+    if (status != STATUS_OK) sql_link_close(link);
+    return status;
+}
+
+/* ---- statements ---- */
+
+enum status sql_link_query(struct sql_link *link, struct slice statement) {
+    CHECK(link->result == NULL);
+    if (!sql_link_is_open(link)) return STATUS_UNAVAILABLE;
+    if (mysql_real_query(link->connection, (const char *)statement.data, statement.size) != 0)
+        return link_fail(link);
+    if (mysql_field_count(link->connection) == 0) return STATUS_OK;
+    link->result = mysql_use_result(link->connection);
+    return link->result != NULL ? STATUS_OK : link_fail(link);
+}
+
+enum status sql_link_next(struct sql_link *link, struct slice *fields_out, uint32_t count) {
+    if (link->result == NULL) return STATUS_END;
+    MYSQL_ROW row = mysql_fetch_row(link->result);
+    if (row == NULL) {
+        enum status status = mysql_errno(link->connection) == 0 ? STATUS_END : link_fail(link);
+        if (link->result != NULL) mysql_free_result(link->result);
+        link->result = NULL;
+        return status;
+    }
+    const unsigned long *sizes = mysql_fetch_lengths(link->result);
+    const uint32_t field_count = mysql_num_fields(link->result);
+    for (uint32_t i = 0; i < count; i++)
+        fields_out[i] =
+            i < field_count && row[i] != NULL ? slice_of(row[i], sizes[i]) : SLICE_EMPTY;
+    return STATUS_OK;
+}
+
+enum status sql_link_run(struct sql_link *link, struct slice statement) {
+    enum status status = sql_link_query(link, statement);
+    while (status == STATUS_OK) status = sql_link_next(link, NULL, 0);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+uint64_t sql_link_affected_rows(const struct sql_link *link) {
+    return mysql_affected_rows(link->connection);
+}
+
+enum status sql_link_send(struct sql_link *link, struct slice statement,
+                          const struct sql_source *source) {
+    link->source = source;
+    enum status status = sql_link_run(link, statement);
+    link->source = NULL;
+    return status;
+}
+
+void sql_put_name(struct buffer *out, struct slice name) {
+    buffer_append_byte(out, '`');
+    for (size_t i = 0; i < name.size; i++) {
+        if (name.data[i] == '`') buffer_append_byte(out, '`');
+        buffer_append_byte(out, name.data[i]);
+    }
+    buffer_append_byte(out, '`');
+}
+
+void sql_put_bytes(struct buffer *out, struct slice bytes) {
+    static const uint8_t digits[] = "0123456789abcdef";
+    buffer_append(out, SLICE_LITERAL("x'"));
+    for (size_t i = 0; i < bytes.size; i++) {
+        buffer_append_byte(out, digits[bytes.data[i] >> 4]);
+        buffer_append_byte(out, digits[bytes.data[i] & 15]);
+    }
+    buffer_append_byte(out, '\'');
+}

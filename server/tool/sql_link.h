@@ -1,0 +1,99 @@
+/* server/tool/sql_link.h: the tool's blocking connection to a SQL daemon or to a MySQL server.
+ *
+ * A link belongs to one thread at a time. Its character set is utf8mb4. All calls return
+ *
+ *     OK
+ *     ABORTED      the server has sent an error; the link can be used again
+ *     UNAVAILABLE  the connection has failed or timed out, and the link is closed now
+ *
+ * and after a failure, the link's `error_number` and `error` describe it.
+ */
+#ifndef SERVER_TOOL_SQL_LINK_H
+#define SERVER_TOOL_SQL_LINK_H
+
+#include "base/arena.h"
+#include "server/process/setting.h"
+
+#define SQL_ADDRESS_BYTES_MAX 512
+enum { SQL_ADDRESSES_MAX = 128, SQL_PASSWORD_BYTES_MAX = 1024 };
+
+struct sql_address {
+    /* A host name, or the path of a Unix socket if `port` is 0. */
+    char name[SQL_ADDRESS_BYTES_MAX];
+    uint16_t port;
+};
+
+enum sql_tls {
+    SQL_TLS_PREFERRED, /* TCP is encrypted if the server can, but any certificate is accepted. */
+    SQL_TLS_DISABLED,
+    SQL_TLS_REQUIRED,
+};
+
+/* Servers of which any can be used, and the account on them. The pointers are borrowed. */
+struct sql_servers {
+    struct sql_address addresses[SQL_ADDRESSES_MAX];
+    uint32_t count;
+    const char *user;
+    char password[SQL_PASSWORD_BYTES_MAX];
+    enum sql_tls tls;
+    /* If it is not NULL, the certificate must be signed by this CA and must name the host. */
+    const char *ca_file;
+};
+
+/* The options by which a command finds the cluster's SQL daemons. They must start zeroed. */
+struct sql_options {
+    char *directory, *hosts, *user, *password_file, *ca_file;
+};
+enum { SQL_SETTING_COUNT = 5 };
+/* Defines --data, --host, --user, --password-file and --ssl-ca. */
+void sql_options_settings(struct sql_options *options,
+                          struct setting settings_out[SQL_SETTING_COUNT]);
+/* Finds the servers of --host, or else the SQL daemons of the data directory, whose owner the
+ * process then becomes. Returns false after printing a message. */
+bool sql_servers_find(const struct sql_options *options, struct sql_servers *servers_out);
+/* Parses HOST, HOST:PORT or [IPV6]:PORT. Returns false if the text is none of them. */
+bool sql_address_parse(struct slice text, struct sql_address *address_out);
+
+/* A zeroed link is closed. */
+struct sql_link {
+    void *connection, *result;
+    const struct sql_source *source;
+    uint32_t error_number;
+    char error[600];
+};
+
+/* Connects to servers->addresses[index]. Each later read or write fails after timeout_s. A login
+ * that is refused returns ABORTED, and leaves the link closed. */
+MUST_USE enum status sql_link_open(struct sql_link *link, const struct sql_servers *servers,
+                                   uint32_t index, uint32_t timeout_s);
+void sql_link_close(struct sql_link *link);
+static inline bool sql_link_is_open(const struct sql_link *link) {
+    return link->connection != NULL;
+}
+
+/* Runs one statement, and discards its rows. */
+MUST_USE enum status sql_link_run(struct sql_link *link, struct slice statement);
+/* Runs one statement. The caller must read its rows until sql_link_next does not return OK, or
+ * close the link. */
+MUST_USE enum status sql_link_query(struct sql_link *link, struct slice statement);
+/* Reads the first `count` fields of the next row, or returns END. A NULL has no `data`, and so has
+ * a field that the row lacks. The bytes are valid until the next call. */
+MUST_USE enum status sql_link_next(struct sql_link *link, struct slice *fields_out, uint32_t count);
+uint64_t sql_link_affected_rows(const struct sql_link *link);
+
+/* The bytes for a statement that asks the client for a file. A link never reads a real file. */
+struct sql_source {
+    /* Returns OK and more bytes, which stay valid until the next call, or END, or an error. */
+    enum status (*read)(void *context, struct slice *bytes_out);
+    void *context;
+};
+/* Runs a statement such as LOAD DATA LOCAL. If the source fails, the server takes that for the end
+ * of the file. The link is then closed, so run the statement inside a transaction. */
+MUST_USE enum status sql_link_send(struct sql_link *link, struct slice statement,
+                                   const struct sql_source *source);
+
+/* These append a name in backticks, and a binary string that is valid in every sql_mode. */
+void sql_put_name(struct buffer *out, struct slice name);
+void sql_put_bytes(struct buffer *out, struct slice bytes);
+
+#endif
