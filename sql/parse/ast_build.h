@@ -504,6 +504,7 @@ struct ast_show *build_show_tree(struct parser *p);
 void build_describe(struct parser *p, const struct ast_name *table, const struct slice *column);
 void build_explain(struct parser *p, uint64_t connection);
 void build_kill(struct parser *p, int only_query, struct ast_expr *connection);
+void build_purge(struct parser *p, struct slice file, struct ast_expr *before);
 struct ast_flush *build_flush(struct parser *p, struct ast_flush *list,
                               const struct ast_identifiers *words);
 struct ast_flush *build_flush_tables(struct parser *p, const struct ast_names *tables);

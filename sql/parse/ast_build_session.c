@@ -478,6 +478,12 @@ void build_handler_read(struct parser *p, const struct ast_name *table,
     build_statement(p, AST_HANDLER, read);
 }
 
+void build_purge(struct parser *p, struct slice file, struct ast_expr *before) {
+    struct ast_purge *purge = build_new(p, struct ast_purge);
+    *purge = (struct ast_purge){.file = file, .before = before};
+    build_statement(p, AST_PURGE, purge);
+}
+
 void build_reset_persist(struct parser *p, int if_exists, struct slice name) {
     struct ast_flush *flush = build_new(p, struct ast_flush);
     build_identifiers(p, &flush->what, SLICE_LITERAL("PERSIST"));

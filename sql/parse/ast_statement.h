@@ -62,6 +62,7 @@
     S(KILL, kill, "KILL")                                                                          \
     S(FLUSH, flush, "FLUSH")                                                                       \
     S(RESET, flush, "RESET")                                                                       \
+    S(PURGE, purge, "PURGE BINARY LOGS") \
     S(ALTER_INSTANCE, flush, "ALTER INSTANCE")                                                     \
     S(ANALYZE_TABLE, maintain, "ANALYZE TABLE")                                                    \
     S(CHECK_TABLE, maintain, "CHECK TABLE")                                                        \
@@ -235,6 +236,11 @@ struct ast_kill {
     struct ast_expr *connection;
 };
 
+struct ast_purge {
+    struct slice file;       /* The file of PURGE BINARY LOGS TO. */
+    struct ast_expr *before; /* The time of PURGE BINARY LOGS BEFORE, or NULL. */
+};
+
 /* A FLUSH or RESET statement. */
 struct ast_flush {
     bool no_write_to_binlog;
@@ -382,6 +388,7 @@ struct ast_statement {
         struct ast_describe *describe;
         struct ast_explain *explain;
         struct ast_kill *kill;
+        struct ast_purge *purge;
         struct ast_flush *flush;
         struct ast_maintain *maintain;
         struct ast_lock_tables *lock_tables;

@@ -197,7 +197,6 @@ static const struct unsupported_form forms[] = {
     {{"START", "GROUP_REPLICATION"}, "START GROUP_REPLICATION", false},
     {{"STOP", "REPLICA"}, "STOP REPLICA", false},
     {{"STOP", "GROUP_REPLICATION"}, "STOP GROUP_REPLICATION", false},
-    {{"PURGE", "BINARY"}, "PURGE BINARY LOGS", false},
     {{"BINLOG"}, "BINLOG", false},
     {{"INSTALL"}, "INSTALL PLUGIN", false},
     {{"UNINSTALL"}, "UNINSTALL PLUGIN", false},

@@ -66,6 +66,7 @@ static const uint8_t by_kind[] = {
     [AST_KILL] = TALLY_kill,
     [AST_FLUSH] = TALLY_flush,
     [AST_RESET] = TALLY_reset,
+    [AST_PURGE] = TALLY_purge,
     [AST_ANALYZE_TABLE] = TALLY_analyze,
     [AST_CHECK_TABLE] = TALLY_check,
     [AST_OPTIMIZE_TABLE] = TALLY_optimize,
@@ -169,6 +170,7 @@ enum tally tally_of(const struct ast_statement *statement) {
     case AST_UPDATE:
         return is_joined(&statement->update->tables) ? TALLY_update_multi : TALLY_update;
     case AST_DELETE: return statement->delete->is_multi ? TALLY_delete_multi : TALLY_delete;
+    case AST_PURGE: return statement->purge->before != NULL ? TALLY_purge_before_date : TALLY_purge;
     case AST_EXPLAIN: /* The explained statement is counted instead. */
         return statement->explain->statement != NULL ? TALLY_COUNT : TALLY_explain_other;
     case AST_GRANT:

@@ -103,6 +103,11 @@ enum status needs_for_reset(struct session *session, const struct ast_statement 
 
 /* ---- other statements ---- */
 
+enum status needs_for_purge(struct session *session, const struct ast_statement *statement) {
+    (void)statement;
+    return privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(BINLOG_ADMIN));
+}
+
 /* Checks an XA statement. Only XA RECOVER needs a privilege here. xa.c checks that only the account
  * that prepared a branch, or one with XA_RECOVER_ADMIN, commits it or rolls it back (XA-2). */
 enum status needs_for_xa(struct session *session, const struct ast_statement *statement) {

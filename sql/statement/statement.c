@@ -89,6 +89,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_ALTER_INSTANCE] = {alter_instance_run, needs_for_alter_instance, RULE_COMMITS},
     [AST_FLUSH] = {flush_run, needs_for_flush, RULE_COMMITS},
     [AST_RESET] = {reset_run, needs_for_reset, 0},
+    [AST_PURGE] = {NULL, needs_for_purge, RULE_NO_SQL_PREPARE},
     [AST_HANDLER] = {handler_run, needs_for_handler, RULE_UNPREPARED},
     [AST_HELP] = {help_run, needs_nothing, RULE_UNPREPARED},
     [AST_CHECKSUM_TABLE] = {checksum_run, needs_for_maintenance, 0},

@@ -181,6 +181,9 @@ reset_item(A) ::= REPLICA(T) channel_opt. { A = build_words(p, NULL, &T); }
 reset_item(A) ::= REPLICA(T) ALL(L) channel_opt. { A = build_words(p, build_words(p, NULL, &T), &L); }
 reset_item(A) ::= BINARY(T) LOGS AND IDENT. { A = build_words(p, NULL, &T); }
 
+statement ::= PURGE BINARY LOGS TO text(T). { build_purge(p, T, NULL); }
+statement ::= PURGE BINARY LOGS BEFORE expr(E). { build_purge(p, SLICE_EMPTY, E); }
+
 statement ::= ANALYZE binlog_opt(B) table_word table_names(N). { build_maintain(p, AST_ANALYZE_TABLE, N, B); }
 statement ::= ANALYZE binlog_opt(B) table_word table_names(N) UPDATE HISTOGRAM ON idents(C) histogram(K). {
     struct ast_maintain *maintain = build_maintain(p, AST_ANALYZE_TABLE, N, B);
