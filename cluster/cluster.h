@@ -24,6 +24,7 @@
 #define CLUSTER_CLUSTER_H
 
 #include "base/wait.h"
+#include "cluster/binlog/client.h"
 #include "cluster/dictionary/ddl.h"
 #include "cluster/fault.h"
 #include "row/format/row.h"

@@ -1,5 +1,6 @@
 cluster_sources = files(
     'txn/absent.c',
+    'binlog/client.c',
     'rpc/rpc.c',
     'txn/branch.c',
     'txn/change.c',

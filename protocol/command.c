@@ -4,8 +4,7 @@
  * values of COM_STMT_EXECUTE can be decoded only with the prepared statement at hand, so they stay
  * encoded here, and parameter.c reads them later.
  *
- * Commands that MySQL 8.4 refuses, such as COM_SLEEP and COM_CREATE_DB, count as unknown. So do the
- * commands of the binary log.
+ * Commands that MySQL 8.4 refuses, such as COM_SLEEP and COM_CREATE_DB, count as unknown.
  */
 #include "protocol/connection.h"
 
@@ -47,6 +46,30 @@ static void read_fetch(struct reader *reader, struct client_command *command) {
     command->fetch.row_count = reader_u32(reader);
 }
 
+static void read_replica(struct reader *reader, struct client_command *command) {
+    command->replica.server_id = reader_u32(reader);
+    command->replica.host = reader_take(reader, reader_u8(reader));
+    (void)reader_take(reader, reader_u8(reader)); /* Skip report_user and report_password. */
+    (void)reader_take(reader, reader_u8(reader));
+    command->replica.port = reader_u16(reader);
+}
+
+static void read_dump(struct reader *reader, struct client_command *command) {
+    command->dump.position = reader_u32(reader);
+    command->dump.flags = reader_u16(reader);
+    command->dump.server_id = reader_u32(reader);
+    command->dump.file = reader_take(reader, reader_left(reader));
+    command->dump.gtid_set = SLICE_EMPTY;
+}
+
+static void read_dump_gtid(struct reader *reader, struct client_command *command) {
+    command->dump.flags = reader_u16(reader);
+    command->dump.server_id = reader_u32(reader);
+    command->dump.file = reader_take(reader, reader_u32(reader));
+    command->dump.position = reader_u64(reader);
+    command->dump.gtid_set = reader_take(reader, reader_u32(reader));
+}
+
 /* Decodes the arguments of the command. Returns false if the command is unknown. */
 static bool read_command(const struct protocol *protocol, struct reader *reader,
                          struct client_command *command) {
@@ -62,6 +85,9 @@ static bool read_command(const struct protocol *protocol, struct reader *reader,
     case COMMAND_STMT_RESET: command->statement_id = reader_u32(reader); return true;
     case COMMAND_STMT_FETCH: read_fetch(reader, command); return true;
     case COMMAND_FIELD_LIST: read_field_list(reader, command); return true;
+    case COMMAND_REGISTER_REPLICA: read_replica(reader, command); return true;
+    case COMMAND_BINLOG_DUMP: read_dump(reader, command); return true;
+    case COMMAND_BINLOG_DUMP_GTID: read_dump_gtid(reader, command); return true;
     case COMMAND_SET_OPTION: command->option = reader_u16(reader); return true;
     case COMMAND_PROCESS_KILL: command->connection_id = reader_u32(reader); return true;
     case COMMAND_REFRESH: command->subcommand = reader_u8(reader); return true;

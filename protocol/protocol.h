@@ -121,6 +121,8 @@ enum client_command_kind {
     COMMAND_DEBUG = 13,
     COMMAND_PING = 14,
     COMMAND_CHANGE_USER = 17,
+    COMMAND_BINLOG_DUMP = 18,
+    COMMAND_REGISTER_REPLICA = 21,
     COMMAND_STMT_PREPARE = 22,
     COMMAND_STMT_EXECUTE = 23,
     COMMAND_STMT_SEND_LONG_DATA = 24,
@@ -128,6 +130,7 @@ enum client_command_kind {
     COMMAND_STMT_RESET = 26,
     COMMAND_SET_OPTION = 27,
     COMMAND_STMT_FETCH = 28,
+    COMMAND_BINLOG_DUMP_GTID = 30,
     COMMAND_RESET_CONNECTION = 31,
     /* Not a real command. It stands for one that was discarded for lack of memory. */
     COMMAND_DROPPED = 256,
@@ -266,6 +269,18 @@ struct client_command {
         struct {
             uint32_t statement_id, row_count;
         } fetch;
+        struct {
+            uint32_t server_id;
+            struct slice host;
+            uint16_t port;
+        } replica; /* For REGISTER_REPLICA. */
+        struct {
+            uint32_t server_id;
+            uint16_t flags;
+            struct slice file;
+            uint64_t position;
+            struct slice gtid_set; /* In its binary form. Only BINLOG_DUMP_GTID has one. */
+        } dump;
         uint32_t statement_id;  /* For STMT_RESET, and for STMT_CLOSE, which gets no reply. */
         uint32_t connection_id; /* For PROCESS_KILL. */
         uint16_t option;        /* For SET_OPTION: 0 turns multi-statements on, and 1 off. */
@@ -476,6 +491,13 @@ void reply_row_end(struct protocol *protocol);
 /* Requests a file for LOAD DATA LOCAL. PROTOCOL_INFILE_DATA effects follow, of which the last is
  * empty. The command's reply is written after that. The client must have CAPABILITY_LOCAL_FILES. */
 void reply_infile_request(struct protocol *protocol, struct slice file_name);
+
+/* These write one event of the binary log. Call reply_event_begin, reply_event_bytes for each of
+ * its parts, and reply_event_end. reply_event_bytes returns true when it has made a piece of 16 MiB
+ * ready for sending. No other packet, not even an error, may then come before the event's end. */
+void reply_event_begin(struct protocol *protocol);
+MUST_USE bool reply_event_bytes(struct protocol *protocol, struct slice bytes);
+void reply_event_end(struct protocol *protocol);
 
 struct server_statistics {
     uint64_t uptime_seconds, questions, slow_queries, opens, flushes;

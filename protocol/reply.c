@@ -209,6 +209,24 @@ void reply_prepared_list_end(struct protocol *protocol, uint16_t status) {
     if (!protocol_has(protocol, CAPABILITY_DEPRECATE_EOF)) eof_write(protocol, status, 0);
 }
 
+/* ---- Events of the binary log: | 00 | event | ---- */
+
+void reply_event_begin(struct protocol *protocol) {
+    packet_begin(&protocol->output);
+    output_u8(&protocol->output, 0x00);
+}
+
+bool reply_event_bytes(struct protocol *protocol, struct slice bytes) {
+    struct output *output = &protocol->output;
+    output_bytes(output, bytes);
+    if (output->size - output->packet_at - PACKET_HEADER_BYTES < PACKET_PIECE_BYTES_MAX)
+        return false;
+    packet_cut(output, &protocol->sequence);
+    return true;
+}
+
+void reply_event_end(struct protocol *protocol) { packet_finish(protocol); }
+
 /* ---- Other replies ---- */
 
 void reply_statistics(struct protocol *protocol, const struct server_statistics *statistics) {

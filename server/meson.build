@@ -29,6 +29,7 @@ server_sources = files(
     'driver/redo_directory.c',
     'driver/config_store_jobs.c',
     'front/admission.c',
+    'front/binlog_dump.c',
     'front/client_tls.c',
     'front/command.c',
     'front/connection.c',

@@ -369,4 +369,42 @@ uint64_t session_packet_bytes_max(const struct session *session);
  * interactive_timeout). */
 uint32_t session_idle_timeout_s(const struct session *session);
 
+/* ---- consumers of the binlog: replicas, mysqlbinlog and change data capture ---- */
+
+struct replica_report {
+    uint32_t server_id;
+    struct slice host;
+    uint16_t port;
+};
+/* (fiber) Lists the client in SHOW REPLICAS, for COM_REGISTER_SLAVE. */
+void session_register_replica(struct session *session, const struct replica_report *report,
+                              struct result_sink *sink);
+
+enum dump_start { DUMP_FROM_POSITION, DUMP_FROM_GTID_SET };
+/* The arguments of COM_BINLOG_DUMP and COM_BINLOG_DUMP_GTID. */
+struct dump_request {
+    enum dump_start start;
+    uint16_t flags;
+    uint32_t server_id;
+    struct slice file; /* An empty name means the oldest file. */
+    uint64_t position;
+    struct slice gtid_set; /* The transactions that the consumer has, in MySQL's binary form. */
+};
+/* The receiver of binlog events. An event arrives as `begin`, `append` for each part, and `end`.
+ * The functions that return a status may suspend the fiber. They return CANCELLED if the client has
+ * gone, or has read nothing for timeout_s. */
+struct event_sink {
+    void (*begin)(struct event_sink *sink);
+    MUST_USE enum status (*append)(struct event_sink *sink, struct slice bytes);
+    MUST_USE enum status (*end)(struct event_sink *sink);
+    /* Sends the buffered events now, because the dump is about to wait for more. */
+    MUST_USE enum status (*flush)(struct event_sink *sink);
+    uint32_t timeout_s; /* session_dump_binlog sets this. */
+};
+/* (fiber) Sends the binlog to `events` until the dump fails or, if it does not block, reaches the
+ * end. The last reply goes to `sink`. The caller must then close the connection, as MySQL does. */
+void session_dump_binlog(struct session *session, const struct dump_request *request,
+                         struct event_sink *events, struct result_sink *sink);
+bool session_is_dumping(const struct session *session);
+
 #endif

@@ -90,6 +90,10 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_DDL: return MESSAGE_DDL_DONE;
     case MESSAGE_DICTIONARY_USE: return MESSAGE_DICTIONARY_USED;
     case MESSAGE_PEER_QUERY: return MESSAGE_PEER_ANSWER;
+    case MESSAGE_BINLOG_LIST: return MESSAGE_BINLOG_LISTED;
+    case MESSAGE_BINLOG_LOCATE: return MESSAGE_BINLOG_LOCATED;
+    case MESSAGE_BINLOG_READ: return MESSAGE_BINLOG_BYTES;
+    case MESSAGE_BINLOG_PURGE: return MESSAGE_BINLOG_PURGED;
     }
     return MESSAGE_DONE;
 }
@@ -154,8 +158,8 @@ struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc,
     return rpc_to_node(cluster, rpc, kind, cluster->leader.has_resigned ? 0 : cluster->leader.node);
 }
 
-struct message *rpc_to_sql_peer(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
-                                const struct configuration_node *node) {
+struct message *rpc_to_member(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                              const struct configuration_node *node) {
     struct message *message = rpc_to_node(cluster, rpc, kind, node->node);
     message->header.to_incarnation = node->incarnation;
     return message;
@@ -213,6 +217,14 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
     case MESSAGE_PEER_ANSWER:
         rpc->answer.peer_answer.text =
             arena == NULL ? none : arena_copy(arena, message->peer_answer.text);
+        return;
+    case MESSAGE_BINLOG_LISTED:
+        rpc->answer.binlog_listed.files =
+            arena == NULL ? none : arena_copy(arena, message->binlog_listed.files);
+        return;
+    case MESSAGE_BINLOG_BYTES:
+        rpc->answer.binlog_bytes.bytes =
+            arena == NULL ? none : arena_copy(arena, message->binlog_bytes.bytes);
         return;
     case MESSAGE_DONE: rpc->answer.done.owners = none; return;
     case MESSAGE_OUTCOME: rpc->answer.outcome.participants = none; return;
@@ -329,6 +341,10 @@ enum status rpc_status(const struct rpc *rpc) {
     case MESSAGE_DDL_DONE: return (enum status)answer->ddl_done.status;
     case MESSAGE_DICTIONARY_USED: return (enum status)answer->dictionary_used.status;
     case MESSAGE_PEER_ANSWER: return (enum status)answer->peer_answer.status;
+    case MESSAGE_BINLOG_LISTED: return (enum status)answer->binlog_listed.status;
+    case MESSAGE_BINLOG_LOCATED: return (enum status)answer->binlog_located.status;
+    case MESSAGE_BINLOG_BYTES: return (enum status)answer->binlog_bytes.status;
+    case MESSAGE_BINLOG_PURGED: return (enum status)answer->binlog_purged.status;
     }
     return STATUS_OK;
 }

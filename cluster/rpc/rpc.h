@@ -81,9 +81,9 @@ struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum mes
                               const struct route_shard *backup);
 /* Starts an RPC to the controller, like rpc_to_shard. */
 struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc, enum message_kind kind);
-/* Starts an RPC to another SQL daemon, like rpc_to_shard. */
-struct message *rpc_to_sql_peer(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
-                                const struct configuration_node *node);
+/* Starts an RPC to another SQL daemon or to a stream node, like rpc_to_shard. */
+struct message *rpc_to_member(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
+                              const struct configuration_node *node);
 /* Abandons the RPC, so that a later reply is ignored. It is safe to call in any state. */
 void rpc_forget(struct cluster *cluster, struct rpc *rpc);
 

@@ -68,7 +68,7 @@ static void round_send(struct round *round, const struct peer_query_spec *spec,
         if (!is_sql_peer(cluster, node) || (spec->node != 0 && spec->node != node->node)) continue;
         struct rpc *rpc = &round->rpcs[round->count++];
         *rpc = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
-        struct message *message = rpc_to_sql_peer(cluster, rpc, MESSAGE_PEER_QUERY, node);
+        struct message *message = rpc_to_member(cluster, rpc, MESSAGE_PEER_QUERY, node);
         message->peer_query.topic = spec->topic;
         message->peer_query.text = arena_copy(cluster->out->arena, spec->text);
     }

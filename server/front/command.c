@@ -416,6 +416,9 @@ static void command_dispatch(struct connection *connection, struct task *task,
     case COMMAND_STMT_CLOSE: on_statement_close(connection, command->statement_id); return;
     case COMMAND_STMT_RESET: on_statement_reset(connection, command->statement_id); return;
     case COMMAND_STMT_FETCH: on_fetch(connection, task, command); return;
+    case COMMAND_REGISTER_REPLICA: binlog_dump_register(connection, command); return;
+    case COMMAND_BINLOG_DUMP:
+    case COMMAND_BINLOG_DUMP_GTID: binlog_dump_run(connection, command); return;
     case COMMAND_DROPPED: on_dropped(connection, command); return;
     case COMMAND_SET_OPTION: on_set_option(connection, command->option); return;
     case COMMAND_RESET_CONNECTION: on_reset(connection); return;

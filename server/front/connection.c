@@ -138,6 +138,10 @@ enum status connection_drain(struct connection *connection) {
     return connection_push(connection, PROTOCOL_FLUSH_BYTES, WRITE_TIMEOUT_US);
 }
 
+enum status connection_drain_within(struct connection *connection, uint64_t timeout_us) {
+    return connection_push(connection, PROTOCOL_FLUSH_BYTES, timeout_us);
+}
+
 enum status connection_await(struct connection *connection) {
     connection_mark_dirty(connection);
     connection_watch(connection, LOOP_NOTHING);
@@ -379,10 +383,14 @@ void connection_displace(struct connection *connection) {
 
 bool connection_has_work(const struct connection *connection) {
     if (connection->session == NULL || connection->machine.state == LEAVING) return false;
+    if (session_is_dumping(connection->session)) return false;
     return connection->machine.state == WORKING || session_has_work_open(connection->session);
 }
 
 void connection_end_if_unused(struct connection *connection) {
+    /* A dump never ends by itself. Its consumer resumes at another daemon. */
+    if (connection->session != NULL && session_is_dumping(connection->session))
+        connection_leave(connection, CANCEL_CONNECTION);
     if (connection->machine.state != IDLE) return;
     if (connection->session != NULL && session_has_work_open(connection->session)) return;
     /* The client may still be reading a result, which would get only LINGER_US. */

@@ -54,7 +54,7 @@ void connection_close(struct connection *connection);
 void connection_displace(struct connection *connection);
 /* Returns whether the session runs a command, or has a transaction or a lock open. */
 bool connection_has_work(const struct connection *connection);
-/* Closes the connection if it is between transactions, because the daemon drains (FRONT-5). */
+/* Closes the connection if it is between transactions or dumps the binlog, because the daemon drains (FRONT-5). */
 void connection_end_if_unused(struct connection *connection);
 /* Sends as many buffered bytes as the socket takes. Closes the connection if the client has gone.
  */
@@ -62,6 +62,8 @@ void connection_flush(struct connection *connection);
 /* Suspends the fiber until at most PROTOCOL_FLUSH_BYTES are unsent. Returns STATUS_CANCELLED if the
  * client has gone or reads too slowly, or if the statement is killed. */
 MUST_USE enum status connection_drain(struct connection *connection);
+/* Works like connection_drain, but waits for a slow client for `timeout_us`. */
+MUST_USE enum status connection_drain_within(struct connection *connection, uint64_t timeout_us);
 /* Suspends the fiber until more bytes have arrived. Returns STATUS_CANCELLED if the client has gone
  * or the statement is killed. */
 MUST_USE enum status connection_await(struct connection *connection);
@@ -100,6 +102,9 @@ void credential_forget_all(struct front *front);
 /* Executes one command and writes its reply. It runs on the connection's fiber (command.c). */
 void command_execute(struct connection *connection, struct task *task,
                      const struct client_command *command);
+/* These execute COM_REGISTER_SLAVE and the two commands that dump the binlog (binlog_dump.c). */
+void binlog_dump_register(struct connection *connection, const struct client_command *command);
+void binlog_dump_run(struct connection *connection, const struct client_command *command);
 /* Frees the protocol state of all prepared statements, when the session ends or is reset. */
 void command_forget_statements(struct connection *connection);
 

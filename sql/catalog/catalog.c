@@ -6,6 +6,7 @@
  * compared byte by byte.
  */
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
@@ -126,9 +127,8 @@ static enum status system_variable(const struct bind_catalog *base, enum ast_sco
     if (scope == AST_SCOPE_GLOBAL && (info->scope & VARIABLE_GLOBAL) == 0)
         return diagnostics_error(session->frame->diagnostics, ER_INCORRECT_GLOBAL_LOCAL_VAR,
                                  info->name, "SESSION");
-    *value_out = settings_read(session, scope, variable);
     *type_out = variable_column_type(variable);
-    return STATUS_OK;
+    return binlog_variable_read(session, scope, variable, value_out);
 }
 
 static enum status user_variable(const struct bind_catalog *base, struct slice name,

@@ -50,6 +50,8 @@ static const char *command_name(const struct session *session) {
     case COMMAND_QUERY: return "Query";
     case COMMAND_PREPARE: return "Prepare";
     case COMMAND_EXECUTE: return "Execute";
+    case COMMAND_DUMPS: return "Binlog Dump";
+    case COMMAND_DUMPS_BY_GTID: return "Binlog Dump GTID";
     }
     UNREACHABLE();
 }

@@ -1,6 +1,7 @@
 /* info_state.c: the virtual tables of variables, status counters and plugins, and the empty tables.
  */
 #include "row/text/collation.h"
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/sql_peer.h"
@@ -11,14 +12,24 @@ enum status info_nothing(struct info_row *row) {
     return STATUS_OK;
 }
 
+/* Drivers list a few variables at each login, which must not wait for the stream nodes. */
+static bool wants_variable(struct info_row *row, enum variable variable) {
+    if (row->wants == NULL || !binlog_variable_is_remote(variable)) return true;
+    row->values[0] =
+        value_of_string(slice_of_text(variable_info(variable)->name), COLLATION_UTF8MB3_GENERAL_CI);
+    return row->wants(row->to, row->values, 1);
+}
+
 static enum status rows_of_variables(struct info_row *row, enum ast_scope scope) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < VARIABLE_COUNT && status == STATUS_OK; i++) {
         enum variable variable = (enum variable)i;
         bool is_there =
             scope != AST_SCOPE_GLOBAL || (variable_info(variable)->scope & VARIABLE_GLOBAL) != 0;
-        if (!is_there) continue;
-        struct value value = settings_read(row->session, scope, variable);
+        if (!is_there || !wants_variable(row, variable)) continue;
+        struct value value;
+        status = binlog_variable_read(row->session, scope, variable, &value);
+        if (status != STATUS_OK) break;
         info_literal(row, variable_info(variable)->name);
         info_copy(row, variable_text(variable, &value, row->arena));
         status = info_emit(row);

@@ -1,7 +1,10 @@
 sources = files(
     'account.c',
+    'binlog.c',
+    'binlog_variable.c',
     'catalog.c',
     'column.c',
+    'consumer.c',
     'database_pattern.c',
     'definer.c',
     'dictionary.c',

@@ -9,6 +9,7 @@
 
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
+#include "sql/catalog/consumer.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/persisted.h"
@@ -233,6 +234,10 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         quota_use_answer(server, &text);
     } else if (question->topic == SQL_PEER_QUOTA_CONNECTIONS) {
         quota_connections_answer(server, question->text, &text);
+    } else if (question->topic == SQL_PEER_REPLICAS) {
+        consumers_answer(server, &text);
+    } else if (question->topic == SQL_PEER_SUPERSEDE) {
+        consumers_supersede_answer(server, &reader, &arena);
     } else if (question->topic == SQL_PEER_FORGET_USE) {
         limit_forget_all(server);
     } else {

@@ -33,6 +33,7 @@ static const struct function_list *const lists[] = {
     &function_json_value,
     &function_compress,
     &function_monitoring,
+    &function_gtids,
     &function_full_texts,
     &function_spatial_formats,
     &function_spatial_measures,

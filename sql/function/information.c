@@ -231,5 +231,7 @@ static const struct function functions[] = {
     {"SYSTEM_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},
     {"USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_user, 0},
     {"VERSION", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_version, 0},
+    {"WAIT_FOR_EXECUTED_GTID_SET", FUNCTION_SCALAR, 1, 2, WAITS | FUNCTION_ALWAYS_NULLABLE,
+     function_resolve_bool, eval_waiting, 0},
 };
 const struct function_list function_information = {functions, ARRAY_COUNT(functions)};

@@ -9,6 +9,7 @@ sources = files(
     'encoding.c',
     'formats.c',
     'function.c',
+    'gtids.c',
     'information.c',
     'json.c',
     'json_changes.c',

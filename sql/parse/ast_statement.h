@@ -62,7 +62,7 @@
     S(KILL, kill, "KILL")                                                                          \
     S(FLUSH, flush, "FLUSH")                                                                       \
     S(RESET, flush, "RESET")                                                                       \
-    S(PURGE, purge, "PURGE BINARY LOGS") \
+    S(PURGE, purge, "PURGE BINARY LOGS")                                                           \
     S(ALTER_INSTANCE, flush, "ALTER INSTANCE")                                                     \
     S(ANALYZE_TABLE, maintain, "ANALYZE TABLE")                                                    \
     S(CHECK_TABLE, maintain, "CHECK TABLE")                                                        \
@@ -159,17 +159,22 @@ struct ast_set_transaction {
     S(CREATE_TABLE, "CREATE TABLE")                                                                \
     S(CREATE_VIEW, "CREATE VIEW")                                                                  \
     S(CREATE_DATABASE, "CREATE DATABASE")                                                          \
-    S(CREATE_PROCEDURE, "CREATE PROCEDURE") S(CREATE_FUNCTION, "CREATE FUNCTION")                  \
-        S(CREATE_TRIGGER, "CREATE TRIGGER") S(CREATE_EVENT, "CREATE EVENT")                        \
-            S(CREATE_USER, "CREATE USER") S(BINARY_LOGS, "BINARY LOGS")                            \
-                S(BINARY_LOG_STATUS, "BINARY LOG STATUS") S(BINLOG_EVENTS, "BINLOG EVENTS")        \
-                    S(RELAYLOG_EVENTS, "RELAYLOG EVENTS") S(REPLICAS, "REPLICAS")                  \
-                        S(REPLICA_STATUS, "REPLICA STATUS")                                        \
-                            S(PROCEDURE_STATUS, "PROCEDURE STATUS")                                \
-                                S(FUNCTION_STATUS, "FUNCTION STATUS")                              \
-                                    S(PROCEDURE_CODE, "PROCEDURE CODE")                            \
-                                        S(FUNCTION_CODE, "FUNCTION CODE") S(PROFILE, "PROFILE")    \
-                                            S(PROFILES, "PROFILES") S(PARSE_TREE, "PARSE_TREE")
+    S(CREATE_PROCEDURE, "CREATE PROCEDURE")                                                        \
+    S(CREATE_FUNCTION, "CREATE FUNCTION")                                                          \
+    S(CREATE_TRIGGER, "CREATE TRIGGER")                                                            \
+    S(CREATE_EVENT, "CREATE EVENT")                                                                \
+    S(CREATE_USER, "CREATE USER")                                                                  \
+    S(BINARY_LOGS, "BINARY LOGS")                                                                  \
+    S(BINARY_LOG_STATUS, "BINARY LOG STATUS")                                                      \
+    S(BINLOG_EVENTS, "BINLOG EVENTS")                                                              \
+    S(RELAYLOG_EVENTS, "RELAYLOG EVENTS")                                                          \
+    S(REPLICAS, "REPLICAS")                                                                        \
+    S(REPLICA_STATUS, "REPLICA STATUS")                                                            \
+    S(PROCEDURE_STATUS, "PROCEDURE STATUS")                                                        \
+    S(FUNCTION_STATUS, "FUNCTION STATUS")                                                          \
+    S(PROCEDURE_CODE, "PROCEDURE CODE")                                                            \
+    S(FUNCTION_CODE, "FUNCTION CODE")                                                              \
+    S(PROFILE, "PROFILE") S(PROFILES, "PROFILES") S(PARSE_TREE, "PARSE_TREE")
 
 #define AST_SHOW_ENUM(name, text) AST_SHOW_##name,
 enum ast_show_kind { AST_SHOW_LIST(AST_SHOW_ENUM) };

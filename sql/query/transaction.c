@@ -105,11 +105,12 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     };
     transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);
+    if (session->origin_server_id != 0) txn_set_origin(transaction->txn, session->origin_server_id);
     transaction->is_read_only = is_read_only;
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;
     transaction->is_explicit = 0;
     transaction->is_begun = transaction->has_read = transaction->has_written = 0;
-    transaction->has_sent_rows = 0;
+    transaction->has_sent_rows = transaction->is_consistent = 0;
     transaction->statement_count = 0;
     transaction->started_us = session->server->wall_us;
 }
@@ -126,7 +127,7 @@ static void transaction_forget(struct session *session) {
     transaction->txn = NULL;
     transaction->is_explicit = transaction->is_running = 0;
     transaction->is_begun = transaction->has_read = transaction->has_written = 0;
-    transaction->has_sent_rows = 0;
+    transaction->has_sent_rows = transaction->is_consistent = 0;
     transaction->is_read_only = 0;
     transaction->statement_count = 0;
     savepoints_remove_after(session, NULL);
@@ -442,6 +443,7 @@ enum status begin_run(struct session *session, const struct ast_statement *state
      * would have another snapshot (TRANSACTION-3). */
     transaction->statement_count++;
     status = txn_take_snapshot(transaction->txn);
+    transaction->is_consistent = status == STATUS_OK;
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);
     return diagnostics_status(session->frame->diagnostics, status);

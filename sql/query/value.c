@@ -6,6 +6,7 @@
  */
 #include "sql/query/private.h"
 
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/role.h"
 #include "sql/function/function.h"
@@ -48,6 +49,12 @@ static enum status find_zone(void *session, struct slice name, struct arena *are
     return settings_zone(((const struct session *)session)->server, name, arena, out);
 }
 
+static enum status call_waiting(void *session, const struct waiting_call *call, struct value *out) {
+    if (strcmp(call->function->name, "WAIT_FOR_EXECUTED_GTID_SET") == 0)
+        return binlog_wait_for_gtids(session, call, out);
+    return named_lock_call(session, call, out);
+}
+
 void query_context(struct session *session, struct arena *arena, struct eval_context *context) {
     const struct settings *settings = session->settings;
     *context = (struct eval_context){
@@ -74,7 +81,7 @@ void query_context(struct session *session, struct arena *arena, struct eval_con
         .waiter = session->waiter,
         .get_variable = user_variable_get,
         .set_variable = user_variable_set,
-        .wait_call = named_lock_call,
+        .wait_call = call_waiting,
         .call_routine = session->server->call_routine,
         .find_zone = find_zone,
     };

@@ -46,7 +46,14 @@ struct identity {
     uint16_t collation_id;
 };
 
-enum command_kind { COMMAND_SLEEPS, COMMAND_QUERY, COMMAND_PREPARE, COMMAND_EXECUTE };
+enum command_kind {
+    COMMAND_SLEEPS,
+    COMMAND_QUERY,
+    COMMAND_PREPARE,
+    COMMAND_EXECUTE,
+    COMMAND_DUMPS,
+    COMMAND_DUMPS_BY_GTID
+};
 /* The command that the session is running, as the process list shows it. An idle session has
  * COMMAND_SLEEPS. */
 struct command {
@@ -72,7 +79,7 @@ struct session {
     uint32_t capabilities;
     uint8_t must_close;
     uint8_t is_in_doubt; /* A commit has an unknown outcome (session_doubt). */
-    /* The state that the process list shows during a wait for a table lock, or NULL. */
+    /* The state that the process list shows during a dump or a wait for a table lock, or NULL. */
     const char *wait_state;
     /* The wait for a metadata lock, for deadlock detection (metadata_wait.c). */
     struct metadata_wait *metadata_wait;
@@ -129,6 +136,11 @@ struct session {
     bool has_job;
     /* The transaction state that the client last received (sql/query/track.c). */
     struct tracking *tracking;
+    /* The origin of the session's commits and DDL, as for txn_set_origin. It is TXN_ORIGIN_UNLOGGED
+     * under sql_log_bin = 0 (settings.c), and an applier sets the server id of its source. */
+    uint32_t origin_server_id;
+    /* The client as a consumer of the binlog, or NULL (sql/catalog/consumer.c). */
+    struct consumer *consumer;
     /* The innermost running stored program, or NULL (sql/routine/run.c). */
     struct routine_run *run;
     /* The steps (instructions) that stored programs have run since the session last yielded. */

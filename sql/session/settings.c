@@ -163,6 +163,13 @@ static void load_sharding(struct session *session) {
     settings->shard_run_length = (uint32_t)number_of(session, VARIABLE_tessera_shard_run_length);
 }
 
+static void load_origin(struct session *session) {
+    if (number_of(session, VARIABLE_sql_log_bin) == 0)
+        session->origin_server_id = TXN_ORIGIN_UNLOGGED;
+    else if (session->origin_server_id == TXN_ORIGIN_UNLOGGED)
+        session->origin_server_id = 0;
+}
+
 static void settings_load(struct session *session) {
     struct settings *settings = &store_of(session)->settings;
     load_modes(session);
@@ -170,6 +177,7 @@ static void settings_load(struct session *session) {
     load_transaction(session);
     load_rules(session);
     load_sharding(session);
+    load_origin(session);
     settings->keep_bytes = number_of(session, VARIABLE_tmp_table_size);
     session->memory.bytes_max = number_of(session, VARIABLE_connection_memory_limit);
     settings->null_is_inserted_id = number_of(session, VARIABLE_sql_auto_is_null) != 0;

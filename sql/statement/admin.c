@@ -18,10 +18,21 @@
 
 /* ---- FLUSH, RESET, ALTER INSTANCE ---- */
 
+/* A file of the binlog ends when it is full, which both stream nodes decide alike (S6). */
+static enum status flush_binlog(struct session *session) {
+    if (cluster_binlog(session_cluster(session)) != NULL)
+        diagnostics_warn_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
+                              "A new binary log file begins only when max_binlog_size is reached");
+    return STATUS_OK;
+}
+
 static enum status flush_word(struct session *session, struct slice word) {
+    if (slice_equal_nocase(word, SLICE_LITERAL("LOGS")) ||
+        slice_equal_nocase(word, SLICE_LITERAL("BINARY LOGS")))
+        return flush_binlog(session);
     static const char *const accepted[] = {
-        "PRIVILEGES", "STATUS",      "HOSTS",  "LOGS",  "ERROR LOGS",     "GENERAL LOGS",
-        "SLOW LOGS",  "ENGINE LOGS", "TABLES", "TABLE", "USER_RESOURCES", "OPTIMIZER_COSTS"};
+        "PRIVILEGES",  "STATUS", "HOSTS", "ERROR LOGS",     "GENERAL LOGS",   "SLOW LOGS",
+        "ENGINE LOGS", "TABLES", "TABLE", "USER_RESOURCES", "OPTIMIZER_COSTS"};
     /* These options succeed without any work here, because Tessera has no such cache or log to
      * flush (ADMIN-1). flush_run handles STATUS and USER_RESOURCES. */
     for (size_t i = 0; i < ARRAY_COUNT(accepted); i++)

@@ -34,6 +34,7 @@ static struct slice at_host(struct session *session, struct slice user, struct s
 static void state_open(struct session *session) {
     random_open(&session->random, random_u64(&session->server->random));
     session->capabilities = session->identity->capabilities;
+    session->consumer = NULL;
     user_variables_open(session);
     prepared_open_all(session);
     handler_open_part(session);

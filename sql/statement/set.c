@@ -4,6 +4,7 @@
  * evaluation therefore changes nothing. An error during assignment, such as an illegal value,
  * leaves the earlier assignments in effect.
  */
+#include "sql/catalog/binlog.h"
 #include "sql/statement/statement.h"
 
 #include "sql/catalog/persisted.h"
@@ -100,6 +101,8 @@ static enum status compute_system(struct session *session, const struct ast_sett
         out->value = settings_global(session->server, out->variable);
     if (status == STATUS_OK && out->variable == VARIABLE_mandatory_roles)
         status = check_mandatory_roles(session, &out->value);
+    if (status == STATUS_OK && setting->value != NULL)
+        status = binlog_variable_check(session, out->variable, &out->value);
     return status;
 }
 

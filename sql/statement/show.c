@@ -157,6 +157,7 @@ struct projection {
     struct slice like; /* The LIKE pattern, shortened by name_pattern. */
     struct value *values;
     enum status (*emit)(void *to, const struct value *values);
+    bool (*wants)(void *to, const struct value *values, uint64_t known); /* It may be NULL. */
     void *to;
 };
 
@@ -236,6 +237,13 @@ static enum status projection_emit(void *context, const struct value *values) {
     return projection->emit(projection->to, projection->values);
 }
 
+/* Tests the name of a variable, which is the first column of both the source and the result. */
+static bool projection_wants_variable(void *context, const struct value *values, uint64_t known) {
+    const struct projection *projection = context;
+    return is_like(projection, &values[0]) &&
+           (projection->wants == NULL || projection->wants(projection->to, values, known));
+}
+
 static const struct virtual_table *source_of(const struct show *show) {
     const struct virtual_table *source =
         info_schema_find(show->session->server->info, slice_of_text(show->list->source_database),
@@ -251,6 +259,7 @@ static enum status projection_rows(struct projection *projection) {
                            .to = projection,
                            .database = show->database,
                            .table = show->table};
+    if (show->list->kind == AST_SHOW_VARIABLES) row.wants = projection_wants_variable;
     if (show->ast->has_like) projection->like = name_pattern(show->session, show->ast->like);
     projection->values =
         arena_array(show->session->frame->arena, struct value, show->list->column_count);
@@ -331,7 +340,8 @@ static enum status virtual_rows(const struct virtual_table *base,
                                 const struct virtual_reader *reader) {
     const struct show_virtual *table =
         CONTAINER_OF((struct virtual_table *)base, struct show_virtual, base);
-    struct projection projection = {.show = table->show, .emit = reader->emit, .to = reader->to};
+    struct projection projection = {
+        .show = table->show, .emit = reader->emit, .wants = reader->wants, .to = reader->to};
     CHECK(reader->session == table->show->session);
     return projection_rows(&projection);
 }

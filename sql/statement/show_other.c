@@ -1,9 +1,5 @@
 /* show_other.c: the SHOW statements that have no virtual table, such as SHOW WARNINGS and SHOW
- * CREATE.
- *
- * Tessera has no binary log and no MySQL replicas. The statements about them answer as MySQL does
- * when it has neither, mostly with an empty result.
- */
+ * CREATE. */
 #include "row/text/collation.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
@@ -12,13 +8,7 @@
 #include "sql/statement/show_private.h"
 #include "sql/statement/statement.h"
 
-struct text_column {
-    const char *name;
-    uint8_t kind;
-    uint32_t length;
-};
-
-static void send_columns(struct session *session, const struct text_column *list, uint32_t count) {
+void show_send_columns(struct session *session, const struct text_column *list, uint32_t count) {
     struct result_column *columns = arena_array(session->frame->arena, struct result_column, count);
     for (uint32_t i = 0; i < count; i++) {
         struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
@@ -36,8 +26,8 @@ static struct value text_value(struct slice text) {
 
 /* ---- WARNINGS, ERRORS ---- */
 
-static enum status limits_of(struct session *session, const struct ast_limit *limit,
-                             uint64_t *offset_out, uint64_t *count_out) {
+enum status show_limits(struct session *session, const struct ast_limit *limit,
+                        uint64_t *offset_out, uint64_t *count_out) {
     struct value value;
     enum status status = STATUS_OK;
     *offset_out = 0;
@@ -60,9 +50,9 @@ static enum status show_conditions(struct session *session, const struct ast_sho
         [CONDITION_NOTE] = "Note", [CONDITION_WARNING] = "Warning", [CONDITION_ERROR] = "Error"};
     const struct diagnostics *diagnostics = session->previous;
     uint64_t offset, count, seen = 0;
-    enum status status = limits_of(session, &show->limit, &offset, &count);
+    enum status status = show_limits(session, &show->limit, &offset, &count);
     if (status != STATUS_OK) return status;
-    send_columns(session, columns, ARRAY_COUNT(columns));
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
     for (uint32_t i = 0; i < diagnostics->count && status == STATUS_OK; i++) {
         const struct condition *condition = &diagnostics->conditions[i];
         if (show->kind == AST_SHOW_ERRORS && condition->level != CONDITION_ERROR) continue;
@@ -81,7 +71,7 @@ static enum status show_condition_count(struct session *session, const struct as
         is_errors ? "@@session.error_count" : "@@session.warning_count", COLUMN_BIGINT, 0};
     struct value row = value_of_uint(is_errors ? session->previous->error_count
                                                : session->previous->warning_count);
-    send_columns(session, &column, 1);
+    show_send_columns(session, &column, 1);
     return answer_row(session, &row, 1);
 }
 
@@ -128,7 +118,7 @@ static enum status show_view(struct session *session, const struct ast_show *sho
     struct value row[] = {text_value(name), text_value(view_show_create(session, &view, name)),
                           text_value(SLICE_LITERAL("utf8mb4")),
                           text_value(slice_of_text(collation_find(view.collation)->name))};
-    send_columns(session, columns, ARRAY_COUNT(columns));
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
@@ -153,7 +143,7 @@ static enum status show_table(struct session *session, const struct ast_show *sh
         virtual_table != NULL ? virtual_definition(session, virtual_table) : *table->definition;
     struct value row[] = {text_value(definition.name),
                           text_value(show_create_table(session, &definition, table))};
-    send_columns(session, columns, ARRAY_COUNT(columns));
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
@@ -168,7 +158,7 @@ static enum status show_database(struct session *session, const struct ast_show 
         text_value(name),
         text_value(show_create_database(session, name,
                                         show->if_not_exists ? SHOW_IF_NOT_EXISTS : SHOW_PLAIN))};
-    send_columns(session, columns, ARRAY_COUNT(columns));
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
@@ -176,17 +166,8 @@ static enum status show_database(struct session *session, const struct ast_show 
 
 static enum status show_nothing(struct session *session, const struct text_column *columns,
                                 uint32_t count) {
-    send_columns(session, columns, count);
+    show_send_columns(session, columns, count);
     return STATUS_OK;
-}
-
-static enum status show_log_status(struct session *session) {
-    static const struct text_column columns[] = {{"File", COLUMN_VARCHAR, 255},
-                                                 {"Position", COLUMN_BIGINT, 0},
-                                                 {"Binlog_Do_DB", COLUMN_VARCHAR, 255},
-                                                 {"Binlog_Ignore_DB", COLUMN_VARCHAR, 255},
-                                                 {"Executed_Gtid_Set", COLUMN_VARCHAR, 255}};
-    return show_nothing(session, columns, ARRAY_COUNT(columns));
 }
 
 /* Fails unless the statement names the default replication channel, whose name is empty. */
@@ -265,23 +246,10 @@ static enum status show_replica_status(struct session *session, const struct ast
     return show_nothing(session, replica_status_columns, ARRAY_COUNT(replica_status_columns));
 }
 
-static enum status show_log_events(struct session *session, const struct ast_show *show) {
-    static const struct text_column columns[] = {
-        {"Log_name", COLUMN_VARCHAR, 20},   {"Pos", COLUMN_BIGINT, 0},
-        {"Event_type", COLUMN_VARCHAR, 20}, {"Server_id", COLUMN_INT, 0},
-        {"End_log_pos", COLUMN_BIGINT, 0},  {"Info", COLUMN_VARCHAR, 20}};
+static enum status show_relay_events(struct session *session, const struct ast_show *show) {
     enum status status = check_channel(session, show);
-    if (status != STATUS_OK) return status;
-    return show_nothing(session, columns, ARRAY_COUNT(columns));
-}
-
-static enum status show_replicas(struct session *session) {
-    static const struct text_column columns[] = {{"Server_Id", COLUMN_INT, 0},
-                                                 {"Host", COLUMN_VARCHAR, 255},
-                                                 {"Port", COLUMN_INT, 0},
-                                                 {"Source_Id", COLUMN_INT, 0},
-                                                 {"Replica_UUID", COLUMN_VARCHAR, 64}};
-    return show_nothing(session, columns, ARRAY_COUNT(columns));
+    if (status == STATUS_OK) show_event_columns(session);
+    return status;
 }
 
 static enum status show_open_tables(struct session *session) {
@@ -289,7 +257,7 @@ static enum status show_open_tables(struct session *session) {
                                                  {"Table", COLUMN_VARCHAR, 64},
                                                  {"In_use", COLUMN_BIGINT, 0},
                                                  {"Name_locked", COLUMN_BIGINT, 0}};
-    send_columns(session, columns, ARRAY_COUNT(columns));
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
     return STATUS_OK;
 }
 
@@ -297,7 +265,7 @@ static enum status show_profiles(struct session *session) {
     static const struct text_column columns[] = {{"Query_ID", COLUMN_BIGINT, 0},
                                                  {"Duration", COLUMN_VARCHAR, 32},
                                                  {"Query", COLUMN_VARCHAR, 300}};
-    send_columns(session, columns, ARRAY_COUNT(columns));
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
     return STATUS_OK;
 }
 
@@ -306,7 +274,7 @@ static enum status show_privileges(struct session *session) {
                                                  {"Context", COLUMN_VARCHAR, 40},
                                                  {"Comment", COLUMN_VARCHAR, 80}};
     enum status status = STATUS_OK;
-    send_columns(session, columns, ARRAY_COUNT(columns));
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
     for (uint32_t i = 0; i < PRIVILEGE_COUNT && status == STATUS_OK; i++) {
         const struct privilege_info *info = privilege_info((enum privilege_place)i);
         const char *context = info->levels & PRIVILEGE_TABLE      ? "Databases,Tables"
@@ -337,16 +305,15 @@ enum status show_run(struct session *session, const struct ast_statement *statem
     case AST_SHOW_CREATE_DATABASE: return show_database(session, show);
     case AST_SHOW_GRANTS: return grant_show(session, show);
     case AST_SHOW_CREATE_USER: return grant_show_create_user(session, show);
-    case AST_SHOW_BINARY_LOG_STATUS: return show_log_status(session);
+    case AST_SHOW_BINARY_LOG_STATUS: return show_binary_log_status(session);
     case AST_SHOW_REPLICA_STATUS: return show_replica_status(session, show);
-    case AST_SHOW_BINLOG_EVENTS:
-    case AST_SHOW_RELAYLOG_EVENTS: return show_log_events(session, show);
+    case AST_SHOW_BINLOG_EVENTS: return show_binlog_events(session, show);
+    case AST_SHOW_RELAYLOG_EVENTS: return show_relay_events(session, show);
     case AST_SHOW_REPLICAS: return show_replicas(session);
     case AST_SHOW_OPEN_TABLES: return show_open_tables(session);
     case AST_SHOW_PROFILES: return show_profiles(session);
     case AST_SHOW_PRIVILEGES: return show_privileges(session);
-    case AST_SHOW_BINARY_LOGS:
-        return diagnostics_error(session->frame->diagnostics, ER_NO_BINARY_LOGGING);
+    case AST_SHOW_BINARY_LOGS: return show_binary_logs(session);
     }
     return diagnostics_unsupported(
         session->frame->diagnostics,

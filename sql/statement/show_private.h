@@ -1,4 +1,4 @@
-/* show_private.h: the description of SHOW statements that list a virtual table's rows. */
+/* show_private.h: the declarations that the files of the SHOW statements share. */
 #ifndef SQL_STATEMENT_SHOW_PRIVATE_H
 #define SQL_STATEMENT_SHOW_PRIVATE_H
 
@@ -26,5 +26,25 @@ const struct show_list *show_list_of(const struct ast_show *show);
 MUST_USE enum status show_list_run(struct session *session, const struct ast_show *show,
                                    const struct show_list *list);
 struct result_column show_result_column(const struct table_definition *definition, uint32_t place);
+
+/* A column of a SHOW statement that sends its rows itself. */
+struct text_column {
+    const char *name;
+    uint8_t kind; /* COLUMN_VARCHAR, COLUMN_INT or COLUMN_BIGINT */
+    uint32_t length;
+};
+void show_send_columns(struct session *session, const struct text_column *list, uint32_t count);
+/* Evaluates a LIMIT clause, which may be absent. */
+MUST_USE enum status show_limits(struct session *session, const struct ast_limit *limit,
+                                 uint64_t *offset_out, uint64_t *count_out);
+
+/* ---- binlog_statements.c ---- */
+
+MUST_USE enum status show_binary_log_status(struct session *session);
+MUST_USE enum status show_binary_logs(struct session *session);
+MUST_USE enum status show_binlog_events(struct session *session, const struct ast_show *show);
+/* Sends the columns of SHOW BINLOG EVENTS, which SHOW RELAYLOG EVENTS has too. */
+void show_event_columns(struct session *session);
+MUST_USE enum status show_replicas(struct session *session);
 
 #endif

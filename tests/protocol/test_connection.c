@@ -124,7 +124,7 @@ Test(connection, unknown_and_malformed_commands_leave_the_connection_open) {
     static const struct {
         uint8_t command;
         uint16_t error;
-    } cases[] = {{0, 1047},  {5, 1047},  {15, 1047}, {18, 1047}, {200, 1047}, {23, 1835},
+    } cases[] = {{0, 1047},  {5, 1047},  {15, 1047}, {18, 1835}, {200, 1047}, {23, 1835},
                  {24, 1835}, {25, 1835}, {26, 1835}, {28, 1835}, {27, 1835},  {12, 1835}};
     struct peer *peer = peer_open();
     peer_login(peer, 0);

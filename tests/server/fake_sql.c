@@ -255,6 +255,26 @@ void session_field_list(struct session *session, struct slice table, struct slic
     reply_rows(sink, 0);
 }
 
+void session_register_replica(struct session *session, const struct replica_report *report,
+                              struct result_sink *sink) {
+    (void)session;
+    (void)report;
+    sink->ok(sink, &(struct result_ok){0});
+}
+
+void session_dump_binlog(struct session *session, const struct dump_request *request,
+                         struct event_sink *events, struct result_sink *sink) {
+    (void)session;
+    (void)request;
+    (void)events;
+    sink->ok(sink, &(struct result_ok){0});
+}
+
+bool session_is_dumping(const struct session *session) {
+    (void)session;
+    return false;
+}
+
 enum status session_kill(struct session *killer, uint64_t connection_id, enum kill_kind kind) {
     (void)killer;
     (void)connection_id;

@@ -34,15 +34,16 @@ def run_sql(client, sql):
         return cursor.fetchall()
 
 
-def server_id(client):
-    return run_sql(client, "SELECT @@server_id")[0][0]
+def daemon_of(client):
+    """Returns the index of the client's SQL daemon, which is in the upper bits of a connection id."""
+    return run_sql(client, "SELECT CONNECTION_ID() >> 24")[0][0]
 
 
 def at_another(cluster, client):
     """Returns a connection to a different SQL daemon than that of `client`."""
     while True:
         other = connect(cluster)
-        if server_id(other) != server_id(client):
+        if daemon_of(other) != daemon_of(client):
             return other
 
 
@@ -65,7 +66,7 @@ def spread(cluster, count, least):
     def is_even():
         found.clear()
         with clients(cluster, count) as connections:
-            found.update(server_id(client) for client in connections)
+            found.update(daemon_of(client) for client in connections)
         return len(found) == DAEMONS and min(found.values()) >= least
 
     assert promptly(is_even, 0.1), f"{count} clients are spread as {dict(found)}"
@@ -112,7 +113,7 @@ def test_kill_reaches_a_client_of_another_daemon(cluster):
     assert ended == [1], f"SLEEP gives {ended}"
     run_sql(killer, f"KILL {victim.thread_id()}")
     try:
-        server_id(victim)
+        daemon_of(victim)
     except pymysql.Error:
         return
     raise AssertionError("a killed connection lives on")
@@ -124,7 +125,7 @@ def test_kill_on_another_daemon_needs_the_privilege(cluster):
         run_sql(owner, sql)
     while True:
         ann = connect(cluster, user="ann", password="a")
-        if server_id(ann) != server_id(owner):
+        if daemon_of(ann) != daemon_of(owner):
             break
     refused(1095, ann, f"KILL {owner.thread_id()}")
     refused(1094, ann, f"KILL {owner.thread_id() + 1000}")
@@ -140,7 +141,7 @@ def test_set_global_reaches_running_and_new_daemons(cluster):
     cluster.tool("stop", "sql4")
     cluster.tool("start", "sql4")
     with pymysql.connect(host="127.0.0.1", port=cluster.sql_ports()[3], user="root") as client:
-        assert run_sql(client, "SELECT @@server_id, @@group_concat_max_len") == ((204, 4321),)
+        assert run_sql(client, "SELECT CONNECTION_ID() >> 24, @@group_concat_max_len") == ((3, 4321),)
 
 
 def is_refused(number, cluster, **options):
@@ -161,7 +162,7 @@ def test_account_limits_count_across_daemons(cluster):
     ):
         run_sql(owner, sql)
     connections = [connect(cluster, user="bob", password="b") for _ in range(5)]
-    assert len({server_id(client) for client in connections}) > 1, "all are at one daemon"
+    assert len({daemon_of(client) for client in connections}) > 1, "all are at one daemon"
     is_refused(1226, cluster, user="bob", password="b")
     connections.pop().close()
     count = "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'bob'"
@@ -170,7 +171,7 @@ def test_account_limits_count_across_daemons(cluster):
     asked = 0
     try:
         while asked < 100:
-            server_id(connect(cluster, user="cat", password="c"))
+            daemon_of(connect(cluster, user="cat", password="c"))
             asked += 1
     except pymysql.Error as error:
         assert error.args[0] == 1226, f"one query too many answers {error}"
@@ -199,7 +200,7 @@ def slowest_connect(cluster, seconds):
     longest, until = 0, time.monotonic() + seconds
     while time.monotonic() < until:
         watch = Stopwatch()
-        server_id(client := connect(cluster))
+        daemon_of(client := connect(cluster))
         longest = max(longest, watch.seconds())
         client.close()
     return longest
@@ -207,12 +208,12 @@ def slowest_connect(cluster, seconds):
 
 def test_a_killed_daemon_loses_only_its_own_clients(cluster):
     with clients(cluster, 4 * DAEMONS) as connections:
-        homes = {client: server_id(client) for client in connections}
+        homes = {client: daemon_of(client) for client in connections}
         cluster.tool("kill", "sql2")
         longest, lost = slowest_connect(cluster, 1), 0
         for client, home in homes.items():
             try:
-                server_id(client)
+                daemon_of(client)
             except pymysql.Error:
                 assert home == 202, f"a client of {home} lost its connection"
                 lost += 1

@@ -12,7 +12,7 @@ import pytest
 from live import Cluster, Stopwatch
 
 RUNS = 5
-OFTEN = "CREATE EVENT often ON SCHEDULE EVERY 1 SECOND DO INSERT INTO runs (who) VALUES (@@server_id)"
+OFTEN = "CREATE EVENT often ON SCHEDULE EVERY 1 SECOND DO INSERT INTO runs (who) VALUES (CONNECTION_ID() >> 24)"
 PATIENCE = 60
 
 
@@ -64,10 +64,10 @@ def test_events_continue_after_their_daemon_crashes(cluster):
     first, second = cluster.sql_ports()
     run_sql(first, OFTEN)
     run_sql(first, "CREATE EVENT late ON SCHEDULE AT CURRENT_TIMESTAMP DO BEGIN "
-               "INSERT INTO runs (who, what) VALUES (@@server_id, 'late'); DO SLEEP(1000); END")
+               "INSERT INTO runs (who, what) VALUES (CONNECTION_ID() >> 24, 'late'); DO SLEEP(1000); END")
     await_that(first, "SELECT COUNT(*) FROM runs WHERE what = 'late'", ((1,),))
     who = run_sql(first, "SELECT who FROM runs WHERE what = 'late'")[0][0]
-    servers = {run_sql(port, "SELECT @@server_id")[0][0]: (port, f"sql{i + 1}") for i, port in enumerate((first, second))}
+    servers = {run_sql(port, "SELECT CONNECTION_ID() >> 24")[0][0]: (port, f"sql{i + 1}") for i, port in enumerate((first, second))}
     other = next(port for server, (port, _) in servers.items() if server != who)
     os.kill(cluster.pid(servers[who][1]), signal.SIGKILL)
     killed, before = time.monotonic(), run_sql(other, "SELECT MAX(id) FROM runs")[0][0]

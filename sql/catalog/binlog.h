@@ -1,0 +1,51 @@
+/* binlog.h: the binlog's position and its system variables, as a session sees them.
+ *
+ * The functions that return a status may suspend the fiber, and leave an error in the frame's
+ * diagnostics if they fail. Their results are in the frame's arena.
+ */
+#ifndef SQL_CATALOG_BINLOG_H
+#define SQL_CATALOG_BINLOG_H
+
+#include "binlog/format/gtid.h"
+#include "sql/expr/expr.h"
+#include "sql/session/session.h"
+
+/* ---- binlog.c ---- */
+
+/* The place in the binlog that corresponds to a snapshot (S7). */
+struct binlog_status {
+    struct slice file; /* It is empty if the binlog is off. */
+    uint64_t position;
+    /* gtid_executed and gtid_purged. The first includes the GTIDs of this cluster's sources. */
+    struct gtid_set executed, purged;
+};
+/* Finds the position of the transaction's snapshot, which it must already have. If `txn` is NULL,
+ * the result has only the newest GTIDs of other servers, as if the binlog were off. */
+MUST_USE enum status binlog_position_at(struct session *session, struct txn *txn,
+                                        struct binlog_status *status_out);
+/* Finds the position of the session's transaction if that began WITH CONSISTENT SNAPSHOT, and
+ * otherwise a position after all acknowledged commits. */
+MUST_USE enum status binlog_position(struct session *session, struct binlog_status *status_out);
+/* Finds the boundary after all acknowledged commits. Unlike the functions above, it returns the
+ * statuses of the client and leaves no error. */
+MUST_USE enum status binlog_find_end(struct binlog_client *client,
+                                     struct binlog_boundary *boundary_out);
+/* Leaves the error for a failure of the client, and returns `status`. */
+MUST_USE enum status binlog_refused(struct session *session, enum status status);
+/* Evaluates WAIT_FOR_EXECUTED_GTID_SET. */
+MUST_USE enum status binlog_wait_for_gtids(struct session *session, const struct waiting_call *call,
+                                           struct value *out);
+
+/* ---- binlog_variable.c ---- */
+
+/* Returns a system variable like settings_read, but also knows those whose values come from the
+ * cluster. */
+MUST_USE enum status binlog_variable_read(struct session *session, enum ast_scope scope,
+                                          enum variable variable, struct value *value_out);
+/* Returns whether binlog_variable_read needs a request to other nodes for the variable. */
+bool binlog_variable_is_remote(enum variable variable);
+/* Fails if SET must not give the variable this value, because the binlog could not honour it. */
+MUST_USE enum status binlog_variable_check(struct session *session, enum variable variable,
+                                           const struct value *given);
+
+#endif
