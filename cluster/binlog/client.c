@@ -3,8 +3,8 @@
  * Every request is idempotent, so the client simply repeats it at the next stream node. It does not
  * wait for the controller to declare a node dead.
  *
- *   (BINLOG-CLIENT-1) A node holds a request for at most WAIT_MS, and a reply that is grace_ms later
- *       counts as lost. A host that dies silently thus pauses a consumer for about half a second.
+ *   (BINLOG-CLIENT-1) A node holds a request for at most WAIT_MS, and a reply that is grace_ms
+ *       later counts as lost. A silent death thus pauses a consumer for about half a second.
  *   (BINLOG-CLIENT-2) The grace doubles after each such loss, so that a slow node or link still
  *       makes progress. It shrinks again with each reply.
  *   (BINLOG-CLIENT-3) After a read that found no new bytes, the client turns to the other node. A

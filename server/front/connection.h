@@ -54,7 +54,7 @@ void connection_close(struct connection *connection);
 void connection_displace(struct connection *connection);
 /* Returns whether the session runs a command, or has a transaction or a lock open. */
 bool connection_has_work(const struct connection *connection);
-/* Closes the connection if it is between transactions or dumps the binlog, because the daemon drains (FRONT-5). */
+/* Closes a connection between transactions or in a dump, because the daemon drains (FRONT-5). */
 void connection_end_if_unused(struct connection *connection);
 /* Sends as many buffered bytes as the socket takes. Closes the connection if the client has gone.
  */

@@ -11,8 +11,6 @@
  */
 #include "sql/catalog/binlog.h"
 
-#include "sql/query/transaction.h"
-
 #define POLL_US_MIN 1000
 #define POLL_US_MAX 50000
 
@@ -110,10 +108,9 @@ static enum status position_now(struct session *session, struct binlog_status *s
 }
 
 enum status binlog_position(struct session *session, struct binlog_status *status_out) {
-    const struct transaction *transaction = session->transaction;
-    const bool has_position = transaction->is_consistent && !txn_is_over(transaction->txn) &&
-                              txn_numbers_of(transaction->txn).snapshot != 0;
-    return has_position ? binlog_position_at(session, transaction->txn, status_out)
+    struct txn *txn = session->consistent_txn;
+    const bool has_position = txn != NULL && !txn_is_over(txn) && txn_numbers_of(txn).snapshot != 0;
+    return has_position ? binlog_position_at(session, txn, status_out)
                         : position_now(session, status_out);
 }
 

@@ -6,7 +6,6 @@
  */
 #include "row/text/collation.h"
 #include "sql/catalog/binlog.h"
-#include "sql/query/transaction.h"
 
 static struct value text_value(struct slice text) {
     return value_of_string(text, COLLATION_UTF8MB4_0900_AI_CI);
@@ -75,19 +74,10 @@ enum status binlog_variable_read(struct session *session, enum ast_scope scope,
     return STATUS_OK;
 }
 
-/* A transaction is logged or omitted as a whole, so sql_log_bin cannot change inside one. */
-static enum status check_log_switch(struct session *session) {
-    const struct transaction *transaction = session->transaction;
-    if (transaction->txn == NULL) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics,
-                             ER_INSIDE_TRANSACTION_PREVENTS_SWITCH_SQL_LOG_BIN);
-}
-
 enum status binlog_variable_check(struct session *session, enum variable variable,
                                   const struct value *given) {
     const struct binlog_state *state = cluster_binlog(session_cluster(session));
     if (state == NULL) return STATUS_OK;
-    if (variable == VARIABLE_sql_log_bin) return check_log_switch(session);
     const struct value dictated = dictated_value(state, variable);
     if (value_is_null(&dictated)) return STATUS_OK;
     struct arena *arena = session->frame->arena;

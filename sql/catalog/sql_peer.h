@@ -31,7 +31,7 @@ enum sql_peer_topic {
     SQL_PEER_METADATA_LOCKS,
     SQL_PEER_VERDICT,   /* Ends a wait that is part of a deadlock (metadata_deadlock.c). */
     SQL_PEER_REPLICAS,  /* Requests a daemon's rows of SHOW REPLICAS (consumer.c). */
-    SQL_PEER_SUPERSEDE, /* Ends the earlier dumps of a consumer that has reconnected (consumer.c). */
+    SQL_PEER_SUPERSEDE, /* Ends the earlier dumps of a reconnected consumer (consumer.c). */
 };
 
 /* Sends a request to all other SQL daemons and suspends the fiber. The replies are in the frame's

@@ -110,7 +110,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;
     transaction->is_explicit = 0;
     transaction->is_begun = transaction->has_read = transaction->has_written = 0;
-    transaction->has_sent_rows = transaction->is_consistent = 0;
+    transaction->has_sent_rows = 0;
     transaction->statement_count = 0;
     transaction->started_us = session->server->wall_us;
 }
@@ -127,12 +127,12 @@ static void transaction_forget(struct session *session) {
     transaction->txn = NULL;
     transaction->is_explicit = transaction->is_running = 0;
     transaction->is_begun = transaction->has_read = transaction->has_written = 0;
-    transaction->has_sent_rows = transaction->is_consistent = 0;
+    transaction->has_sent_rows = 0;
     transaction->is_read_only = 0;
     transaction->statement_count = 0;
     savepoints_remove_after(session, NULL);
     transaction->id_memo = NULL;
-    session->restartable_txn = NULL;
+    session->restartable_txn = session->consistent_txn = NULL;
     transaction->next_isolation = AST_ISOLATION_UNSET;
     transaction->next_access = AST_ACCESS_UNSET;
     table_lock_end_uses(session, 0);
@@ -443,7 +443,7 @@ enum status begin_run(struct session *session, const struct ast_statement *state
      * would have another snapshot (TRANSACTION-3). */
     transaction->statement_count++;
     status = txn_take_snapshot(transaction->txn);
-    transaction->is_consistent = status == STATUS_OK;
+    session->consistent_txn = transaction->txn;
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);
     return diagnostics_status(session->frame->diagnostics, status);

@@ -43,7 +43,6 @@ struct transaction {
     uint8_t is_running; /* A statement is running, so any statement that begins is nested in it. */
     /* START TRANSACTION opened the transaction, as opposed to the first use of a table. */
     uint8_t is_begun;
-    uint8_t is_consistent; /* It began WITH CONSISTENT SNAPSHOT, so it has a position (S7). */
     /* Whether the transaction has read a table, written a table, and sent a result set. track.c
      * reports these to clients that set session_track_transaction_info. */
     uint8_t has_read, has_written, has_sent_rows;

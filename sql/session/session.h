@@ -103,6 +103,8 @@ struct session {
     /* The transaction, while its running statement may restart, or NULL (sql/query/transaction.c).
      */
     struct txn *restartable_txn;
+    /* The transaction if it began WITH CONSISTENT SNAPSHOT, or NULL (sql/query/transaction.c). */
+    struct txn *consistent_txn;
     struct kept_value database; /* The database that USE selected, or empty (session.c). */
     /* The client's account and roles, resolved in dictionary version accounts_version
      * (sql/catalog/role.c). */

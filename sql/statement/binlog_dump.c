@@ -9,8 +9,8 @@
  * first one that is missing, because transaction numbers have no gaps and the stream nodes index
  * them.
  *
- *   (BINLOG-DUMP-1) A consumer never gets a stream with a gap. If its position is purged, or belongs
- *       to a stream that has ended, it gets ER_SOURCE_FATAL_ERROR_READING_BINLOG (1236). A replica
+ *   (BINLOG-DUMP-1) A consumer never gets a stream with a gap. If its position is purged, or is in
+ *       a stream that has ended, it gets ER_SOURCE_FATAL_ERROR_READING_BINLOG (1236). A replica
  *       stops at that error, but reconnects after any other, so no passing fault may use it.
  *   (BINLOG-DUMP-2) The dump pulls. It reads more only when the consumer has taken the last bytes,
  *       so a stalled consumer holds one buffer here and nothing in a stream node.
@@ -46,7 +46,7 @@ struct dump {
     /* The end of the binlog when the dump began. A dump that does not block stops there. */
     struct binlog_boundary end;
     bool blocks;
-    /* Whether the consumer expects a checksum. After the first Format_description it always does. */
+    /* The consumer expects a checksum. After the first Format_description it always does. */
     bool has_checksums;
     bool is_skipping; /* The current transaction is excluded. */
     bool has_skipped; /* Events were left out, and no heartbeat has said so yet. */

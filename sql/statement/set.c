@@ -93,6 +93,10 @@ static enum status compute_system(struct session *session, const struct ast_sett
     if (out->variable == VARIABLE_COUNT) return unknown_variable(session, setting->name);
     enum status status = check_scope(session, setting, out->variable);
     if (status != STATUS_OK) return status;
+    /* A transaction is logged or omitted as a whole. */
+    if (out->variable == VARIABLE_sql_log_bin && session->transaction->txn != NULL)
+        return diagnostics_error(session->frame->diagnostics,
+                                 ER_INSIDE_TRANSACTION_PREVENTS_SWITCH_SQL_LOG_BIN);
     if (setting->value != NULL)
         status = query_eval(session, setting->value, &out->value);
     else if (scope_is_global(setting->scope))
