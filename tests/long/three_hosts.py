@@ -90,9 +90,9 @@ class Day:
             host.power_on()
         stack.callback(self.stop_clients)
 
-    def begin(self):
+    def begin(self, rebalances=False):
         first, *others = self.members
-        first.found("--shards", "2")
+        first.found("--shards", "2", rebalances=rebalances)
         with first.network():
             ledger.create(SQL_PORT)
         first.query("CREATE TABLE ledger.turn (id INT PRIMARY KEY, taken BIGINT NOT NULL)")
@@ -908,7 +908,7 @@ def upgrade_and_back(day):
         releases.install(releases.OLD, programs[host])
         host.run("mount", "--bind", programs[host], releases.NEW)
     day.clients = []
-    day.begin()
+    day.begin(rebalances=True)  # The older release cannot pause rebalancing, which begins with the new level.
     day.restart_measurement()
     day.waits = [(0, 0)]
     day.tolerate(SHUTDOWN)
@@ -919,6 +919,7 @@ def upgrade_and_back(day):
     with day.open_transaction(day.members[0]):
         day.members[2].tool("upgrade", "--finish")
     expect(day.status()["format_level"] == 4, "the level has not risen")
+    day.is_spent = True  # The other situations expect one node group.
 
 
 @situation(0.1)
@@ -984,7 +985,7 @@ def power_loss_during_leave_and_join(day):
     day.put(host, ".")
     host.power_on()
     day.interrupt(host, lambda: glob.glob(f"{host.directory}/data/meta*"), "join", *other.invite(), "--address", host.address,
-                  "--sql", "1", "--memory", "192M")
+                  "--storage", "1", "--sql", "1", "--memory", "192M")
     host.power_off()
     host.power_on()
     day.replace(host)

@@ -94,11 +94,12 @@ class Booker(Client):
 
 
 class Rival(Client):
-    """Inserts into the range that the Booker locks."""
+    """Inserts into the range that the Booker locks. It waits for whole transactions of the Booker, whose statements
+    are measured one by one, so it records no waits of its own."""
     pause = 0.03
 
     def work(self):
-        self.query("INSERT INTO booking VALUES (%s, 1)", self.next_id)
+        self.cursor.execute("INSERT INTO booking VALUES (%s, 1)", (self.next_id,))
 
 
 class Auditor(Client):
