@@ -63,6 +63,8 @@ struct sql_server {
     /* The global variables that differ from their defaults (settings.c). */
     struct variable_store globals;
     struct persisted_list *persisted; /* The values of SET PERSIST (sql/catalog/persisted.c). */
+    bool is_read_only, is_super_read_only; /* The variables, for sql/query/read_only.h. */
+    struct list channel_runs;              /* sql/statement/replica/supervisor.c */
     struct plan_cache *plans;
     struct account_list *accounts;
     struct limit_list *limits; /* The counters of accounts with limits (sql/catalog/limit.c). */

@@ -147,7 +147,15 @@ struct session {
     struct routine_run *run;
     /* The steps (instructions) that stored programs have run since the session last yielded. */
     uint32_t run_steps;
-    struct work_counts counts; /* The counters of SHOW STATUS, which any file may raise. */
+    /* The session applies a replication channel. It holds all privileges, and read_only does not
+     * apply to it (sql/statement/replica/run.c). */
+    bool is_applier;
+    /* The applier of the session's BINLOG statements, or NULL (sql/statement/replica/binlog.c). */
+    struct binlog_input *binlog_input;
+    /* Precedes the running statement in the dictionary's history (sql/statement/replica/ddl.c). */
+    struct slice history_tag;
+    struct gtid_next *gtid_next; /* NULL while gtid_next is AUTOMATIC (sql/query/gtid_next.c). */
+    struct work_counts counts;   /* The counters of SHOW STATUS, which any file may raise. */
 };
 
 /* Returns the principal of the running statement, which is never NULL. */
