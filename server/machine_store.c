@@ -11,6 +11,8 @@ static uint64_t reserve_bytes_for(struct disk_identity disk) {
 }
 
 static void step_store(void *machine, const struct event *event, struct effects *out) {
+    if (store_wants_wall_offset(machine, event->now_us))
+        store_set_wall_offset(machine, event->now_us, clock_wall_us() - clock_monotonic_us());
     store_step(machine, event, out);
 }
 static void describe_store(const void *machine, struct json_builder *json) {

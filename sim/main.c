@@ -135,6 +135,11 @@ static const struct {
     [FAULT_IGNORE_ZONES] = {"ignore-zones", FOUND_ZONE, SCENARIO_ZONES},
     [FAULT_KEEP_VOTERS] = {"keep-voters", FOUND_ZONE, SCENARIO_ZONES},
     [FAULT_KEEP_REMOVED] = {"keep-removed", FOUND_MEMBERS, SCENARIO_HOSTS},
+    [FAULT_COVER_UNCHECKED] = {"cover-unchecked", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_OMIT_BEFORE_IMAGE] = {"omit-before-image", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_TRIM_UNRELEASED] = {"trim-unreleased", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_FEED_UNSYNCED] = {"feed-unsynced", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_EQUAL_FLOORS] = {"equal-floors", FOUND_LOST, SCENARIO_NARROW},
 };
 
 struct totals {

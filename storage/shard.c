@@ -11,6 +11,7 @@
 
 #include "base/deadline.h"
 #include "storage/compare.h"
+#include "storage/feed/feed.h"
 #include "storage/hand_over.h"
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
@@ -95,6 +96,7 @@ void shard_close(struct shard *shard) {
     compare_close(shard->comparison);
     hand_over_close(shard);
     move_close(shard);
+    feed_close(shard);
     carried_forget(shard);
     orphan_resolver_close(shard->orphan_resolver);
     durable_close(shard->durable);
@@ -117,6 +119,7 @@ void shard_forget(struct shard *shard) {
     inherited_range_forget(shard);
     move_forget(shard);
     memset(&shard->ownership, 0, sizeof shard->ownership);
+    shard->binlog.applied = (struct binlog_switch){.stage = SHARD_BINLOG_OFF};
     /* Reopen with the same number of transaction slots, because the report of lock waits
      * (wait_report.c) may still refer to any of them. */
     uint32_t slot_count = shard->writers->slot_count;
@@ -152,6 +155,8 @@ void shard_settle(struct shard *shard, struct effects *out) {
         durable_send_covered(shard, out);
         leader_check_send_confirmed(shard, out);
         participant_on_round(shard, out);
+        if (shard->binlog.appended.stage == SHARD_BINLOG_ON) feed_switch(shard, out);
+        if (shard->feed != NULL) feed_serve(shard, out);
     }
     if (!hand_over_is_idle(shard)) hand_over_advance(shard, out);
 }
@@ -223,6 +228,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
     case MESSAGE_QUERY_UNDECIDED: retirement_on_query(shard, message, out); return;
     case MESSAGE_READ_INDEX: backup_read_on_read_index(shard, message, out); return;
+    case MESSAGE_LOG_COVER: feed_on_cover(shard, message, out); return;
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
@@ -264,6 +270,7 @@ static bool kind_needs_primary(uint8_t kind) {
     case MESSAGE_QUERY_UNDECIDED:
     case MESSAGE_LOCK_WAITS:
     case MESSAGE_READ_INDEX:
+    case MESSAGE_LOG_COVER:
     case MESSAGE_WRITE:
     case MESSAGE_CHANGE:
     case MESSAGE_ROLL_BACK:
@@ -341,6 +348,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
     case MESSAGE_READ_INDEX_REPLY: backup_read_on_read_index_reply(shard, message); return;
     case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
+    case MESSAGE_LOG_FETCH: feed_on_fetch(shard, message, out); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
     case MESSAGE_UNDECIDED: retirement_on_undecided(shard, message, out); return;
     default: /* A shard ignores every other kind of message. */
@@ -402,6 +410,7 @@ bool shard_is_at_rest(const struct shard *shard) {
     if (shard->participants->pool.count > 0 || !participant_has_left(shard)) return false;
     if (shard->is_collect_due && shard->horizon.complete_below > 0) return false;
     if (!hand_over_is_idle(shard) || !move_is_at_rest(shard)) return false;
+    if (shard->feed != NULL && !feed_is_at_rest(shard)) return false;
     if (shard_is_primary(shard)) return replica_is_at_rest(shard);
     return shard->role.state == SHARD_BACKUP && backup_is_complete(shard) &&
            backup_read_is_at_rest(shard);
@@ -413,6 +422,7 @@ uint64_t shard_deadline(const struct shard *shard) {
     earliest = deadline_min(earliest, shard_work_deadline(shard));
     earliest = deadline_min(earliest, hand_over_deadline(shard));
     earliest = deadline_min(earliest, move_deadline(shard));
+    if (shard->feed != NULL) earliest = deadline_min(earliest, feed_deadline(shard));
     if (!shard_leads(shard)) return earliest;
     earliest =
         deadline_min(earliest, deadline_min(participant_deadline(shard), system_deadline(shard)));
@@ -426,6 +436,7 @@ void shard_on_deadline(struct shard *shard, struct effects *out) {
     hand_over_on_deadline(shard, out);
     backup_on_deadline(shard, out);
     backup_read_work(shard, out);
+    if (shard->feed != NULL) feed_serve(shard, out);
     if (!shard_leads(shard)) return;
     replica_on_deadline(shard, out);
     participant_on_deadline(shard, out);

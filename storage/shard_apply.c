@@ -4,6 +4,7 @@
  * (R3). A PREPARE record is kept as bytes until its COMPLETE record arrives. Its row changes then
  * get the log position of the COMPLETE record, as they do on the primary (T5).
  */
+#include "storage/feed/feed.h"
 #include "storage/move/move.h"
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
@@ -125,7 +126,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         redo_set_durability(shard->store->redo, shard->id,
                             (enum durability)record->durability.durability);
         return STATUS_OK;
-    case RECORD_BINLOG:
+    case RECORD_BINLOG: feed_apply_record(shard, record); return STATUS_OK;
     case RECORD_EMPTY: return STATUS_OK;
     case RECORD_IDENTITY:
     case RECORD_REVISION: /* these belong to the store (shard 0), not to a shard */

@@ -2,7 +2,7 @@
  * the loading of such items (D4).
  *
  *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* | MOVE? |
- *     INHERITED_RANGES* | (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
+ *     INHERITED_RANGES* | BINLOG? | (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
  *
  * The stream is a fuzzy checkpoint. The first call captures the header, which is everything except
  * the rows and the undecided transactions. Later calls read some rows each, while commits continue,
@@ -23,6 +23,7 @@
  *   (SHARD-ITEMS-5) A row that is deleted during the scan may leave no item. The history start must
  *       therefore pass every commit up to the position at which the scan ended.
  */
+#include "storage/feed/feed.h"
 #include "storage/log/redo.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup.h"
@@ -157,6 +158,7 @@ static void items_take_head(struct shard_items *scan) {
     system_items(shard, items);
     move_items(shard, items);
     inherited_range_items(shard, items);
+    feed_items(shard, items);
     items_take_open(scan);
     scan->head = buffer_slice(&head);
     scan->stage = ITEMS_HEAD;
@@ -390,6 +392,7 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
         return STATUS_OK;
     case ITEM_MOVE: return move_apply_item(shard, &item->move);
     case ITEM_INHERITED_RANGES: return inherited_range_apply_item(shard, &item->inherited_ranges);
+    case ITEM_BINLOG: return feed_apply_item(shard, &item->binlog);
     case ITEM_COUNTER:
         system_apply_counter(shard, item->counter.reserved_below, item->counter.fence_count);
         return STATUS_OK;

@@ -116,7 +116,8 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
         if (!shard_log_apply_next(shard, out)) break;
     }
     redo_applied(shard->store->redo, shard->id, log->applied);
-    bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0;
+    bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0 ||
+                     shard_has_binlog(shard);
     /* Drop records from memory only if they are on disk, from where a lagging replica can still be
      * served (REPLICA-GAP-1). */
     log_tail_trim(&log->tail, MIN(log->applied, log->kept), has_peers ? tail_bytes(shard) : 0);

@@ -14,6 +14,7 @@
  * A replica's term and configuration version never decrease (R2). A primary that steps down removes
  * all unconfirmed changes from its rows.
  */
+#include "storage/feed/feed.h"
 #include "storage/hand_over.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup.h"
@@ -76,6 +77,7 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
     orphan_resolver_step_down(shard);
     system_step_down(shard, out);
     move_step_down(shard, out);
+    feed_step_down(shard, out);
     hand_over_step_down(shard, out);
     carried_forget(shard);
     participant_step_down(shard, out);
@@ -187,6 +189,8 @@ void shard_on_term_confirmed(struct shard *shard, struct effects *out) {
 static void shard_serve(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_FENCING);
     machine_move(&shard->role, SHARD_PRIMARY);
+    shard->binlog.appended = shard->binlog.applied; /* Earlier terms are applied completely. */
+    feed_switch(shard, out);
     inherited_range_serve(shard);
     /* A dead SQL daemon's carried transactions must end before its requests can run (V5). */
     shard_end_incarnations(shard, shard->store->configuration, out);
@@ -303,6 +307,7 @@ void shard_on_configuration(struct shard *shard, const struct cluster_configurat
         replica_on_nodes(shard, configuration, out);
         system_on_configuration(shard, configuration);
     }
+    if (shard_is_primary(shard)) feed_switch(shard, out);
     shard_end_incarnations(shard, configuration, out);
     hand_over_advance(shard, out);
 }

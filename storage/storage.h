@@ -144,6 +144,11 @@ enum planted_fault {
     FAULT_RETIRE_UNASKED,       /* a shard retires with the commits of a dead SQL daemon (E10) */
     FAULT_SKIP_LOADING,         /* a new shard takes buckets without the table definitions (E13) */
     FAULT_KEEP_REMOVED,         /* a reused node number still counts as removed (N4d) */
+    FAULT_COVER_UNCHECKED,      /* a primary covers a stream node's snapshot unchecked (S2) */
+    FAULT_OMIT_BEFORE_IMAGE,    /* some rows are logged without their before-images (S3) */
+    FAULT_TRIM_UNRELEASED,      /* a replica trims log that a stream node has not released (S6) */
+    FAULT_FEED_UNSYNCED,        /* a stream node gets records that may still be lost (S6) */
+    FAULT_EQUAL_FLOORS,         /* a floor may equal the timestamp of an earlier commit (S1) */
     FAULT_COUNT
 };
 
@@ -201,6 +206,11 @@ struct store *store_open(const struct store_options *options, uint64_t now_us, s
 /* Handles one event (a message, a finished disk operation or a deadline), and appends the resulting
  * effects to `out`. */
 void store_step(struct store *store, const struct event *event, struct effects *out);
+/* Tells the store what to add to an event's now_us to get the microseconds since 1970. It serves
+ * only the times in the binlog, and decides nothing (S6). The driver calls it whenever
+ * store_wants_wall_offset returns true, which is once a second. */
+bool store_wants_wall_offset(const struct store *store, uint64_t now_us);
+void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us);
 /* Makes the store hand over its primaries and leave the in-sync sets, in the following steps. A
  * further call can only shorten the time. The process may exit as soon as store_is_drained returns
  * true, which it does in the first step from `until_us` on at the latest. */

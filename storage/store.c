@@ -20,6 +20,7 @@
 #include "row/json/json_build.h"
 #include "row/table/dictionary_table.h"
 #include "storage/compare.h"
+#include "storage/feed/feed.h"
 #include "storage/hand_over.h"
 #include "storage/log/recovery.h"
 #include "storage/log/space.h"
@@ -34,6 +35,7 @@
 #include "wire/pack.h"
 
 #define MEMORY_ROWS_PERCENT 90 /* of memory_bytes; writes that need more fail with STATUS_FULL */
+#define WALL_OFFSET_US      1000000 /* how often the driver reads the wall clock for the store */
 
 struct checkpoint_scan {
     struct store *store;
@@ -125,6 +127,15 @@ void store_close(struct store *store) {
         memory_close(&store->common.memory);
     }
     arena_close(&arena); /* the store itself lives in this arena */
+}
+
+bool store_wants_wall_offset(const struct store *store, uint64_t now_us) {
+    return now_us >= store->common.wall_offset_due_us;
+}
+
+void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us) {
+    store->common.wall_offset_us = offset_us;
+    store->common.wall_offset_due_us = now_us + WALL_OFFSET_US;
 }
 
 /* ---- shards ---- */
@@ -287,6 +298,19 @@ static bool store_has_copy_under_way(const struct store *store) {
     return false;
 }
 
+/* Tells the redo log what the checkpoint that begins now must leave for the stream nodes (S6). */
+static void store_keep_for_binlog(struct store *store) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    uint64_t bytes_max = space_binlog_bytes_max(store->space);
+    if (configuration != NULL && binlog_is_on(&configuration->binlog))
+        bytes_max = MIN(bytes_max, configuration->binlog.limits.log_bytes);
+    if (store_has_fault(&store->common, FAULT_TRIM_UNRELEASED)) bytes_max = 0;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard *shard = store->shards[i];
+        redo_keep(store->common.redo, shard->id, shard_binlog_kept_position(shard), bytes_max);
+    }
+}
+
 static void store_drive_checkpoint(struct store *store, const struct event *event,
                                    struct effects *out) {
     uint64_t published = checkpoint_published_count(store->common.checkpoint);
@@ -307,6 +331,7 @@ static void store_drive_checkpoint(struct store *store, const struct event *even
     *scan = (struct checkpoint_scan){.store = store, .is_open = true};
     arena_open(&scan->scan_arena, store->common.options.source, 0);
     struct checkpoint_source source = {scan, checkpoint_next};
+    store_keep_for_binlog(store);
     checkpoint_begin(store->common.checkpoint, &source, store->common.now_us, out);
 }
 
@@ -438,6 +463,23 @@ static void store_on_horizon(struct store *store, const struct message *message)
     }
 }
 
+static void store_on_log_release(struct store *store, const struct message *message,
+                                 struct effects *out) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    if (configuration == NULL || message->log_release.binlog_id != configuration->binlog.generation)
+        return;
+    struct reader positions = reader_of(message->log_release.positions);
+    while (reader_left(&positions) >= sizeof(uint16_t) + sizeof(uint64_t)) {
+        struct shard *shard = store_shard(store, reader_u16(&positions));
+        uint64_t position = reader_u64(&positions);
+        if (shard == NULL) continue;
+        shard_binlog_release(shard, message->header.from_node, position);
+        if (!shard_is_primary(shard) || replica_is_at_rest(shard)) continue;
+        schedule_enter(store, shard);
+        replica_on_release(shard, out);
+    }
+}
+
 static void store_on_message(struct store *store, const struct message *message,
                              struct effects *out) {
     bool is_ours = message->header.to_incarnation == 0 || store->common.incarnation == 0 ||
@@ -451,7 +493,10 @@ static void store_on_message(struct store *store, const struct message *message,
         return;
     }
     if (message->header.shard == 0) {
-        agent_on_message(store, message, out);
+        if (message->header.kind == MESSAGE_LOG_RELEASE)
+            store_on_log_release(store, message, out);
+        else
+            agent_on_message(store, message, out);
         return;
     }
     struct shard *shard = store_shard(store, message->header.shard);
@@ -494,8 +539,10 @@ static void store_on_disk_done(struct store *store, const struct event *event,
     case DISK_TAG_REDO:
         redo_step(store->common.redo, event, out);
         LIST_EACH(link, &store->schedule.active) {
-            schedule_enter(store, SCHEDULE_SHARD(link));
-            replica_on_log_read(SCHEDULE_SHARD(link), out);
+            struct shard *shard = SCHEDULE_SHARD(link);
+            schedule_enter(store, shard);
+            replica_on_log_read(shard, out);
+            if (shard->feed != NULL) feed_serve(shard, out);
         }
         return;
     case DISK_TAG_CHECKPOINT: store_drive_checkpoint(store, event, out); return;
@@ -588,14 +635,10 @@ void store_step(struct store *store, const struct event *event, struct effects *
 
 /* ---- status ---- */
 
-/* Partitions are hidden tables too, so only the name that table_of_index gives tells. */
 static bool is_index_table(struct slice definition) {
-    const struct slice unique = SLICE_LITERAL("$unique_"), global = SLICE_LITERAL("$global_");
     struct table_head head;
-    if (table_read_head(definition, &head) != STATUS_OK || (head.options & TABLE_HIDDEN) == 0)
-        return false;
-    return slice_equal(slice_part(head.name, 0, unique.size), unique) ||
-           slice_equal(slice_part(head.name, 0, global.size), global);
+    return table_read_head(definition, &head) == STATUS_OK &&
+           fragment_is_index_table(head.options, head.name);
 }
 
 /* Returns the number of rows in the shard's tables, without the dictionary and the index tables. It
@@ -644,6 +687,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     retirement_describe(shard, &json);
     hand_over_describe(shard, &json);
     move_describe(shard, &json);
+    feed_describe(shard, &json);
     table_sizes_describe(shard, &json);
     json_add(&json, "in_sync", &in_sync.value);
     json_add(shards, NULL, &json.value);

@@ -24,7 +24,7 @@
  *       configuration has released, within a limit of disk space. It never skips a record: a fetch
  *       of a position that it no longer has fails.
  *
- * binlog_id is that of the cluster configuration. A request is refused with WRONG_PRIMARY or BUSY
+ * binlog_id is the generation of the configuration's binlog. A request is refused with WRONG_PRIMARY or BUSY
  * by a replica that cannot serve it yet, and its sender repeats it. The term in its header is 0.
  */
 #ifndef WIRE_LOG_FEED_H
@@ -42,7 +42,7 @@
  *
  * If the primary answers NOT_FOUND, the stream node sends the same request to the other in-sync
  * replicas, with durable_position and durable_term from that answer. A backup returns records only
- * up to there, and never holds a request. When it answers END, the primary is asked again. If all
+ * up to there, and never waits for new ones. When it answers END, the primary is asked again. If all
  * replicas answer NOT_FOUND, the records are gone. */
 #define LOG_FETCH_FIELDS(F)                                                                        \
     F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \

@@ -213,7 +213,7 @@ static void add_head(struct checkpoint *checkpoint) {
         const struct redo_slot *slot = &redo->slots[i];
         struct item floor = {.kind = ITEM_FLOOR};
         floor.floor = (struct item_floor){.shard = slot->shard,
-                                          .lsn = redo_slot_replay_lsn(redo, slot),
+                                          .lsn = slot->start_lsn,
                                           .reset_number = slot->floor_number,
                                           .reset_follows = slot->floor_lsn};
         if (slot->shard == 0) {
@@ -233,7 +233,7 @@ void checkpoint_begin(struct checkpoint *checkpoint, const struct checkpoint_sou
     checkpoint->source = *source;
     checkpoint->number++;
     /* Take the start of the replay before any item is scanned (CHECKPOINT-1). */
-    checkpoint->start_lsn = redo_replay_lsn(checkpoint->options.redo);
+    checkpoint->start_lsn = redo_choose_start(checkpoint->options.redo);
     checkpoint->last_begin_lsn = redo_appended_lsn(checkpoint->options.redo);
     checkpoint->bytes = checkpoint->unsynced_bytes = 0;
     checkpoint->block_index = 0;

@@ -80,6 +80,11 @@ struct json_builder;
     F(bytes, stale, 3)                                                                             \
     F(u16, source, 3)                                                                              \
     F(bytes, importing, 3) F(u64, ready_round, 3) F(bytes, ready, 3) F(bytes, cession, 3)
+/* BINLOG holds what the BINLOG records of a shard have left (storage/state/binlog.h). A shard whose
+ * binlog is off has no such item. */
+#define ITEM_BINLOG_FIELDS(F)                                                                      \
+    F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \
+    F(u64, on_position, FORMAT_LEVEL_BINLOG) F(u8, is_ready, FORMAT_LEVEL_BINLOG)
 /* A REVISION item records the revision of the cluster configuration that the node serves, like the
  * REVISION log record. It belongs to the store and not to a shard, so it stands outside every pair
  * of SHARD and SHARD_END items. */
@@ -109,6 +114,7 @@ struct json_builder;
     I(30, INHERITED_RANGES, inherited_ranges, ITEM_INHERITED_RANGES_FIELDS)                        \
     I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)                                          \
     I(25, MOVE, move, ITEM_MOVE_FIELDS)                                                            \
+    I(31, BINLOG, binlog, ITEM_BINLOG_FIELDS)                                                      \
     I(20, IDENTITY, identity, ITEM_IDENTITY_FIELDS)
 
 #define ITEM_ENUM(number, NAME, name, FIELDS) ITEM_##NAME = (number),
@@ -129,6 +135,7 @@ MESSAGE_STRUCT(item_term, ITEM_TERM_FIELDS)
 MESSAGE_STRUCT(item_counter, ITEM_COUNTER_FIELDS)
 MESSAGE_STRUCT(item_named_lock, ITEM_NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(item_move, ITEM_MOVE_FIELDS)
+MESSAGE_STRUCT(item_binlog, ITEM_BINLOG_FIELDS)
 MESSAGE_STRUCT(item_sequence, ITEM_SEQUENCE_FIELDS)
 MESSAGE_STRUCT(item_identity, ITEM_IDENTITY_FIELDS)
 MESSAGE_STRUCT(item_revision, ITEM_REVISION_FIELDS)

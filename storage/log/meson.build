@@ -12,5 +12,6 @@ sources = files(
     'redo_reader.c',
     'redo_space.c',
     'redo_start.c',
+    'redo_trim.c',
     'space.c',
 )

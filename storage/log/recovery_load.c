@@ -139,6 +139,7 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     case ITEM_NAMED_LOCK:
     case ITEM_INHERITED_RANGES:
     case ITEM_MOVE:
+    case ITEM_BINLOG:
     case ITEM_SEQUENCE: status = recovery->is_in_shard ? STATUS_OK : STATUS_CORRUPT; break;
     case ITEM_IDENTITY:
     case ITEM_REVISION: status = recovery->is_in_shard ? STATUS_CORRUPT : STATUS_OK; break;

@@ -204,7 +204,10 @@ enum status redo_shard_add(struct redo *redo, uint16_t shard) {
     redo->slot_hints[(uint8_t)shard] = (uint8_t)redo->slot_count;
     struct redo_slot *slot = &redo->slots[redo->slot_count++];
     *slot = (struct redo_slot){.shard = shard, .durability = DURABILITY_SYNC};
-    if (redo->writer.state != REDO_RECOVERING) slot->readable_from = 1;
+    if (redo->writer.state != REDO_RECOVERING) {
+        slot->readable_from = 1;
+        slot->start_lsn = redo->append_lsn;
+    }
     CHECK(redo_slot_of(redo, shard) == slot);
     return STATUS_OK;
 }
@@ -728,45 +731,6 @@ uint64_t redo_applied_position(const struct redo *redo, uint16_t shard) {
 uint64_t redo_appended_lsn(const struct redo *redo) { return redo->append_lsn; }
 uint64_t redo_written_lsn(const struct redo *redo) { return redo->written_lsn; }
 uint64_t redo_synced_lsn(const struct redo *redo) { return redo->synced_lsn; }
-
-uint64_t redo_slot_replay_lsn(const struct redo *redo, const struct redo_slot *slot) {
-    uint32_t index = (uint32_t)(slot - redo->slots);
-    CHECK(index < redo->slot_count);
-    CHECK(slot->applied <= slot->appended);
-    if (slot->applied == slot->appended) return redo->append_lsn;
-    uint64_t lsn = redo_map_find(&redo->map, index, slot->applied + 1);
-    return MIN(redo->append_lsn, MAX(lsn, slot->floor_lsn));
-}
-
-uint64_t redo_replay_lsn(const struct redo *redo) {
-    uint64_t lsn = redo->append_lsn;
-    CHECK(redo->writer.state != REDO_RECOVERING);
-    for (uint32_t i = 0; i < redo->slot_count; i++) {
-        lsn = MIN(lsn, redo_slot_replay_lsn(redo, &redo->slots[i]));
-    }
-    return lsn;
-}
-
-/* ---- trimming ---- */
-
-void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out) {
-    CHECK(redo->writer.state != REDO_RECOVERING);
-    CHECK(lsn <= redo->append_lsn);
-    redo->trim_lsn = MAX(redo->trim_lsn, lsn);
-    uint64_t limit = MIN(redo->trim_lsn, redo_readers_hold(redo));
-    struct redo_segment dropped;
-    while (redo_map_drop_segment(&redo->map, limit, &dropped)) {
-        bool extends = redo->extending_to != 0 && redo->extending_number == dropped.number;
-        if (!extends && redo_map_keep_file(&redo->map, &dropped)) continue;
-        redo_space_remove(redo, dropped.file_number, out);
-    }
-    if (redo->map.segment_count == 0) return;
-    redo_map_forget_below(&redo->map);
-    for (uint32_t i = 0; i < redo->slot_count && redo->map.index_count > 0; i++) {
-        uint64_t first = redo->map.index_entries[0].next_position[i];
-        redo->slots[i].readable_from = MAX(redo->slots[i].readable_from, first);
-    }
-}
 
 void redo_describe(const struct redo *redo, struct json_builder *json) {
     uint64_t file_bytes = 0;

@@ -51,7 +51,7 @@ static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
  * applied. */
 #define REDO_QUIET_US    10000
 #define REDO_SHARDS_MAX  (SHARDS_MAX + 1) /* includes shard 0, the store itself */
-#define REDO_READERS_MAX (SHARDS_MAX * (GROUP_NODES_MAX - 1))
+#define REDO_READERS_MAX (SHARDS_MAX * (GROUP_NODES_MAX - 1 + BINLOG_MEMBERS_MAX))
 #define REDO_HELD_BYTES  (4 * GIB) /* most log that is retained for a lagging reader */
 #define REDO_READ_BYTES  MIB       /* usual size of a reader's disk read */
 
@@ -155,9 +155,14 @@ uint64_t redo_synced_lsn(const struct redo *redo);
 
 /* ---- trimming ---- */
 
-/* Returns an LSN from which a replay finds every record that is not applied yet. A checkpoint that
- * begins now uses it as its start. */
+/* Returns an LSN from which a replay finds every record that is not applied yet. */
 uint64_t redo_replay_lsn(const struct redo *redo);
+/* Makes the following checkpoints keep the shard's records from `position` on readable, also after
+ * a restart, as far as they are among the last bytes_max bytes of the log (S6). Position 0 keeps
+ * nothing. Records that an earlier checkpoint has given up are not kept again. */
+void redo_keep(struct redo *redo, uint16_t shard, uint64_t position, uint64_t bytes_max);
+/* Returns whether a reader could begin at this position of the shard. */
+bool redo_has_position(const struct redo *redo, uint16_t shard, uint64_t position);
 /* Declares that no retained checkpoint needs the records below `lsn`. Segments that lie wholly
  * below it, and that no reader needs, are recycled or removed. A reader that lags by more than
  * held_bytes stops holding segments and fails with NOT_FOUND. */
@@ -171,6 +176,9 @@ void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out);
  * LSN, because the replica may ask again for recent records. */
 MUST_USE enum status redo_reader_open(struct redo *redo, uint16_t shard, uint64_t from_position,
                                       uint32_t *reader_out);
+/* Keeps an open reader from preventing any trimming. It may lag by any distance, and fails with
+ * NOT_FOUND when the log is trimmed under it. */
+void redo_reader_hold_nothing(struct redo *redo, uint32_t reader);
 void redo_reader_close(struct redo *redo, uint32_t reader);
 /* Returns how many bytes of log lie between the reader and the end, or UINT64_MAX if the reader can
  * no longer continue. */

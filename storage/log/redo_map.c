@@ -6,8 +6,8 @@
  *   (REDO-MAP-1) A shard's positions increase from one index entry to the next, except across a
  *       truncation. The last entry at or before a position is the right one in both cases, because
  *       the records after a truncation are the valid ones.
- *   (REDO-MAP-2) When the index is full, every second entry is dropped, so reads begin somewhat
- *       earlier. The first entry stays, because it tells which positions the log still holds.
+ *   (REDO-MAP-2) When the index is full, it is thinned to half as many entries at even distances, so
+ *       reads begin somewhat earlier. The first entry stays, because it tells which positions the log still holds.
  *   - A record is void if its shard was later truncated to a lower position. The record itself does
  *     not show this, so readers must call redo_map_is_void.
  */
@@ -86,12 +86,15 @@ bool redo_map_keep_file(struct redo_map *map, const struct redo_segment *dropped
 
 /* ---- the sparse index ---- */
 
-/* Drops every second index entry to make room, keeping the first (REDO-MAP-2). */
+/* Drops about half of the index entries to make room, keeping the first (REDO-MAP-2). */
 static void index_thin_out(struct redo_map *map) {
     CHECK(map->index_count == REDO_INDEX_ENTRIES_MAX);
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < map->index_count; i += 2)
-        map->index_entries[kept++] = map->index_entries[i];
+    struct redo_index_entry *entries = map->index_entries;
+    uint64_t span = entries[map->index_count - 1].lsn - entries[0].lsn;
+    uint64_t distance = span / (REDO_INDEX_ENTRIES_MAX / 2) + 1;
+    uint32_t kept = 1;
+    for (uint32_t i = 1; i < map->index_count; i++)
+        if (entries[i].lsn - entries[kept - 1].lsn >= distance) entries[kept++] = entries[i];
     map->index_count = kept;
     CHECK(map->index_count < REDO_INDEX_ENTRIES_MAX);
 }

@@ -52,6 +52,8 @@ struct redo_slot {
     uint32_t base_term;
     uint64_t reach;      /* the rows (or the loaded checkpoint) may hold changes up to here */
     uint64_t replay_lsn; /* in recovery: the shard's records in earlier batches are skipped */
+    uint64_t start_lsn; /* where the shard's replay begins, by the last checkpoint that has begun */
+    uint64_t keep_position, keep_bytes_max; /* the arguments of redo_keep */
     /* Whether recovery has yet to reach the RESET record that the checkpoint already includes. The
      * shard's records up to that RESET are skipped. */
     bool is_floor_ahead;
@@ -75,6 +77,7 @@ struct redo_reader {
     uint64_t bytes_wanted;   /* minimum size of the next read, to get a whole batch */
     uint32_t slot;
     bool is_open, is_reading, is_piece_ready, is_lost;
+    bool holds_nothing; /* see redo_reader_hold_nothing */
 };
 
 struct redo {
@@ -148,8 +151,10 @@ uint64_t redo_space_spare_bytes(struct redo *redo, uint64_t lsn);
 /* Trims the log to `lsn`, and removes the files that were kept for recycling. */
 void redo_space_release(struct redo *redo, uint64_t lsn, struct effects *out);
 void redo_space_remove(struct redo *redo, uint64_t file_number, struct effects *out);
-/* Returns the LSN at which this shard's replay would begin for a checkpoint that starts now. */
-uint64_t redo_slot_replay_lsn(const struct redo *redo, const struct redo_slot *slot);
+/* Sets start_lsn in every slot for a checkpoint that begins now, and returns the lowest. */
+uint64_t redo_choose_start(struct redo *redo);
+/* Returns the LSN below which segments may go, if no checkpoint needs the log below `lsn`. */
+uint64_t redo_trim_limit(struct redo *redo, uint64_t lsn);
 /* Handles the completion of a reader's disk read. */
 void redo_reader_on_read(struct redo *redo, uint32_t reader_index, const struct disk_done *done,
                          struct effects *out);

@@ -1,4 +1,5 @@
-/* redo_reader.c: reads a shard's old records from the redo log for a replica that is catching up.
+/* redo_reader.c: reads a shard's old records from the redo log for a replica that is catching up,
+ * or for a stream node.
  *
  * A reader starts at the index entry before its first position, scans the batches, and returns its
  * shard's records in order. Recent batches usually come from the operating system's page cache.
@@ -13,16 +14,32 @@
  */
 #include "storage/log/redo_private.h"
 
+#define RECORD_SHARD_OFFSET 10 /* in the header of a record */
+
+/* Returns the LSN at which a reader of this position begins, or UINT64_MAX if the log lacks it. */
+static uint64_t reader_first_lsn(const struct redo *redo, const struct redo_slot *slot,
+                                 uint64_t position) {
+    if (slot == NULL || position < slot->readable_from) return UINT64_MAX;
+    uint64_t lsn = redo->append_lsn; /* the position has not been written yet */
+    if (position <= slot->writing)
+        lsn = redo_map_find(&redo->map, (uint32_t)(slot - redo->slots), position);
+    /* Recovery has not seen the truncations before replay_lsn, so records there may be void. */
+    lsn = MAX(lsn, slot->replay_lsn);
+    return lsn < slot->readable_lsn ? UINT64_MAX : lsn;
+}
+
+bool redo_has_position(const struct redo *redo, uint16_t shard, uint64_t position) {
+    return reader_first_lsn(redo, redo_slot_of(redo, shard), position) != UINT64_MAX;
+}
+
 enum status redo_reader_open(struct redo *redo, uint16_t shard, uint64_t from_position,
                              uint32_t *reader_out) {
     const struct redo_slot *slot = redo_slot_of(redo, shard);
     CHECK(from_position > 0);
     CHECK(redo->writer.state != REDO_RECOVERING);
-    if (slot == NULL || from_position < slot->readable_from) return STATUS_NOT_FOUND;
+    uint64_t lsn = reader_first_lsn(redo, slot, from_position);
+    if (lsn == UINT64_MAX) return STATUS_NOT_FOUND;
     uint32_t index = (uint32_t)(slot - redo->slots);
-    uint64_t lsn = redo->append_lsn; /* the position has not been written yet */
-    if (from_position <= slot->writing) lsn = redo_map_find(&redo->map, index, from_position);
-    if (lsn < slot->readable_lsn || lsn == UINT64_MAX) return STATUS_NOT_FOUND;
     for (uint32_t i = 0; i < REDO_READERS_MAX; i++) {
         struct redo_reader *reader = &redo->readers[i];
         if (reader->is_open || reader->is_reading) continue;
@@ -32,6 +49,11 @@ enum status redo_reader_open(struct redo *redo, uint16_t shard, uint64_t from_po
         return STATUS_OK;
     }
     return STATUS_BUSY;
+}
+
+void redo_reader_hold_nothing(struct redo *redo, uint32_t reader) {
+    CHECK(reader < REDO_READERS_MAX && redo->readers[reader].is_open);
+    redo->readers[reader].holds_nothing = true;
 }
 
 void redo_reader_close(struct redo *redo, uint32_t reader) {
@@ -56,8 +78,9 @@ uint64_t redo_readers_hold(struct redo *redo) {
         struct redo_reader *reader = &redo->readers[i];
         if (!reader->is_open && !reader->is_reading) continue;
         CHECK(reader->lsn > 0 && reader->lsn <= redo->append_lsn);
-        if (redo->append_lsn - reader->lsn > redo->options.held_bytes) reader->is_lost = true;
-        if (reader->is_lost && !reader->is_reading) continue;
+        bool is_far = redo->append_lsn - reader->lsn > redo->options.held_bytes;
+        if (is_far && !reader->holds_nothing) reader->is_lost = true;
+        if ((reader->is_lost || reader->holds_nothing) && !reader->is_reading) continue;
         lsn = MIN(lsn, reader->lsn - MIN(reader->lsn, redo->map.segment_bytes));
     }
     return lsn;
@@ -101,6 +124,9 @@ void redo_reader_next(struct redo *redo, uint32_t reader_index, struct effects *
     struct redo_reader *reader = &redo->readers[reader_index];
     CHECK(reader->is_open && !reader->is_reading && !reader->is_piece_ready);
     reader->piece = (struct redo_piece){.shard = 0};
+    const struct redo_map *map = &redo->map;
+    if (map->segment_count > 0 && redo_map_segment_of(map, reader->lsn) < map->segments[0].number)
+        reader->is_lost = true;
     uint64_t limit = reader->is_lost ? 0 : reader_limit(redo, reader);
     if (limit == 0) {
         reader_give(redo, reader, reader->is_lost ? STATUS_NOT_FOUND : STATUS_END);
@@ -117,6 +143,17 @@ void redo_reader_next(struct redo *redo, uint32_t reader_index, struct effects *
     effects_disk(out, &op);
 }
 
+/* Skips the first record if it belongs to another shard. The checksum of the batch is verified, so
+ * the record need not be decoded. */
+static bool record_skip_foreign(struct slice *records, uint16_t shard) {
+    size_t size = record_frame(*records);
+    if (size == 0 || size > records->size ||
+        load_le16(records->data + RECORD_SHARD_OFFSET) == shard)
+        return false;
+    *records = slice_part(*records, size, records->size - size);
+    return true;
+}
+
 /* Appends to `records` those records of a verified batch that the reader must return. Returns
  * NOT_FOUND if the shard's positions have a gap. */
 static enum status reader_pick(struct redo *redo, struct redo_reader *reader,
@@ -127,6 +164,7 @@ static enum status reader_pick(struct redo *redo, struct redo_reader *reader,
     CHECK(batch->payload_bytes == payload.size);
     while (rest.size > 0) {
         uint64_t lsn = batch->lsn + BATCH_HEADER_BYTES + (payload.size - rest.size);
+        if (record_skip_foreign(&rest, shard)) continue;
         struct record record;
         if (record_next(&rest, &bytes, &record) != STATUS_OK) return STATUS_CORRUPT;
         if (record.shard != shard || record_is_local(&record)) continue;

@@ -65,7 +65,7 @@ uint64_t redo_space_bytes_since(const struct redo *redo, uint64_t lsn) {
 
 uint64_t redo_space_spare_bytes(struct redo *redo, uint64_t lsn) {
     const struct redo_map *map = &redo->map;
-    uint64_t bytes = 0, limit = MIN(lsn, redo_readers_hold(redo));
+    uint64_t bytes = 0, limit = redo_trim_limit(redo, lsn);
     for (uint32_t i = 0; i < map->free_count; i++) bytes += map->free_files[i].file_bytes;
     for (uint32_t i = 0; i + 1 < map->segment_count; i++)
         if ((map->segments[i].number + 1) * map->segment_bytes <= limit)

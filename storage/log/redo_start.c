@@ -45,7 +45,7 @@ enum status redo_recovered_floor(struct redo *redo, const struct item_floor *flo
     enum status status = slot_add(redo, floor->shard, &slot);
     if (status != STATUS_OK || floor->lsn == 0) return STATUS_CORRUPT;
     CHECK(slot->shard == floor->shard);
-    slot->replay_lsn = floor->lsn;
+    slot->replay_lsn = slot->start_lsn = floor->lsn;
     slot->floor_lsn = floor->reset_follows;
     slot->floor_number = floor->reset_number;
     slot->is_floor_ahead = floor->reset_number > 0;

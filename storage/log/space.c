@@ -230,6 +230,13 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
         compaction_begin(space, event->now_us);
 }
 
+uint64_t space_binlog_bytes_max(const struct space *space) {
+    if (space->compacted_memory_bytes != NEVER_COMPACTED) return 0;
+    if (space->free_bytes + space->reserved_bytes == 0) return UINT64_MAX; /* not measured */
+    uint64_t bytes = available_bytes(space) + space->usage.replay_bytes;
+    return (bytes - MIN(bytes, space->needed_bytes)) / 2;
+}
+
 enum disk_level space_level(const struct space *space) { return space->level; }
 
 bool space_is_low(const struct space *space) {

@@ -68,10 +68,11 @@ static bool shard_is_retiring(const struct shard *shard) {
     return shard_is_primary(shard) && shard->configured.is_retiring;
 }
 
-/* Returns what the shard waits for by RETIREMENT-1 and RETIREMENT-2, or NULL. */
+/* Returns what the shard waits for by RETIREMENT-1, RETIREMENT-2 and RETIREMENT-4, or NULL. */
 static const char *shard_obstacle(const struct shard *shard) {
     if (shard->participants->pool.count > 0) return "open or prepared transactions";
     if (shard_has_commits(shard, OUTCOME_DAEMON_LIVE)) return "the low watermark of a SQL daemon";
+    if (shard_binlog_needed_position(shard) != LOG_FEED_FINISHED) return "the binlog";
     return durable_covers(shard, shard->log.applied) ? NULL : "the sync of its log";
 }
 

@@ -15,6 +15,7 @@
  *       asks every other shard for its undecided transactions of that daemon, and waits while one
  *       of those has committed here. Each participant had prepared before that commit, so one
  *       round finds them all. An XA branch that is prepared elsewhere delays nothing.
+ *   (RETIREMENT-4) The stream nodes have finished with the shard's log (S6).
  */
 #ifndef STORAGE_MOVE_RETIREMENT_H
 #define STORAGE_MOVE_RETIREMENT_H

@@ -156,13 +156,32 @@ static bool replica_is_near(const struct shard *shard, const struct replica_peer
     return reaches + REPLICA_LAG_MAX >= shard->log.appended;
 }
 
+/* Returns whether a learner that replaces a healthy replica must wait, because the stream nodes
+ * need records from before its log begins (S6). A shard that lacks a replica never waits. */
+static bool replica_awaits_binlog(const struct shard *shard, const struct replica_peer *peer) {
+    uint64_t needed = shard_binlog_needed_position(shard);
+    if (needed > peer->joined_at) return false;
+    if (shard->configured.replica_count < shard->store->configuration->replicas_wanted)
+        return false;
+    /* A live stream node either advances or ends the stream. Dead ones are awaited only until the
+     * limit of disk space has cost them their records. */
+    return shard_binlog_has_live_member(shard) ||
+           redo_has_position(shard->store->redo, shard->id, needed);
+}
+
+void replica_on_release(struct shard *shard, struct effects *out) {
+    struct replication *replication = shard->replication;
+    for (uint32_t i = 0; i < replication->peer_count; i++)
+        replica_promote(shard, &replication->peers[i], out);
+}
+
 void replica_promote(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     CHECK(peer->confirmed <= shard->log.appended);
     if (peer->machine.state != REPLICA_CATCHING || !shard_is_primary(shard)) return;
     /* The peer has received a full copy of the shard, but has not made it durable yet. */
     if (peer->confirmed < peer->base) return;
     if (!replica_is_near(shard, peer)) return;
-    if (configuration_lists(shard, peer)) return;
+    if (configuration_lists(shard, peer) || replica_awaits_binlog(shard, peer)) return;
     /* Commits must begin to wait for the peer before the controller is asked to add it to the
      * in-sync set (REPLICA-1). */
     machine_move(&peer->machine, REPLICA_REQUIRED);
@@ -307,6 +326,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
         return;
     }
     replica_begin_at(peer, needs_copy ? shard->log.applied : common);
+    if (needs_copy || peer->joined_at == 0) peer->joined_at = peer->base;
     shard->replication->tell_us = shard->store->now_us + REPLICA_TELL_US;
     if (needs_copy && peer->machine.state == REPLICA_CATCHING)
         machine_move(&peer->machine, REPLICA_COPYING);
@@ -391,6 +411,8 @@ void replica_on_copied(struct shard *shard, const struct message *message, struc
     store_want_turn_end(shard->store);
     if (!copy->is_read || copy->part_kept < copy->part_sent) return;
     peer->sent = peer->base = peer->window = copy->position;
+    /* The scan of the copy may have begun a little later than copy->position. */
+    peer->joined_at = shard->log.applied;
     replica_copy_end(peer);
     machine_move(&peer->machine, REPLICA_CATCHING);
 }

@@ -90,8 +90,9 @@ struct replica_peer {
     uint64_t held;
     /* The peer's lag in records at the last measurement, and its largest lag (pace.c). */
     uint64_t distance, distance_max;
-    uint64_t base; /* the position at which the peer joined, or that of its copy */
-    uint64_t told; /* the last confirmed position that was announced to the peer */
+    uint64_t base;      /* the position at which the peer joined, or that of its copy */
+    uint64_t joined_at; /* a learner's own log is known to have all records after this position */
+    uint64_t told;      /* the last confirmed position that was announced to the peer */
     /* The numbers of the last leader check that was sent to the peer, and of the last one that it
      * confirmed (REPLICA-3). */
     uint64_t round_sent, round_confirmed;
@@ -135,6 +136,8 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
 /* Proposes the removal of a backup that is about to stop. */
 void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out);
+/* Promotes the learners that have waited until the stream nodes released older records (S6). */
+void replica_on_release(struct shard *shard, struct effects *out);
 /* Begins a term as primary, with the in-sync replicas of the configuration as peers. */
 void replica_take_over(struct shard *shard);
 void replica_step_down(struct shard *shard);

@@ -102,11 +102,15 @@ struct fragment_schema {
     bool may_reclaim;
     /* Whether the rows follow their buckets to other shards (E3). */
     bool is_movable;
+    bool is_index_table;                /* see fragment_is_index_table */
     const struct key_layout *shard_key; /* the prefix of the primary key that selects the bucket */
 };
 /* Returns the bucket of the row with this primary key. The key of a long value's part has the
  * bucket of its row. The bytes need not be a valid key. */
 uint32_t fragment_bucket_of(const struct fragment_schema *schema, struct slice key);
+/* Returns whether a table with these options and this name holds the entries of a unique or global
+ * index. Partitions are hidden tables too, so only the name that table_of_index gives tells. */
+bool fragment_is_index_table(uint32_t options, struct slice name);
 /* Computes the layouts in `arena`. The result borrows `definition`, which must live as long. */
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
                                              struct arena *arena);
@@ -211,7 +215,11 @@ struct fragment_written {
     struct slice key;
     struct slice row; /* empty when is_delete */
     bool is_delete;
+    const struct version *below; /* the row's newest committed version, or NULL */
 };
+/* Returns the committed row that the write replaces or deletes (S3). It is empty if there is none,
+ * and also for an entry of an index table or a part of a long row, which no binlog shows. */
+struct slice fragment_written_before(const struct fragment_written *written);
 struct fragment_written_cursor {
     uint32_t chunk, index; /* both 0 at the start */
 };

@@ -17,6 +17,7 @@
  *     cannot observe the progress.
  */
 #include "base/map.h"
+#include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
 static struct fragment *entry_fragment(const struct fragments *fragments,
@@ -75,9 +76,17 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
             .key = row_key(row_at(fragments->memory, entry->row)),
             .row = version_row(newest),
             .is_delete = is_delete,
+            .below = below,
         };
         return true;
     }
+}
+
+struct slice fragment_written_before(const struct fragment_written *written) {
+    const struct version *below = written->below;
+    if (below == NULL || version_is_tombstone(below)) return SLICE_EMPTY;
+    if (written->fragment->schema->is_index_table) return SLICE_EMPTY;
+    return row_is_part(version_row(below)) ? SLICE_EMPTY : version_row(below);
 }
 
 struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,

@@ -30,6 +30,13 @@
  * versions, comparing the index key is cheaper. */
 #define SAME_VERSIONS_MAX 16
 
+bool fragment_is_index_table(uint32_t options, struct slice name) {
+    const struct slice unique = SLICE_LITERAL("$unique_"), global = SLICE_LITERAL("$global_");
+    if ((options & TABLE_HIDDEN) == 0) return false;
+    return slice_equal(slice_part(name, 0, unique.size), unique) ||
+           slice_equal(slice_part(name, 0, global.size), global);
+}
+
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
                                              struct arena *arena) {
     CHECK(definition->index_count > 0 && definition->index_count <= TABLE_INDEX_COUNT_MAX);
@@ -51,6 +58,7 @@ struct fragment_schema *fragment_schema_make(const struct table_definition *defi
     schema->entries = entries;
     schema->may_reclaim = table_row_version(definition) > 0 && !definition->slots->is_provisional;
     schema->is_movable = !table_is_in_system_shard(definition);
+    schema->is_index_table = fragment_is_index_table(definition->options, definition->name);
     schema->shard_key = key_layout_of_partition(definition, schema->row, arena);
     CHECK(schema->primary != NULL);
     return schema;

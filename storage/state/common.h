@@ -27,7 +27,9 @@ struct store_common {
     /* The current cluster configuration, which the agent (agent.c) owns. It is NULL until the
      * controller has sent the first one. */
     const struct cluster_configuration *configuration;
-    uint64_t now_us;      /* the time of the current step */
+    uint64_t now_us; /* the time of the current step */
+    /* What turns now_us into the wall time, and when the driver should measure that again. */
+    uint64_t wall_offset_us, wall_offset_due_us;
     uint32_t step_rows;   /* each active shard's share of the rows that one step may process */
     uint32_t even_rows;   /* that share when all shards are active, for limits that must not vary */
     uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
@@ -51,6 +53,10 @@ struct store_common {
 
 static inline bool store_prepares_to_stop(const struct store_common *store) {
     return store->now_us < store->prepares_until_us;
+}
+
+static inline uint64_t store_wall_us(const struct store_common *store) {
+    return store->now_us + store->wall_offset_us;
 }
 
 /* Requests that shard_turn_end runs for the caller once this turn's messages are delivered. */

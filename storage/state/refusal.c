@@ -31,6 +31,8 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_SEQUENCE: return MESSAGE_SEQUENCE_REPLY;
     case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
     case MESSAGE_CHECK_LEADER: return MESSAGE_LEADER_CHECKED;
+    case MESSAGE_LOG_FETCH: return MESSAGE_LOG_RECORDS;
+    case MESSAGE_LOG_COVER: return MESSAGE_LOG_COVERED;
     default: return 0; /* the senders of the other requests retry on a timer */
     }
 }
@@ -49,6 +51,8 @@ void refusal_set(struct message *answer, enum status status) {
     case MESSAGE_BRANCH_LIST: answer->branch_list.status = (uint8_t)status; return;
     case MESSAGE_LEADER_CHECKED: answer->leader_checked.status = (uint8_t)status; return;
     case MESSAGE_READ_INDEX_REPLY: answer->read_index_reply.status = (uint8_t)status; return;
+    case MESSAGE_LOG_RECORDS: answer->log_records.status = (uint8_t)status; return;
+    case MESSAGE_LOG_COVERED: answer->log_covered.status = (uint8_t)status; return;
     case MESSAGE_OUTCOME: answer->outcome.state = OUTCOME_UNKNOWN; return;
     default: UNREACHABLE();
     }

@@ -12,8 +12,8 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     struct record_op op;
     while (record_op_next(&reader, &op)) {
         /* Skip the locks that a PREPARE record lists. The transaction is already decided, so they
-         * are not needed. */
-        if (record_op_is_lock(&op)) continue;
+         * are not needed. Before-images serve only the binlog. */
+        if (op.kind != RECORD_OP_PUT && op.kind != RECORD_OP_DELETE) continue;
         struct shard_table *table = schema_find(&shard->schema, op.table_id);
         if (table == NULL) continue; /* the table was dropped later in the log */
         struct fragment_image image = {

@@ -24,6 +24,7 @@
 #include "storage/rows/outcome.h"
 #include "storage/rows/schema.h"
 #include "storage/rows/version.h"
+#include "storage/state/binlog.h"
 #include "storage/state/common.h"
 #include "storage/state/log.h"
 #include "storage/state/ownership.h"
@@ -48,6 +49,7 @@ struct hand_over_attempt;
 struct move;
 struct inheritances;
 struct row_counts;
+struct feed;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
  * SHARD_EQUALISING on belong to a primary. */
@@ -113,6 +115,8 @@ struct shard {
     struct inheritances *inheritances; /* the range locks that have followed buckets here (E6) */
     struct row_counts *row_counts;
     struct shard_ownership ownership;
+    struct shard_binlog binlog;
+    struct feed *feed; /* NULL until a stream node reads from this replica */
 };
 
 static inline bool shard_is_primary(const struct shard *shard) {
@@ -121,6 +125,10 @@ static inline bool shard_is_primary(const struct shard *shard) {
 /* Returns whether this replica is the primary, even if its failover is not finished yet. */
 static inline bool shard_leads(const struct shard *shard) {
     return shard->role.state >= SHARD_EQUALISING;
+}
+/* Returns whether this replica is a primary whose commits go into a binlog (S1, S3). */
+static inline bool shard_has_binlog(const struct shard *shard) {
+    return shard->binlog.appended.stage != SHARD_BINLOG_OFF;
 }
 /* Returns whether a message of this term must be refused as stale (R2). */
 bool shard_term_is_old(const struct shard *shard, uint32_t term);

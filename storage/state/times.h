@@ -14,7 +14,10 @@ struct shard_times {
     uint64_t max_read_timestamp; /* max read timestamp: the largest snapshot that was served */
     uint64_t
         max_commit_timestamp; /* max commit timestamp: the largest timestamp that was committed */
-    uint64_t history_start;   /* history start: snapshots below it may lack row versions */
+    /* The largest timestamp in a record that this replica has appended as a primary. With a
+     * binlog, later proposals are not below it (LOG-FEED-3). */
+    uint64_t max_logged_timestamp;
+    uint64_t history_start; /* history start: snapshots below it may lack row versions */
     /* The log position at which the scan ended that this replica's rows were loaded from. */
     uint64_t scan_end_position;
     uint64_t fence_known; /* the highest fence (count of failovers) that this shard has seen (T9) */
@@ -29,6 +32,9 @@ static inline void times_raise_max_read(struct shard_times *times, uint64_t snap
 }
 static inline void times_raise_max_commit(struct shard_times *times, uint64_t timestamp) {
     times->max_commit_timestamp = MAX(times->max_commit_timestamp, timestamp);
+}
+static inline void times_raise_max_logged(struct shard_times *times, uint64_t timestamp) {
+    times->max_logged_timestamp = MAX(times->max_logged_timestamp, timestamp);
 }
 /* Records that snapshots below `timestamp` can no longer be served. */
 static inline void times_raise_history(struct shard_times *times, uint64_t timestamp) {

@@ -15,6 +15,9 @@
  *   (CLOCK-3) All SNAPSHOT requests of a turn get one value, which is taken after the last of them
  *       has arrived (N6). A later request must not get it, because a commit above it may have been
  *       acknowledged by then. A sole SQL daemon batches its requests itself, and does not wait.
+ *   (CLOCK-4) With a binlog, every floor is a new value above all earlier timestamps (S1). A commit
+ *       of the system shard itself may take one beyond the confirmed range. That is safe, because
+ *       its record follows the record that reserves the next range.
  */
 #include "storage/system/private.h"
 
@@ -22,6 +25,8 @@
 #define COUNTER_END     (TIMESTAMP_MAX - TIMESTAMP_MAX / 16)
 #define FLOORS_PER_TICK 65536
 #define CLOCK_WAITS_MAX 65536
+/* While commits take floors, the counter is paired with the wall clock at this interval (S6). */
+#define WALL_TIME_US 10000
 
 /* A request for a value of the snapshot counter (SNAPSHOT, FETCH or FENCE). It waits for the end of
  * the turn, or until the log record that reserves the next range of values is confirmed. */
@@ -92,9 +97,28 @@ static void clock_reserve_ahead(struct shard *shard, struct effects *out) {
         clock_reserve(shard, out);
 }
 
+/* Raises the counter and returns it (CLOCK-4). The wall time is logged before the first commit can
+ * use the new value, so that a commit after a pause does not get the time before it (LOG-FEED-4). */
+static uint64_t clock_floor_for_binlog(struct shard *shard, struct effects *out) {
+    struct system_clock *clock = &shard->system->clock;
+    clock_reserve_ahead(shard, out);
+    bool is_time_due = shard->store->now_us >= clock->wall_time_due_us;
+    if (is_time_due || !store_has_fault(shard->store, FAULT_EQUAL_FLOORS)) clock->counter++;
+    clock->floor_last = clock->counter;
+    horizon_on_time(shard);
+    if (!is_time_due) return clock->counter;
+    clock->wall_time_due_us = shard->store->now_us + WALL_TIME_US;
+    struct record record = {.kind = RECORD_BINLOG,
+                            .binlog = {shard->binlog.appended.binlog_id, BINLOG_STEP_CLOCK,
+                                       clock->counter, store_wall_us(shard->store)}};
+    replica_append(shard, &record, out);
+    return clock->counter;
+}
+
 uint64_t clock_floor(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(clock->is_serving);
+    if (shard_has_binlog(shard)) return clock_floor_for_binlog(shard, out);
     clock->floor_last = clock->counter;
     if (++clock->floor_count < FLOORS_PER_TICK) return clock->counter;
     clock_reserve_ahead(shard, out);
@@ -107,12 +131,20 @@ uint64_t clock_floor(struct shard *shard, struct effects *out) {
     return clock->counter;
 }
 
-uint64_t clock_fresh(struct shard *shard, struct effects *out) {
+uint64_t clock_snapshot(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     clock_reserve_ahead(shard, out);
     if (!clock_has_range(clock)) return 0;
-    uint64_t fresh = clock->floor_last = clock->counter++;
+    uint64_t snapshot = clock->counter++;
     horizon_on_time(shard);
+    return snapshot;
+}
+
+uint64_t clock_fresh(struct shard *shard, struct effects *out) {
+    /* In the binlog, a schema change must follow every commit that precedes it (S5). */
+    if (shard_has_binlog(shard)) (void)clock_floor_for_binlog(shard, out);
+    uint64_t fresh = clock_snapshot(shard, out);
+    if (fresh != 0) shard->system->clock.floor_last = fresh;
     return fresh;
 }
 
@@ -163,6 +195,8 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_SNAPSHOT_REPLY, &answer);
     uint64_t snapshot = clock_take_snapshot(clock);
+    if (message->snapshot.wants_floor && shard_has_binlog(shard))
+        answer.header.timestamp_seen = clock_floor_for_binlog(shard, out);
     answer.snapshot_reply = (struct snapshot_reply){
         .status = STATUS_OK, .snapshot = snapshot, .fence = clock_fence(shard)};
     answer.snapshot_reply.changes =

@@ -113,7 +113,8 @@ struct system_clock {
     /* How often the counter was read as a lower bound for commit timestamps since such a read last
      * raised it (CLOCK-1). */
     uint32_t floor_count;
-    uint64_t floor_last; /* the counter's value when a commit last read it */
+    uint64_t floor_last;       /* the counter's value when a commit last read it */
+    uint64_t wall_time_due_us; /* from when the next floor is logged with the wall time (S6) */
     /* The snapshot of the requests that are being answered together, or 0 (CLOCK-3). */
     uint64_t shared_snapshot;
     struct log_waiter waiter;
@@ -154,6 +155,8 @@ void clock_on_request(struct shard *shard, const struct message *message, struct
 uint64_t clock_floor(struct shard *shard, struct effects *out);
 /* Takes the current value of the snapshot counter for one commit, or returns 0. */
 uint64_t clock_fresh(struct shard *shard, struct effects *out);
+/* Implements system_snapshot. */
+uint64_t clock_snapshot(struct shard *shard, struct effects *out);
 /* Starts to hand out snapshots, once this primary's first reservation of counter values is
  * confirmed by the replicas. */
 void clock_begin(struct shard *shard);

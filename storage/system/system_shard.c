@@ -66,6 +66,10 @@ void system_forget(struct shard *shard) {
 
 uint64_t system_floor(struct shard *shard, struct effects *out) { return clock_floor(shard, out); }
 
+uint64_t system_snapshot(struct shard *shard, struct effects *out) {
+    return clock_snapshot(shard, out);
+}
+
 uint64_t system_fresh_timestamp(struct shard *shard, struct effects *out) {
     return clock_fresh(shard, out);
 }

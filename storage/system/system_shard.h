@@ -69,6 +69,9 @@ uint64_t system_deadline(const struct shard *shard);
 /* Returns the snapshot counter as the lower bound (floor) for the timestamp of a commit in the
  * system shard itself (T4). */
 uint64_t system_floor(struct shard *shard, struct effects *out);
+/* Returns a new snapshot at which nothing will be read, so that the GC horizon may pass it (S2).
+ * Returns 0 while the next range of values is being reserved. */
+uint64_t system_snapshot(struct shard *shard, struct effects *out);
 /* Returns a value of the snapshot counter that no snapshot has, and that is below the floor of
  * every later commit (V7). Returns 0 while the next range of values is being reserved. */
 uint64_t system_fresh_timestamp(struct shard *shard, struct effects *out);

@@ -97,6 +97,8 @@ struct shard_txn {
     /* the PART records that hold a long prepared transaction's changes, or NULL */
     struct chain *chain;
     struct fragment_written_cursor logged; /* how many of its writes are already logged */
+    bool is_before_logged; /* whether the before-image of its next write is logged too (S3) */
+    uint32_t origin;       /* for its COMMIT or PREPARE record (A2) */
     uint32_t locks_logged; /* how many of its locks are logged, as a cursor for lock_held_next */
     /* how many of its range locks are logged, as a cursor for range_held_next */
     uint32_t ranges_logged;

@@ -73,6 +73,21 @@ static enum status part_ops_add(struct part_ops *part, const struct record_op *o
     return STATUS_OK;
 }
 
+/* Adds the row that a write replaces (S3). The two rows together may exceed a record, so the write
+ * itself may follow in the next one. */
+static enum status txn_add_before(const struct shard *shard, struct shard_txn *txn,
+                                  const struct fragment_written *written, struct part_ops *part) {
+    const struct record_op op = {.table_id = written->table_id,
+                                 .kind = RECORD_OP_BEFORE,
+                                 .row = fragment_written_before(written)};
+    if (op.row.size == 0 || txn->is_before_logged) return STATUS_OK;
+    if (store_has_fault(shard->store, FAULT_OMIT_BEFORE_IMAGE) && shard->log.appended % 16 == 0)
+        return STATUS_OK;
+    enum status status = part_ops_add(part, &op);
+    txn->is_before_logged = status == STATUS_OK;
+    return status;
+}
+
 /* Adds the transaction's writes that are not logged yet. */
 static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
@@ -83,9 +98,12 @@ static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
                                .kind = written.is_delete ? RECORD_OP_DELETE : RECORD_OP_PUT,
                                .key = written.key,
                                .row = written.row};
-        enum status status = part_ops_add(part, &op);
+        enum status status = STATUS_OK;
+        if (shard_has_binlog(shard)) status = txn_add_before(shard, txn, &written, part);
+        if (status == STATUS_OK) status = part_ops_add(part, &op);
         if (status != STATUS_OK) return status;
         txn->logged = cursor;
+        txn->is_before_logged = false;
         struct lock_name name = {written.table_id, hash_bytes(written.key)};
         if (txn->is_for_prepare) lock_note_written(shard->locks, name, txn->slot);
     }
@@ -171,6 +189,7 @@ uint64_t txn_propose_timestamp(struct shard *shard, const struct shard_txn *txn)
     uint64_t timestamp =
         MAX(MAX(shard->times.max_read_timestamp + 1, shard->times.max_commit_timestamp),
             MAX(txn->floor, (uint64_t)1));
+    if (shard_has_binlog(shard)) timestamp = MAX(timestamp, shard->times.max_logged_timestamp);
     /* Cap the timestamp. Only a damaged message can exceed the limit, because the snapshot counter
      * stops well below it (CLOCK-2). */
     return MIN(timestamp, TIMESTAMP_MAX);
@@ -190,7 +209,8 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
                                            .timestamp = txn->timestamp,
                                            .schema_version = shard->schema.version_max,
                                            .op_count = op_count,
-                                           .ops = ops};
+                                           .ops = ops,
+                                           .origin = txn->origin};
     if (txn->reply_kind == MESSAGE_WRITTEN) {
         record.commit.matched = txn->reply_written.matched;
         record.commit.changed = txn->reply_written.changed;
@@ -205,9 +225,11 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
                                                  .schema_version = shard->schema.version_max,
                                                  .participants = txn->participant_list,
                                                  .op_count = op_count,
-                                                 .ops = ops};
+                                                 .ops = ops,
+                                                 .origin = txn->origin};
     }
     txn->position = replica_append(shard, &record, out);
+    times_raise_max_logged(&shard->times, txn->timestamp);
     if (!txn->is_for_prepare) return WAITER_COMMIT;
     durable_hasten(shard); /* The locks stay until this record is synced (D5). */
     struct slice bytes = log_tail_record(&shard->log.tail, txn->position);
@@ -434,6 +456,7 @@ struct run_end participant_on_commit(struct run *run) {
         return run_done();
     }
     run->txn->reply_kind = MESSAGE_DONE;
+    run->txn->origin = commit->origin;
     participant_commit(run);
     return run_done();
 }
@@ -476,6 +499,7 @@ struct run_end participant_on_prepare(struct run *run) {
     txn->reply_kind = MESSAGE_PREPARED;
     txn->is_for_prepare = true;
     txn->first_shard = prepare->first_shard;
+    txn->origin = prepare->origin;
     txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
     txn->branch = arena_copy(&txn->transaction_arena, prepare->branch);
     if (transaction_is_branch(txn))
@@ -493,6 +517,7 @@ void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t t
     struct record record = {.kind = RECORD_COMPLETE};
     record.complete = (struct record_complete){txn->id.incarnation, txn->id.txn_number, timestamp};
     replica_append(shard, &record, out);
+    times_raise_max_logged(&shard->times, timestamp);
     if (transaction_is_branch(txn)) durable_hasten(shard); /* XA COMMIT waits for the sync. */
     txn->timestamp = timestamp;
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);

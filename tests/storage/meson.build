@@ -33,6 +33,7 @@ endforeach
 # The tests of shards drive whole storage nodes by sending them events.
 shard_world_lib = static_library('shard_world', 'shard_world.c', dependencies: storage_dep)
 shard_tests = {
+    'feed/feed': 'feed/test_feed.c',
     'hand_over': 'test_hand_over.c',
     'restart': 'test_restart.c',
     'move/retirement': 'move/test_retirement.c',

@@ -182,7 +182,8 @@ static bool world_run_message(struct shard_world *world) {
         fprintf(stderr, "%llu %.*s\n", (unsigned long long)world->now_us, (int)MIN(line.size, 200u),
                 (const char *)line.data);
     }
-    if (item->message->header.to_node == WORLD_DAEMON) {
+    if (item->message->header.to_node == WORLD_DAEMON ||
+        node_is_stream(item->message->header.to_node)) {
         item->next = world->answers;
         world->answers = item;
         return true;
@@ -286,7 +287,7 @@ int world_primary(struct shard_world *world, uint16_t shard_id) {
 /* ---- the controller ---- */
 
 static struct slice world_configuration(struct shard_world *world, struct arena *arena) {
-    struct configuration_node nodes[WORLD_NODES_MAX + 2] = {
+    struct configuration_node nodes[WORLD_NODES_MAX + 2 + BINLOG_MEMBERS_MAX] = {
         {.node = WORLD_META, .role = ROLE_META, .is_live = 1, .incarnation = 1}};
     uint32_t count = 1;
     for (uint32_t i = 0; i < world->node_count; i++) {
@@ -305,13 +306,23 @@ static struct slice world_configuration(struct shard_world *world, struct arena 
                                                  .incarnation = WORLD_INCARNATION,
                                                  .name = SLICE_LITERAL("sql1"),
                                                  .address = SLICE_LITERAL("here")};
+    for (uint32_t i = 0; i < world->binlog.member_count; i++) {
+        uint16_t member = world->binlog.members[i].node;
+        nodes[count++] = (struct configuration_node){.node = member,
+                                                     .role = ROLE_STREAM,
+                                                     .is_live = member != world->dead_stream_node,
+                                                     .incarnation = 1};
+    }
+    uint8_t wanted =
+        world->replicas_wanted == 0 ? (uint8_t)world->node_count : world->replicas_wanted;
     uint16_t *buckets = arena_array(arena, uint16_t, BUCKET_COUNT);
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) buckets[i] = (uint16_t)(1 + i % world->shard_count);
     struct configuration_map map = {1, buckets};
     uint32_t ended = WORLD_INCARNATION;
     struct cluster_configuration configuration = {.revision = world->revision,
                                                   .durability = (uint8_t)world->durability,
-                                                  .replicas_wanted = (uint8_t)world->node_count,
+                                                  .replicas_wanted = wanted,
+                                                  .binlog = world->binlog,
                                                   .format_level = world->format_level,
                                                   .shard_id_max = world->shard_id_max,
                                                   .node_count = count,

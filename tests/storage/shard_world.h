@@ -59,6 +59,9 @@ struct shard_world {
     enum durability durability;
     uint8_t format_level;
     uint16_t shard_id_max;
+    struct binlog_state binlog; /* The test plays its members too. */
+    uint16_t dead_stream_node;  /* a member that the configuration lists as dead, or 0 */
+    uint8_t replicas_wanted;    /* 0 stands for node_count */
     bool is_formed, daemon_is_ended, is_verbose;
     /* An optional filter that sees each message. It returns true to drop the message. */
     bool (*drops)(struct shard_world *world, const struct message *message);

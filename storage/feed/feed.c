@@ -1,0 +1,259 @@
+/* feed.c: answers the LOG_FETCH and LOG_COVER requests of stream nodes. The invariants are in
+ * feed.h.
+ *
+ *     positions:  | trimmed | only in the redo log | in the in-memory tail | not durable yet |
+ *     a fetch:     NOT_FOUND      feed_disk.c          answered at once        is held
+ *
+ * A fetch is a long poll. Under load, a primary answers each node only every BATCH_US, so that the
+ * cost of a message is shared by many commits.
+ */
+#include "storage/feed/private.h"
+
+#include "storage/move/move.h"
+#include "storage/replica/backup.h"
+#include "storage/replica/durable.h"
+#include "storage/replica/replica.h"
+#include "storage/state/message.h"
+#include "storage/system/system_shard.h"
+#include "storage/txn/participant.h"
+
+#define BATCH_US 4000
+
+enum follower_state {
+    FOLLOWER_IDLE,    /* It has no unanswered fetch. */
+    FOLLOWER_WAITING, /* Its fetch waits for a durable record, or for the end of BATCH_US. */
+    FOLLOWER_READING, /* Its fetch waits for the disk. */
+};
+
+static const struct machine_state states[] = {
+    [FOLLOWER_IDLE] = {"idle", TO(FOLLOWER_WAITING)},
+    [FOLLOWER_WAITING] = {"waiting", TO(FOLLOWER_IDLE) | TO(FOLLOWER_READING)},
+    [FOLLOWER_READING] = {"reading", TO(FOLLOWER_IDLE) | TO(FOLLOWER_WAITING)},
+};
+
+/* One stream node that reads from this replica. */
+struct follower {
+    struct machine machine; /* enum follower_state */
+    struct message request; /* Its last LOG_FETCH, which has no slices. */
+    uint64_t asked_us;
+    uint64_t batch_us; /* No records are sent before this time. */
+    struct feed_disk disk;
+};
+
+struct feed {
+    struct follower followers[BINLOG_MEMBERS_MAX];
+};
+
+static struct feed *feed_of(struct shard *shard) {
+    if (shard->feed != NULL) return shard->feed;
+    shard->feed = arena_new(&shard->store->store_arena, struct feed);
+    for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
+        machine_open(&shard->feed->followers[i].machine, states, FOLLOWER_IDLE);
+        feed_disk_open(&shard->feed->followers[i].disk, shard->store->options.source);
+    }
+    return shard->feed;
+}
+
+void feed_close(struct shard *shard) {
+    for (uint32_t i = 0; shard->feed != NULL && i < BINLOG_MEMBERS_MAX; i++)
+        arena_close(&shard->feed->followers[i].disk.unsent_arena);
+}
+
+/* ---- fetching ---- */
+
+/* Returns OK if this replica can serve the fetch, and otherwise the status of its refusal. */
+static enum status fetch_admit(const struct shard *shard, const struct log_fetch *fetch) {
+    bool is_backup = shard->role.state == SHARD_BACKUP && backup_is_complete(shard);
+    if (!shard_is_primary(shard) && !(is_backup && fetch->durable_term != 0))
+        return STATUS_WRONG_PRIMARY;
+    if (fetch->binlog_id == 0 || fetch->binlog_id != shard->binlog.applied.binlog_id)
+        return STATUS_BUSY;
+    if (shard_is_primary(shard)) return STATUS_OK;
+    bool agrees = fetch->durable_position <= shard->log.appended &&
+                  shard_log_term(shard, fetch->durable_position) == fetch->durable_term;
+    return agrees ? STATUS_OK : STATUS_BUSY; /* FEED-2 */
+}
+
+static struct feed_range fetch_range(const struct shard *shard, const struct log_fetch *fetch) {
+    uint64_t durable = fetch->durable_position;
+    if (shard_is_primary(shard)) durable = MIN(shard->log.confirmed, shard->replication->durable);
+    if (store_has_fault(shard->store, FAULT_FEED_UNSYNCED)) durable = shard->log.appended;
+    return (struct feed_range){.first = fetch->position == 0 ? shard->binlog.applied.on_position
+                                                             : fetch->position,
+                               .last = durable,
+                               .bytes_max = MIN(fetch->bytes_max, (uint32_t)LOG_FEED_BYTES_MAX)};
+}
+
+static void tail_read(struct log_tail *tail, const struct feed_range *range,
+                      struct log_records *reply_out, struct arena *arena) {
+    struct buffer records = buffer_of(arena);
+    for (uint64_t position = range->first; position <= range->last; position++) {
+        struct slice record = log_tail_record(tail, position);
+        if (records.size > 0 && records.size + record.size > range->bytes_max) break;
+        buffer_append(&records, record);
+        reply_out->record_count++;
+    }
+    reply_out->records = buffer_slice(&records);
+}
+
+/* Returns whether the primary will never log another change of a row (E10). */
+static bool shard_has_finished(const struct shard *shard) {
+    if (!shard_is_primary(shard) || !shard->configured.is_retiring) return false;
+    const struct bucket_set owned = ownership_owned(shard);
+    return bucket_set_is_empty(&owned) && move_is_settled(shard) &&
+           shard->participants->pool.count == 0;
+}
+
+static void follower_answer(struct shard *shard, struct follower *follower,
+                            const struct feed_range *range, struct log_records reply,
+                            struct effects *out) {
+    uint64_t next = range->first + reply.record_count;
+    reply.first_position = range->first;
+    reply.durable_position = range->last;
+    reply.durable_term = shard_log_term(shard, range->last);
+    reply.is_final =
+        reply.status == STATUS_OK && next > shard->log.appended && shard_has_finished(shard);
+    shard_answer(shard, &follower->request, MESSAGE_LOG_RECORDS, out)->log_records = reply;
+    machine_move(&follower->machine, FOLLOWER_IDLE);
+    bool has_caught_up = reply.record_count > 0 && next > range->last;
+    follower->batch_us = has_caught_up ? shard->store->now_us + BATCH_US : 0;
+}
+
+static void follower_refuse(struct shard *shard, struct follower *follower, enum status status,
+                            struct effects *out) {
+    feed_disk_close(shard, &follower->disk);
+    if (follower->machine.state == FOLLOWER_IDLE) return;
+    shard_refuse(shard, &follower->request, status, out);
+    machine_move(&follower->machine, FOLLOWER_IDLE);
+}
+
+/* Serves a fetch from the redo log. A shard that logs little among busy ones may need many reads
+ * for one record. An empty reply then shows the stream node that this replica is alive. */
+static void follower_read(struct shard *shard, struct follower *follower,
+                          const struct feed_range *range, struct effects *out) {
+    struct log_records reply = {.status = STATUS_OK};
+    enum status status = feed_disk_read(shard, &follower->disk, range, &reply, out);
+    bool is_overdue = shard->store->now_us >= follower->asked_us + LOG_FEED_WAIT_US;
+    if (follower->machine.state == FOLLOWER_WAITING)
+        machine_move(&follower->machine, FOLLOWER_READING);
+    if (status == STATUS_END && !is_overdue) return;
+    if (status != STATUS_END) reply.status = (uint8_t)status;
+    follower_answer(shard, follower, range, reply, out);
+}
+
+static void follower_serve(struct shard *shard, struct follower *follower, struct effects *out) {
+    enum status status = fetch_admit(shard, &follower->request.log_fetch);
+    if (status != STATUS_OK) {
+        follower_refuse(shard, follower, status, out);
+        return;
+    }
+    const struct feed_range range = fetch_range(shard, &follower->request.log_fetch);
+    if (range.first <= range.last && range.first < shard->log.tail.first) {
+        follower_read(shard, follower, &range, out);
+        return;
+    }
+    feed_disk_close(shard, &follower->disk);
+    if (follower->machine.state == FOLLOWER_READING)
+        machine_move(&follower->machine, FOLLOWER_WAITING);
+    uint64_t now_us = shard->store->now_us;
+    struct log_records reply = {.status = STATUS_OK};
+    if (range.first <= range.last) {
+        if (now_us < follower->batch_us) return;
+        tail_read(&shard->log.tail, &range, &reply, out->arena);
+    } else if (!shard_is_primary(shard)) {
+        reply.status = STATUS_END;
+    } else if (now_us < follower->asked_us + LOG_FEED_WAIT_US) {
+        return;
+    }
+    follower_answer(shard, follower, &range, reply, out);
+}
+
+void feed_serve(struct shard *shard, struct effects *out) {
+    for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
+        struct follower *follower = &shard->feed->followers[i];
+        if (follower->machine.state != FOLLOWER_IDLE)
+            follower_serve(shard, follower, out);
+        else if (follower->disk.machine.state == FEED_DISK_READING)
+            feed_disk_collect(shard, &follower->disk, out);
+    }
+}
+
+/* Returns the node's entry, or else the entry whose node has been silent for longest. */
+static struct follower *follower_find(struct feed *feed, uint16_t node) {
+    struct follower *oldest = &feed->followers[0];
+    for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
+        struct follower *follower = &feed->followers[i];
+        if (follower->request.header.from_node == node) return follower;
+        if (follower->asked_us < oldest->asked_us) oldest = follower;
+    }
+    return oldest;
+}
+
+void feed_on_fetch(struct shard *shard, const struct message *message, struct effects *out) {
+    enum status status = fetch_admit(shard, &message->log_fetch);
+    if (status != STATUS_OK) {
+        shard_refuse(shard, message, status, out);
+        return;
+    }
+    struct follower *follower = follower_find(feed_of(shard), message->header.from_node);
+    if (follower->request.header.from_node != message->header.from_node)
+        follower_refuse(shard, follower, STATUS_BUSY, out);
+    if (follower->machine.state == FOLLOWER_IDLE)
+        machine_move(&follower->machine, FOLLOWER_WAITING);
+    follower->request = *message;
+    follower->asked_us = MAX(shard->store->now_us, (uint64_t)1);
+    follower_serve(shard, follower, out);
+}
+
+void feed_step_down(struct shard *shard, struct effects *out) {
+    shard->binlog.appended = (struct binlog_switch){.stage = SHARD_BINLOG_OFF};
+    for (uint32_t i = 0; shard->feed != NULL && i < BINLOG_MEMBERS_MAX; i++)
+        follower_refuse(shard, &shard->feed->followers[i], STATUS_WRONG_PRIMARY, out);
+}
+
+uint64_t feed_deadline(const struct shard *shard) {
+    uint64_t earliest = DEADLINE_NEVER;
+    for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
+        const struct follower *follower = &shard->feed->followers[i];
+        if (follower->machine.state == FOLLOWER_IDLE) continue;
+        earliest = deadline_min(earliest, follower->asked_us + LOG_FEED_WAIT_US);
+        if (follower->machine.state != FOLLOWER_WAITING) continue;
+        const struct feed_range range = fetch_range(shard, &follower->request.log_fetch);
+        if (range.first <= range.last)
+            earliest = deadline_min(earliest, MAX(follower->batch_us, shard->store->now_us));
+    }
+    return earliest;
+}
+
+bool feed_is_at_rest(const struct shard *shard) {
+    for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++)
+        if (shard->feed->followers[i].disk.machine.state == FEED_DISK_READING) return false;
+    return true;
+}
+
+/* ---- covering (S2) ---- */
+
+void feed_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
+    CHECK(shard_is_primary(shard));
+    const struct log_cover *cover = &message->log_cover;
+    uint64_t snapshot = cover->snapshot;
+    if (snapshot > TIMESTAMP_MAX || (snapshot == 0 && shard->system == NULL)) {
+        shard_refuse(shard, message, STATUS_INVALID, out);
+        return;
+    }
+    bool is_on = cover->binlog_id != 0 && cover->binlog_id == shard->binlog.applied.binlog_id;
+    if (is_on && snapshot == 0) snapshot = system_snapshot(shard, out);
+    if (!is_on || snapshot == 0) {
+        shard_refuse(shard, message, STATUS_BUSY, out);
+        return;
+    }
+    times_raise_max_read(&shard->times, snapshot);
+    struct message answer;
+    shard_answer_open(shard, message, MESSAGE_LOG_COVERED, &answer);
+    answer.log_covered = (struct log_covered){STATUS_OK, snapshot, shard->log.appended,
+                                              shard->store->configuration->shard_id_max};
+    /* A primary that has been replaced knows nothing of its successor's commits (T10). */
+    bool is_unchecked = store_has_fault(shard->store, FAULT_COVER_UNCHECKED);
+    durable_send(shard, &answer, shard->log.appended,
+                 is_unchecked ? ANSWER_NOW : ANSWER_AFTER_CHECK, out);
+}

@@ -1,0 +1,1 @@
+sources = files('feed.c', 'feed_disk.c', 'switch.c')

@@ -1,0 +1,82 @@
+/* binlog.c: the positions from which the stream nodes still need a shard's log (S6). */
+#include "storage/state/binlog.h"
+
+#include "storage/state/state.h"
+
+/* Returns the configuration's binlog, or NULL if it is off or no configuration has arrived. */
+static const struct binlog_state *configured_binlog(const struct shard *shard) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    bool is_on = configuration != NULL && binlog_is_on(&configuration->binlog);
+    return is_on ? &configuration->binlog : NULL;
+}
+
+static bool release_counts(const struct binlog_release *release,
+                           const struct binlog_state *binlog) {
+    return release->binlog_id == binlog->generation &&
+           binlog_member_find(binlog, release->node) != NULL;
+}
+
+void shard_binlog_release(struct shard *shard, uint16_t node, uint64_t position) {
+    const struct binlog_state *binlog = configured_binlog(shard);
+    if (binlog == NULL || binlog_member_find(binlog, node) == NULL) return;
+    struct binlog_release *place = NULL;
+    for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
+        struct binlog_release *release = &shard->binlog.releases[i];
+        if (!release_counts(release, binlog)) *release = (struct binlog_release){0};
+        if (release->node == node || (release->node == 0 && place == NULL)) place = release;
+    }
+    CHECK(place != NULL);
+    /* The position may fall, because a node may have copied from a peer that was behind it. */
+    *place = (struct binlog_release){node, binlog->generation, position};
+}
+
+/* A member that has released nothing needs the whole log of its binlog. */
+static uint64_t member_position(const struct shard *shard, const struct binlog_state *binlog,
+                                uint16_t node) {
+    uint64_t position = MAX(shard->binlog.applied.on_position, (uint64_t)1);
+    for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
+        const struct binlog_release *release = &shard->binlog.releases[i];
+        if (release->node == node && release_counts(release, binlog))
+            position = MAX(position, release->position);
+    }
+    return position;
+}
+
+uint64_t shard_binlog_kept_position(const struct shard *shard) {
+    const struct binlog_switch *applied = &shard->binlog.applied;
+    if (applied->stage == SHARD_BINLOG_OFF) return 0;
+    /* The log decides and not the configuration, which may reach a backup late. */
+    const struct binlog_state *binlog = configured_binlog(shard);
+    if (binlog == NULL || binlog->generation != applied->binlog_id || binlog->member_count == 0)
+        return applied->on_position;
+    uint64_t position = LOG_FEED_FINISHED;
+    for (uint32_t i = 0; i < binlog->member_count; i++)
+        position = MIN(position, member_position(shard, binlog, binlog->members[i].node));
+    return position;
+}
+
+static bool member_is_live(const struct shard *shard, uint16_t member) {
+    const struct configuration_node *node =
+        configuration_node_find(shard->store->configuration, member);
+    return node != NULL && node->is_live;
+}
+
+bool shard_binlog_has_live_member(const struct shard *shard) {
+    const struct binlog_state *binlog = configured_binlog(shard);
+    for (uint32_t i = 0; binlog != NULL && i < binlog->member_count; i++)
+        if (member_is_live(shard, binlog->members[i].node)) return true;
+    return false;
+}
+
+uint64_t shard_binlog_needed_position(const struct shard *shard) {
+    const struct binlog_state *binlog = configured_binlog(shard);
+    if (binlog == NULL || binlog->member_count == 0) return LOG_FEED_FINISHED;
+    uint64_t slowest_live = LOG_FEED_FINISHED, furthest = 0;
+    for (uint32_t i = 0; i < binlog->member_count; i++) {
+        uint16_t node = binlog->members[i].node;
+        uint64_t position = member_position(shard, binlog, node);
+        furthest = MAX(furthest, position);
+        if (member_is_live(shard, node)) slowest_live = MIN(slowest_live, position);
+    }
+    return MIN(slowest_live, furthest);
+}

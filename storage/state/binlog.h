@@ -1,0 +1,50 @@
+/* storage/state/binlog.h: what one replica of a shard knows about the cluster's binlog (S3, S6).
+ *
+ * The primary follows the configuration by logging BINLOG records (storage/feed/switch.c), and all
+ * replicas apply them. Any stage may also change to `off`, or to `on` for another binlog:
+ *
+ *     off --> on --the transactions that logged before `on` have ended--> ready
+ */
+#ifndef STORAGE_STATE_BINLOG_H
+#define STORAGE_STATE_BINLOG_H
+
+#include "wire/binlog_state.h"
+
+struct shard;
+
+enum shard_binlog_stage { SHARD_BINLOG_OFF, SHARD_BINLOG_ON, SHARD_BINLOG_READY };
+
+/* The result of the BINLOG records up to some position. All fields are 0 while the binlog is off.
+ */
+struct binlog_switch {
+    enum shard_binlog_stage stage;
+    uint64_t binlog_id;
+    uint64_t on_position; /* The position of the record `on`. */
+};
+
+/* The last LOG_RELEASE of one stream node. It is kept only in memory (LOG-FEED-5). */
+struct binlog_release {
+    uint16_t node;
+    uint64_t binlog_id;
+    uint64_t position; /* The first position that the node may still fetch. */
+};
+
+struct shard_binlog {
+    struct binlog_switch applied;
+    /* The state at the end of the log of a primary that serves. It is off in all other roles. */
+    struct binlog_switch appended;
+    struct binlog_release releases[BINLOG_MEMBERS_MAX];
+};
+
+/* Records that a stream node needs no record before `position`. It ignores a node that is no member
+ * of the configuration's binlog. */
+void shard_binlog_release(struct shard *shard, uint16_t node, uint64_t position);
+/* Returns the first position that any member may still fetch, or 0 if the binlog is off. */
+uint64_t shard_binlog_kept_position(const struct shard *shard);
+/* Returns the first position that a live member may still fetch. A dead member does not count,
+ * because it can copy the binlog from the live one. If none is live, this is the position of the
+ * member that is furthest ahead. Returns LOG_FEED_FINISHED if the configuration has no binlog. */
+uint64_t shard_binlog_needed_position(const struct shard *shard);
+bool shard_binlog_has_live_member(const struct shard *shard);
+
+#endif
