@@ -224,7 +224,7 @@ Test(feed, before_images_survive_a_failover_and_a_restart_and_end_with_the_binlo
     put(world, 2, 2, 8);
     cr_assert_str_eq(changes_of(world, follow(world, 2)), "1>2 +7 2>x +3 7>8");
     cr_assert_eq(world_read(world, 2, 2, 0), 8);
-    world->binlog.stage = BINLOG_OFF;
+    world->binlog.stage = BINLOG_ABSENT;
     configure(world);
     cr_assert_eq(fetch(world, 2, 0).status, STATUS_BUSY);
     put(world, 2, 2, 9);
