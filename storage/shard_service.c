@@ -169,6 +169,11 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
         schema_answer(shard, &message->header, is_fenced ? STATUS_OK : STATUS_BUSY, out);
         return;
     }
+    if (schema->schema_change == SCHEMA_AWAIT_STREAM) {
+        bool is_on = shard->binlog.applied.binlog_id == schema->revision;
+        schema_answer(shard, &message->header, is_on ? STATUS_OK : STATUS_BUSY, out);
+        return;
+    }
     if (schema->schema_change == SCHEMA_AWAIT) {
         schema_answer(shard, &message->header, schema_await(shard, schema), out);
         return;

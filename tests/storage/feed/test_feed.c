@@ -342,6 +342,7 @@ Test(feed, beyond_the_limit_the_oldest_log_is_dropped_and_commits_go_on) {
     world->binlog.limits.log_bytes = 7 * MIB;
     configure(world);
     fill_log(world);
+    restart(world); /* This world has no GC horizon, so only a restart frees the old versions. */
     fill_log(world);
     uint64_t recent = primary_of(world, 2)->log.appended;
     fill_log(world);
