@@ -75,12 +75,12 @@ static bool name_begins_with(struct slice name, struct slice prefix) {
     return slice_equal(slice_part(name, 0, prefix.size), prefix);
 }
 
-bool table_is_published(const struct table_definition *table) {
+bool table_name_is_published(struct slice database, struct slice name) {
     static const char *const own_names[] = {"event_attempt", "event_run", "replica_state"};
     /* The name of a copy ends with a space, which that of a client's table cannot. */
-    if (table->name.size == 0 || table->name.data[table->name.size - 1] == ' ') return false;
-    if (!slice_equal(table->database, SLICE_LITERAL("mysql"))) return true;
+    if (name.size == 0 || name.data[name.size - 1] == ' ') return false;
+    if (!slice_equal(database, SLICE_LITERAL("mysql"))) return true;
     for (size_t i = 0; i < ARRAY_COUNT(own_names); i++)
-        if (slice_equal(table->name, slice_of_text(own_names[i]))) return false;
-    return !name_begins_with(table->name, SLICE_LITERAL("tessera_"));
+        if (slice_equal(name, slice_of_text(own_names[i]))) return false;
+    return !name_begins_with(name, SLICE_LITERAL("tessera_"));
 }

@@ -53,7 +53,10 @@ enum stream_statement_kind {
 /* Returns whether the table's rows are in the binlog and in backups. That excludes the copy of an
  * ALTER TABLE and the server's own tables. It includes the table that a CREATE TABLE .. SELECT is
  * filling, although that is still hidden. */
-bool table_is_published(const struct table_definition *table);
+bool table_name_is_published(struct slice database, struct slice name);
+static inline bool table_is_published(const struct table_definition *table) {
+    return table_name_is_published(table->database, table->name);
+}
 
 static inline bool table_id_is_dictionary(uint32_t table_id) {
     return table_id >= DICTIONARY_TABLE_ID;

@@ -51,14 +51,18 @@ static enum status read_gtids(struct session *session, enum variable variable,
     return STATUS_OK;
 }
 
+static struct value uuid_value(struct session *session, const uint8_t uuid[GTID_UUID_BYTES]) {
+    struct buffer text = buffer_of(session->frame->arena);
+    gtid_uuid_print(uuid, &text);
+    return text_value(buffer_slice(&text));
+}
+
 /* Returns server_id or server_uuid of the whole cluster, or NULL if it has none. */
 static struct value identity_value(struct session *session, enum variable variable) {
     struct server_identity identity;
     if (!cluster_server_identity(session_cluster(session), &identity)) return value_null();
     if (variable == VARIABLE_server_id) return value_of_uint(identity.id);
-    struct buffer text = buffer_of(session->frame->arena);
-    gtid_uuid_print(identity.uuid, &text);
-    return text_value(buffer_slice(&text));
+    return uuid_value(session, identity.uuid);
 }
 
 enum status binlog_variable_read(struct session *session, enum ast_scope scope,
@@ -68,6 +72,8 @@ enum status binlog_variable_read(struct session *session, enum ast_scope scope,
     *value_out = value_null();
     if (variable == VARIABLE_server_id || variable == VARIABLE_server_uuid)
         *value_out = identity_value(session, variable);
+    else if (state != NULL && variable == VARIABLE_tessera_binlog_uuid)
+        *value_out = uuid_value(session, state->uuid);
     else if (state != NULL)
         *value_out = dictated_value(state, variable);
     if (value_is_null(value_out)) *value_out = settings_read(session, scope, variable);

@@ -78,6 +78,8 @@ static enum status change_send(struct session *session, const struct ddl_change 
 
 enum status dictionary_change(struct session *session, struct ddl_change *change) {
     enum status allowed = system_table_check_change(session, change);
+    if (allowed == STATUS_OK && session->frame->statement != NULL)
+        allowed = session->frame->log_change(session, change);
     if (allowed != STATUS_OK) return allowed;
     bool is_object = change->kind == DDL_PUT_OBJECT || change->kind == DDL_DROP_OBJECT;
     if (!is_object && change->based_on == 0) change->based_on = schema_version(session->schema);

@@ -100,6 +100,8 @@ MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_defin
 /* Returns why writers must wait while the table is rebuilt with this definition, or NULL. */
 const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
                                    const struct table_definition *definition);
+/* Returns whether a new column gets values in the existing rows that those do not determine. */
+bool alter_column_is_arbitrary(const struct column_definition *column, struct arena *arena);
 /* Returns whether an online rebuild keeps the order of the rows. It does not if it drops a long
  * primary key and adds none. */
 bool alter_rebuild_keeps_order(const struct ddl_alter *alter,

@@ -12,7 +12,8 @@
 #include "sql/dml/copy.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/primary_key.h"
-#include "sql/ddl/ddl.h"
+#include "sql/common/quote.h"
+#include "sql/ddl/alter.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/transaction.h"
 #include "sql/session/stage.h"
@@ -127,6 +128,51 @@ static const uint8_t *new_keys(const struct ddl_alter *alter, enum parent_kind k
     return is_marked;
 }
 
+/* Appends the condition for the rows to which the ALTER gives arbitrary values, such as UUIDs or
+ * AUTO_INCREMENT numbers. Returns false if there can be none. */
+static bool arbitrary_rows_describe(const struct ddl_alter *alter, struct buffer *out) {
+    const struct ddl_table *table = &alter->table;
+    int32_t numbered = -1;
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        if (alter->sources[i] < 0 && alter_column_is_arbitrary(&table->columns[i], table->arena))
+            return true;
+        if (table->columns[i].options & COLUMN_AUTO_INCREMENT) numbered = alter->sources[i];
+    }
+    if (numbered < 0 || numbered == table_auto_increment_column(alter->old)) return false;
+    bool keeps_zero = table_auto_increment_column(alter->old) >= 0 ||
+                      (table->session->settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0;
+    buffer_printf(out, " WHERE (");
+    quote_name(out, alter->old->columns[numbered].name);
+    buffer_printf(out, keeps_zero ? ") IS NULL" : " <> 0) IS NOT TRUE");
+    return true;
+}
+
+/* A consumer of the binlog runs the ALTER itself, and would compute other values (S5). The table
+ * has no writers at this point, so the ALTER is allowed if no row is concerned. */
+static enum status check_repeatable(const struct ddl_alter *alter) {
+    struct session *session = alter->table.session;
+    if (cluster_binlog(session_cluster(session)) == NULL || ddl_is_temporary(alter->old) ||
+        session->origin_server_id == TXN_ORIGIN_UNLOGGED)
+        return STATUS_OK;
+    struct buffer query = buffer_of(alter->table.arena);
+    buffer_printf(&query, "SELECT 1 FROM ");
+    quote_name(&query, alter->old->database);
+    buffer_append_byte(&query, '.');
+    quote_name(&query, alter->old->name);
+    if (!arbitrary_rows_describe(alter, &query)) return STATUS_OK;
+    buffer_printf(&query, " LIMIT 1");
+    struct recorder rows;
+    recorder_open(&rows, alter->table.arena, 1);
+    (void)frame_push_system(session);
+    enum status status = query_record(session, buffer_slice(&query), &rows);
+    frame_pop(session);
+    transaction_roll_back(session);
+    if (status != STATUS_OK || rows.row_count == 0) return status;
+    return diagnostics_error(alter->table.diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
+                             "a replica would compute other values for the existing rows. Add a "
+                             "plain column, fill it with UPDATE, and then change its definition");
+}
+
 enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old,
                           const struct table *copy, uint64_t *row_count_out) {
     struct session *session = alter->table.session;
@@ -143,7 +189,10 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                .checked_keys = new_keys(alter, PARENT_OTHER),
                                .shown_table = alter->table.definition.name};
     session_stage_begin(session, STAGE_COPY, old->definition);
-    enum status status = copy_run(session, statement, &pieces);
+    bool had_binlog = cluster_binlog(session_cluster(session)) != NULL;
+    enum status status = check_repeatable(alter);
+    if (status == STATUS_OK) status = copy_run(session, statement, &pieces);
+    if (status == STATUS_OK && !had_binlog) status = check_repeatable(alter);
     if (status != STATUS_OK) return status;
     const uint8_t *self_keys = new_keys(alter, PARENT_SELF);
     if (self_keys != NULL) status = ddl_validation_of_copy(alter, copy, self_keys);

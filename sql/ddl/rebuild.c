@@ -71,6 +71,10 @@ bool alter_rebuild_keeps_order(const struct ddl_alter *alter,
            image_key_is_number(key_layout_of_index(alter->old, 0, layout, KEY_INDEX_PARTS, arena));
 }
 
+bool alter_column_is_arbitrary(const struct column_definition *column, struct arena *arena) {
+    return (column->options & COLUMN_AUTO_INCREMENT) != 0 || !default_is_repeatable(column, arena);
+}
+
 const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
                                    const struct table_definition *definition) {
     struct arena *arena = alter->table.arena;

@@ -180,4 +180,9 @@ struct ast_statement *build_inner(struct parser *p, int kind, void *node) {
 
 void build_statement(struct parser *p, int kind, void *node) {
     p->statement = build_inner(p, kind, node);
+    p->statement->local_clauses = p->local_clauses;
+}
+
+void build_local_clause(struct parser *p, const struct token *token) {
+    *(const uint8_t **)build_push(p, &p->local_clauses, sizeof token->data) = token->data;
 }

@@ -77,6 +77,7 @@ struct parser {
     bool is_first; /* The FIRST or AFTER clause of a column in ALTER TABLE. */
     struct slice after;
     struct slice algorithm, lock; /* The options of CREATE INDEX and DROP INDEX. */
+    struct ast_local_clauses local_clauses;
     struct ast_user user;
     struct ast_explain explain;
     struct ast_statement *explained;
@@ -143,6 +144,8 @@ struct aggregate_args {
 /* Appends a zeroed item to a list and returns the item. `list` must point to the list's fields
  * items, count and capacity, in that order. */
 void *build_push(struct parser *p, void *list, size_t item_size);
+/* Notes that the token begins one of the statement's local_clauses. */
+void build_local_clause(struct parser *p, const struct token *token);
 struct slice build_identifier(struct parser *p, const struct token *token);
 struct slice build_string(struct parser *p, const struct token *token);
 struct slice build_at_name(struct parser *p, const struct token *token);

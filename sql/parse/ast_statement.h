@@ -358,6 +358,13 @@ struct ast_unsupported {
     const char *name;
 };
 
+/* The places in the text at which the clauses begin that the binlog must hide from MySQL: Tessera's
+ * own options, and ALGORITHM and LOCK, which Tessera accepts in more cases. They are in order. */
+struct ast_local_clauses {
+    const uint8_t **items;
+    uint32_t count, capacity;
+};
+
 struct ast_statement {
     enum ast_kind kind;
     struct slice source;      /* The SQL text without the final ';'. */
@@ -365,6 +372,8 @@ struct ast_statement {
     /* The number of literals that became parameters for the plan cache. It is 0 without
      * PARSE_LIFT_LITERALS. */
     uint32_t literal_count;
+    bool begins_in_comment; /* `source` begins inside an executable comment. */
+    struct ast_local_clauses local_clauses;
     union {
         void *none;
         struct ast_query *query;

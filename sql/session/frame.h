@@ -29,6 +29,8 @@
 #include "sql/sql.h"
 
 struct ast_name;
+struct ast_statement;
+struct ddl_change;
 struct exec_copy;
 struct frame_arena;
 struct frame_triggers;
@@ -72,6 +74,10 @@ struct frame {
     /* The text of the running statement, for the history of the dictionary. It is set only while a
      * statement runs that is not a query or DML. */
     struct slice source;
+    /* The same statement's tree, and the function that gives its changes of the dictionary their
+     * form for the binlog (statement/logged.h). */
+    const struct ast_statement *statement;
+    enum status (*log_change)(struct session *session, struct ddl_change *change);
     struct slice selected; /* The value of DATABASE(). */
     /* The account on whose authority the statement runs. Read it with session_principal
      * (PRINCIPAL-1). */

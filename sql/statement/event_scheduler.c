@@ -31,6 +31,7 @@
 #include "sql/catalog/quota.h"
 #include "sql/session/settings.h"
 #include "sql/statement/event_guard.h"
+#include "sql/statement/logged.h"
 #include "sql/statement/statement.h"
 
 /* Bounds a sleep, so that the scheduler notices when the wall clock is set. */
@@ -513,10 +514,10 @@ static void drop(struct sql_event *event, struct waiter *waiter) {
            (status == STATUS_UNKNOWN_OUTCOME && waiter->cancel == CANCEL_NOT)) {
         bool is_same = load(event, &stored, &bytes) && stored.altered_us == event->altered_us;
         if (!is_same) return; /* The event was altered or dropped meanwhile. */
-        const struct ddl_change change = {.kind = DDL_DROP_OBJECT,
-                                          .database = event->database,
-                                          .name =
-                                              routine_key(&event->arena, AST_EVENT, event->name)};
+        struct ddl_change change = {.kind = DDL_DROP_OBJECT,
+                                    .database = event->database,
+                                    .name = routine_key(&event->arena, AST_EVENT, event->name)};
+        logged_attach_expiry(event->scheduler->server, event->name, &event->arena, &change);
         status = cluster_ddl(cluster, waiter, &change);
     }
     if (status != STATUS_OK) return;

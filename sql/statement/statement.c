@@ -26,6 +26,7 @@
 #include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/authorize.h"
+#include "sql/statement/logged.h"
 
 #define DIAGNOSTICS_BYTES_MAX MIB
 
@@ -394,8 +395,11 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
     session->frame->source = statement->source;
+    session->frame->statement = statement;
+    session->frame->log_change = logged_attach;
     status = rule->run(session, statement);
     session->frame->source = SLICE_EMPTY;
+    session->frame->statement = NULL;
     if (rule->flags & RULE_COMMITS) {
         session_stage_end(session);
         table_lock_follow(session, statement);

@@ -81,8 +81,8 @@ column_attribute ::= PRIMARY KEY. { p->column->is_primary = true; }
 column_attribute ::= KEY. { p->column->is_primary = true; }
 column_attribute ::= UNIQUE. [LOWEST] { p->column->is_unique = true; }
 column_attribute ::= UNIQUE KEY. { p->column->is_unique = true; }
-column_attribute ::= UNIQUE GLOBAL|LOCAL. { p->column->is_unique = true; }
-column_attribute ::= UNIQUE KEY GLOBAL|LOCAL. { p->column->is_unique = true; }
+column_attribute ::= UNIQUE GLOBAL|LOCAL(T). { p->column->is_unique = true; build_local_clause(p, &T); }
+column_attribute ::= UNIQUE KEY GLOBAL|LOCAL(T). { p->column->is_unique = true; build_local_clause(p, &T); }
 column_attribute ::= COMMENT text(T). { p->column->has_comment = true; p->column->comment = T; }
 column_attribute ::= collate_clause(C). { p->column->type->collation = p->column->collation = C; }
 column_attribute ::= COLUMN_FORMAT column_format(W). { p->column->format = W; }
@@ -153,8 +153,8 @@ key_option ::= COMMENT text(T). { p->key->comment = T; }
 key_option ::= WITH PARSER ident(N). { p->key->parser = N; }
 key_option ::= VISIBLE. { p->key->visible = AST_YES; }
 key_option ::= INVISIBLE. { p->key->visible = AST_NO; }
-key_option ::= GLOBAL. { p->key->is_global = true; }
-key_option ::= LOCAL. { p->key->is_global = false; }
+key_option ::= GLOBAL(T). { p->key->is_global = true; build_local_clause(p, &T); }
+key_option ::= LOCAL(T). { p->key->is_global = false; build_local_clause(p, &T); }
 key_option ::= ENGINE_ATTRIBUTE equal_opt text.
 key_option ::= SECONDARY_ENGINE_ATTRIBUTE equal_opt text.
 %type key_parts {struct ast_key_parts *}
@@ -212,7 +212,8 @@ text_option(A) ::= COMMENT|COMPRESSION|CONNECTION|ENCRYPTION|PASSWORD|ENGINE_ATT
 text_option(A) ::= DATA DIRECTORY. { A = AST_OPTION_DATA_DIRECTORY; }
 text_option(A) ::= INDEX DIRECTORY. { A = AST_OPTION_INDEX_DIRECTORY; }
 number_option(A) ::= AUTO_INCREMENT|MAX_ROWS|MIN_ROWS|AVG_ROW_LENGTH|CHECKSUM|TABLE_CHECKSUM|DELAY_KEY_WRITE
-        |AUTO_ID_CACHE|SHARD_RUN_LENGTH|KEY_BLOCK_SIZE|PACK_KEYS|STATS_AUTO_RECALC|STATS_PERSISTENT|STATS_SAMPLE_PAGES(T). { A = build_number_option(&T); }
+        |KEY_BLOCK_SIZE|PACK_KEYS|STATS_AUTO_RECALC|STATS_PERSISTENT|STATS_SAMPLE_PAGES(T). { A = build_number_option(&T); }
+number_option(A) ::= AUTO_ID_CACHE|SHARD_RUN_LENGTH(T). { A = build_number_option(&T); build_local_clause(p, &T); }
 %type option_number {struct token}
 option_number(A) ::= INTEGER_NUMBER|HEX_STRING|DEFAULT(T). { A = T; }
 word_option(A) ::= ENGINE|SECONDARY_ENGINE|ROW_FORMAT|INSERT_METHOD|TABLESPACE|STORAGE|AUTOEXTEND_SIZE(T). { A = build_word_option(&T); }
@@ -370,8 +371,8 @@ alter ::= CONVERT TO charset_word DEFAULT collate_opt(L). { build_alter_convert(
 alter ::= alter_options.
 alter ::= FORCE. { build_alter(p, AST_ALTER_FORCE); }
 alter ::= order(O). { build_alter(p, AST_ALTER_ORDER_BY)->order = *O; }
-alter ::= ALGORITHM equal_opt option_word(W). { p->alter_table->algorithm = W; }
-alter ::= LOCK equal_opt option_word(W). { p->alter_table->lock = W; }
+alter ::= ALGORITHM(T) equal_opt option_word(W). { p->alter_table->algorithm = W; build_local_clause(p, &T); }
+alter ::= LOCK(T) equal_opt option_word(W). { p->alter_table->lock = W; build_local_clause(p, &T); }
 alter ::= WITH VALIDATION. { p->alter_table->validation = AST_YES; }
 alter ::= WITHOUT VALIDATION. { p->alter_table->validation = AST_NO; }
 alter ::= DISCARD TABLESPACE. { build_alter(p, AST_ALTER_DISCARD_TABLESPACE); }
@@ -456,8 +457,8 @@ index_kind(A) ::= SPATIAL. { A = AST_KEY_SPATIAL; }
 create_index_tail ::= .
 create_index_tail ::= create_index_tail key_option.
 create_index_tail ::= create_index_tail index_online.
-index_online ::= ALGORITHM equal_opt option_word(W). { p->algorithm = W; }
-index_online ::= LOCK equal_opt option_word(W). { p->lock = W; }
+index_online ::= ALGORITHM(T) equal_opt option_word(W). { p->algorithm = W; build_local_clause(p, &T); }
+index_online ::= LOCK(T) equal_opt option_word(W). { p->lock = W; build_local_clause(p, &T); }
 statement ::= DROP INDEX ident(I) ON table_name(N) drop_index_tail. { build_drop_index(p, I, N); }
 drop_index_tail ::= .
 drop_index_tail ::= drop_index_tail index_online.

@@ -1,0 +1,199 @@
+/* logged.c: builds the Query event of a DDL or account statement (logged.h).
+ *
+ * Most statements keep their text (logged_text.c). These get a generated one:
+ *
+ *     CREATE TABLE .. SELECT       the table's definition, which its rows follow as row events
+ *     CREATE TABLE .. LIKE         the definition, if the other table is temporary
+ *     CREATE TABLE                 the definition, if it may have a generated invisible primary key
+ *     DROP TABLE                   only the tables that were dropped and are not temporary
+ *     CREATE USER, ALTER USER, SET PASSWORD       no passwords (logged_account.c)
+ *
+ * The event is attached even while the binlog is off, because it may be turned on before the
+ * change becomes visible.
+ */
+#include "sql/statement/logged.h"
+
+#include "binlog/format/event.h"
+#include "row/table/dictionary_table.h"
+#include "row/text/collation.h"
+#include "sql/common/quote.h"
+#include "sql/statement/show.h"
+
+/* The text travels in one message with the largest definition. */
+#define TEXT_BYTES_MAX (DEFINITION_BYTES_MAX / 2)
+
+/* Returns whether the change is the statement's effect. Other changes only tidy up, or belong to
+ * statements that MySQL does not replicate either, such as SET PERSIST. */
+static bool is_logged(enum ast_kind kind, const struct ddl_change *change) {
+    if (change->kind == DDL_DROP_OBJECT) return kind == AST_DROP_EVENT;
+    if (change->name.size > 0 && change->kind != DDL_PUT_OBJECT && change->kind != DDL_ADD_OBJECT &&
+        !table_name_is_published(change->database, change->name))
+        return false;
+    return (kind >= AST_CREATE_TABLE && kind <= AST_REVOKE) || kind == AST_SET_PASSWORD ||
+           kind == AST_SET_DEFAULT_ROLE;
+}
+
+static uint16_t collation_of(struct session *session, enum variable variable) {
+    const struct value name = settings_read(session, AST_SCOPE_SESSION, variable);
+    return collation_find_name(value_slice(&name))->id;
+}
+
+static struct binlog_query query_of(struct session *session, enum ast_kind kind) {
+    const struct settings *settings = session->settings;
+    const struct value zone = settings_read(session, AST_SCOPE_SESSION, VARIABLE_time_zone);
+    struct binlog_query query = {
+        .database = session->frame->database,
+        .options = settings->checks_foreign_keys ? 0 : BINLOG_OPTION_NO_FOREIGN_KEY_CHECKS,
+        .sql_mode = settings->sql_mode,
+        .client_collation = COLLATION_DEFAULT,
+        .connection_collation = settings->connection_collation,
+        .server_collation = collation_of(session, VARIABLE_collation_server),
+        .utf8mb4_collation = COLLATION_DEFAULT,
+        /* The zone SYSTEM is UTC in Tessera, but need not be on the consumer. */
+        .time_zone = settings->zone == NULL ? SLICE_LITERAL("+00:00") : value_slice(&zone),
+        .microseconds = (uint32_t)(session->command->now_us % 1000000),
+        .invoker_user = session_principal(session)->account.user,
+        .invoker_host = session_principal(session)->account.host,
+        .explicit_defaults_for_timestamp = BINLOG_ON,
+        .require_primary_key = settings->require_primary_key ? BINLOG_ON : BINLOG_OFF};
+    /* Tessera accepts the names of engines that the consumer may lack. */
+    if (kind == AST_CREATE_TABLE || kind == AST_ALTER_TABLE)
+        query.sql_mode &= ~(uint64_t)SQL_MODE_NO_ENGINE_SUBSTITUTION;
+    return query;
+}
+
+/* ---- texts ---- */
+
+/* Reverses statement_in_utf8, because a literal with an introducer stands for the client's bytes. */
+static void put_copied(struct session *session, const struct ast_statement *statement,
+                       struct binlog_query *query) {
+    uint8_t client = session->settings->client_charset;
+    uint8_t connection = collation_charset(session->settings->connection_collation)->id;
+    struct arena *arena = session->frame->arena;
+    struct slice text = query->text = logged_text_copy(session, statement);
+    if (charset_is_part_of_utf8mb4(client)) return;
+    enum status status = STATUS_OK;
+    if (!charset_is_recoded(client) || client != connection)
+        status = charset_convert(CHARSET_UTF8MB4, client, text, arena, &text);
+    if (status == STATUS_OK && charset_is_recoded(client))
+        status = charset_convert(client, CHARSET_BINARY, text, arena, &text);
+    if (status != STATUS_OK) return; /* The name of a definer needs utf8mb4. */
+    query->text = text;
+    query->client_collation = charset_find(client)->collation_default;
+}
+
+static void put_generated(struct binlog_query *query, struct slice text) {
+    query->text = text;
+    query->sql_mode &= ~(uint64_t)SQL_MODE_NO_BACKSLASH_ESCAPES;
+}
+
+static bool needs_definition(struct session *session, const struct ast_create_table *create) {
+    if (create->query != NULL) return true;
+    const enum variable variable = VARIABLE_sql_generate_invisible_primary_key;
+    if (!create->is_like) return settings_read(session, AST_SCOPE_SESSION, variable).i != 0;
+    struct slice database =
+        create->like.schema.size > 0 ? create->like.schema : session->frame->database;
+    return temporary_find(session, database, create->like.object) != NULL;
+}
+
+/* A name is qualified only where it must be, as a replica's filters and rewrites expect. */
+static struct slice drop_text(struct session *session, const struct ddl_change *change) {
+    struct buffer out = buffer_of(session->frame->arena);
+    buffer_printf(&out, session->frame->statement->drop->if_exists ? "DROP TABLE IF EXISTS "
+                                                                   : "DROP TABLE ");
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < change->part_count; i++) {
+        if (!table_name_is_published(change->parts[i].database, change->parts[i].name)) continue;
+        if (count++ > 0) buffer_append_byte(&out, ',');
+        if (!slice_equal(change->parts[i].database, session->frame->database)) {
+            quote_name(&out, change->parts[i].database);
+            buffer_append_byte(&out, '.');
+        }
+        quote_name(&out, change->parts[i].name);
+    }
+    buffer_printf(&out, " /* generated by server */");
+    return count == 0 ? SLICE_EMPTY : buffer_slice(&out);
+}
+
+static struct slice text_with_name(const char *head, struct slice name, struct arena *arena) {
+    struct buffer out = buffer_of(arena);
+    buffer_append(&out, slice_of_text(head));
+    quote_name(&out, name);
+    return buffer_slice(&out);
+}
+
+static void put_text(struct session *session, const struct ddl_change *change,
+                     struct binlog_query *query) {
+    const struct ast_statement *statement = session->frame->statement;
+    enum ast_kind kind = statement->kind;
+    if (kind == AST_CREATE_TABLE && needs_definition(session, statement->create_table)) {
+        put_generated(query, show_create_table(session, change->definition, NULL));
+        query->database = change->definition->database;
+    } else if (kind == AST_DROP_TABLE) {
+        put_generated(query, drop_text(session, change));
+    } else if (kind == AST_CREATE_USER || kind == AST_ALTER_USER || kind == AST_SET_PASSWORD) {
+        put_generated(query, logged_account_print(session, statement, change));
+    } else {
+        put_copied(session, statement, query);
+    }
+    if (kind >= AST_CREATE_DATABASE && kind <= AST_DROP_DATABASE) {
+        query->database = change->database;
+        query->suppresses_use = statement->database->name.size > 0;
+    }
+}
+
+/* ---- events ---- */
+
+/* Appends the event with its size, or only the size 0 for a query without a text. */
+static void event_append(const struct binlog_query *query, uint32_t origin, uint64_t now_us,
+                         struct buffer *out) {
+    struct buffer event = buffer_of(out->arena);
+    struct binlog_writer writer = {
+        .out = &event, .server_id = origin, .time_s = (uint32_t)(now_us / 1000000)};
+    if (query->text.size > 0) binlog_put_query(&writer, query);
+    uint8_t size[10];
+    buffer_append(out, slice_of(size, (size_t)(varint_write(size, event.size) - size)));
+    buffer_append(out, buffer_slice(&event));
+}
+
+enum status logged_attach(struct session *session, struct ddl_change *change) {
+    const struct ast_statement *statement = session->frame->statement;
+    struct arena *arena = session->frame->arena;
+    struct binlog_query query = {0}, undo = {0};
+    change->logged = SLICE_EMPTY;
+    if (cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_BINLOG) return STATUS_OK;
+    if (is_logged(statement->kind, change) && session->origin_server_id != TXN_ORIGIN_UNLOGGED) {
+        query = query_of(session, statement->kind);
+        put_text(session, change, &query);
+    }
+    if (query.text.size > TEXT_BYTES_MAX) {
+        if (cluster_binlog(session_cluster(session)) == NULL) return STATUS_OK;
+        (void)diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
+                                "the statement is too long");
+        return STATUS_INVALID;
+    }
+    if (query.text.size > 0 && change->kind == DDL_CREATE_TABLE && change->confirms) {
+        undo = query;
+        undo.text = text_with_name("DROP TABLE ", change->name, arena);
+    }
+    struct buffer out = buffer_of(arena);
+    event_append(&query, session->origin_server_id, (uint64_t)session->command->now_us, &out);
+    event_append(&undo, session->origin_server_id, (uint64_t)session->command->now_us, &out);
+    change->logged = buffer_slice(&out);
+    return STATUS_OK;
+}
+
+void logged_attach_expiry(const struct sql_server *server, struct slice name, struct arena *arena,
+                          struct ddl_change *change) {
+    const struct binlog_query query = {.text = text_with_name("DROP EVENT IF EXISTS ", name, arena),
+                                       .database = change->database,
+                                       .client_collation = COLLATION_DEFAULT,
+                                       .connection_collation = COLLATION_DEFAULT,
+                                       .server_collation = COLLATION_DEFAULT};
+    struct buffer out = buffer_of(arena);
+    event_append(&query, 0, server->wall_us, &out);
+    event_append(&(struct binlog_query){0}, 0, 0, &out);
+    change->statement = query.text;
+    change->current_database = change->database;
+    change->logged = buffer_slice(&out);
+}

@@ -1,0 +1,33 @@
+/* logged.h: the form in which a DDL or account statement enters the binlog (S5).
+ *
+ * The SQL daemon attaches a Query event to the statement's change of the dictionary, and the
+ * controller publishes it when the change becomes visible (meta/stream.c). The event has a text
+ * that means the same to MySQL 8.4 and to another Tessera, in a session that has none of ours.
+ */
+#ifndef SQL_STATEMENT_LOGGED_H
+#define SQL_STATEMENT_LOGGED_H
+
+#include "sql/catalog/catalog.h"
+
+/* Sets change->logged for a change that the frame's statement makes. It fails with
+ * ER_BINLOG_LOGGING_IMPOSSIBLE (1598) if the binlog is on and the statement is too long for it. */
+MUST_USE enum status logged_attach(struct session *session, struct ddl_change *change);
+/* Does the same for the change with which the scheduler drops an event that has expired. */
+void logged_attach_expiry(const struct sql_server *server, struct slice name, struct arena *arena,
+                          struct ddl_change *change);
+
+/* ---- logged_text.c ---- */
+
+/* Returns the statement's own text with the edits that the top of that file lists. */
+struct slice logged_text_copy(struct session *session, const struct ast_statement *statement);
+/* Appends `user`@`host`. */
+void logged_put_account(const struct session *session, const struct ast_account *account,
+                        struct buffer *out);
+
+/* ---- logged_account.c ---- */
+
+/* Returns a CREATE USER, ALTER USER or SET PASSWORD with hashes in place of its passwords. */
+struct slice logged_account_print(struct session *session, const struct ast_statement *statement,
+                                  const struct ddl_change *change);
+
+#endif
