@@ -9,6 +9,7 @@ binlog_format_sources = files(
     'format/json_diff.c',
     'format/json_encode.c',
     'format/query.c',
+    'format/row_limits.c',
     'format/rows.c',
     'format/table_map.c',
     'format/value.c',

@@ -14,8 +14,8 @@ if criterion_dep.found()
     # measure a daemon's resident size.
     live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 
-    foreach dir : ['base', 'row', 'wire', 'storage', 'meta', 'cluster', 'sql', 'protocol', 'io',
-                   'server', 'sim', 'lint', 'older', 'live', 'long']
+    foreach dir : ['base', 'row', 'wire', 'storage', 'binlog', 'meta', 'cluster', 'sql', 'protocol',
+                   'io', 'server', 'sim', 'lint', 'older', 'live', 'long']
         subdir(dir)
     endforeach
 endif

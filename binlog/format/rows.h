@@ -72,9 +72,9 @@ MUST_USE enum status binlog_value_encode(const struct binlog_column *column,
                                          const struct value *value, struct arena *scratch,
                                          struct buffer *out);
 /* Reads a value. A string has the column's collation, or the binary one if that is unknown. ENUM
- * and SET are numbers. Pass the result through value_convert before storing it, which also pads a
- * BINARY. Returns CORRUPT, UNSUPPORTED for a collation that Tessera lacks, or FULL if a document
- * exceeds the arena's budget. */
+ * and SET are numbers. Pass the result through value_convert before storing it. Returns CORRUPT,
+ * UNSUPPORTED for a collation that Tessera lacks, or FULL if a document exceeds the arena's budget.
+ */
 MUST_USE enum status binlog_value_decode(const struct binlog_column *column, struct reader *reader,
                                          struct arena *arena, struct value *value_out);
 /* Applies the changes of a BINLOG_CELL_JSON_DIFF to a VALUE_JSON. Returns CORRUPT, FULL, or
@@ -113,5 +113,15 @@ void binlog_rows_set_flags(struct binlog_writer *writer, size_t start, uint16_t 
 MUST_USE enum status binlog_image_encode(const struct binlog_table *table, struct slice columns,
                                          const struct value *values, struct arena *scratch,
                                          struct buffer *out);
+
+/* --- limits --- */
+
+/* A row that is no longer than this always fits into an event. */
+#define BINLOG_ROW_BYTES_SAFE UINT16_MAX
+/* Takes the values of a row that is about to be written, and the size of its stored form. Returns
+ * the reason for which the binlog cannot carry the row, or NULL. It yields during a long document,
+ * unless `waiter` is NULL. */
+const char *binlog_row_refusal(const struct table_definition *table, const struct value *values,
+                               size_t row_size, struct waiter *waiter);
 
 #endif

@@ -219,6 +219,12 @@ static enum status decode_string(const struct binlog_column *column, struct read
     const struct collation *collation =
         collation_find(is_bytes ? COLLATION_BINARY : column->collation);
     if (collation == NULL) return STATUS_UNSUPPORTED;
+    if (column->type == MYSQL_TYPE_STRING && column->collation == COLLATION_BINARY &&
+        text.size < column->size) {
+        uint8_t *padded = arena_alloc_zeroed(arena, column->size);
+        if (text.size > 0) memcpy(padded, text.data, text.size);
+        text = slice_of(padded, column->size);
+    }
     if (charset_is_recoded(collation->charset) &&
         charset_convert(CHARSET_BINARY, collation->charset, text, arena, &text) != STATUS_OK)
         return STATUS_CORRUPT;

@@ -13,6 +13,7 @@
  */
 #include "base/grow.h"
 #include "base/yielding_copy.h"
+#include "binlog/format/rows.h"
 #include "row/text/collation.h"
 #include "sql/dml/copy.h"
 #include "sql/dml/foreign_key.h"
@@ -50,6 +51,25 @@ enum status dml_encode(struct execution *execution, const struct row_layout *lay
     if (dml_row_is_long(size) && !arena_has_room(arena, size)) return STATUS_FULL;
     buffer_reserve(&bytes, size);
     return row_encode_yielding(layout, values, execution->context->waiter, &bytes, row_out);
+}
+
+static bool is_in_binlog(const struct execution *execution, const struct table *table) {
+    const struct cluster_configuration *configuration =
+        cluster_configuration(execution->context->cluster);
+    return configuration != NULL && binlog_is_on(&configuration->binlog) &&
+           (table->definition->options & (TABLE_HIDDEN | TABLE_TEMPORARY)) == 0;
+}
+
+enum status dml_encode_row(struct execution *execution, const struct table *table,
+                           const struct value *values, struct arena *arena, struct slice *row_out) {
+    const enum status status = dml_encode(execution, table->layout, values, arena, row_out);
+    if (status != STATUS_OK || row_out->size <= BINLOG_ROW_BYTES_SAFE ||
+        !is_in_binlog(execution, table))
+        return status;
+    const char *refusal =
+        binlog_row_refusal(table->definition, values, row_out->size, execution->context->waiter);
+    if (refusal == NULL) return STATUS_OK;
+    return diagnostics_error(execution->eval->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE, refusal);
 }
 
 /* Returns whether the table has a full-text or multi-valued index. Such a table gets smaller

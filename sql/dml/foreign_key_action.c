@@ -147,7 +147,7 @@ static enum status child_update(struct dml_foreign_keys *foreign_keys,
     enum status status = dml_arrays_complete(constraint->child, values, arena);
     if (status != STATUS_OK) return status;
     write->kind = ROW_UPDATE;
-    return dml_encode(foreign_keys->execution, layout, values, arena, &write->row);
+    return dml_encode_row(foreign_keys->execution, constraint->child, values, arena, &write->row);
 }
 
 /* Adds to the child table's batch the delete or update that CASCADE or SET NULL makes of one child

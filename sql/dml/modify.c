@@ -112,16 +112,15 @@ static bool touch_times(struct execution *execution, struct dml_update *update) 
 
 static enum status encode(struct execution *execution, struct dml_update *update) {
     const struct table *table = update->table->base;
-    const struct row_layout *layout = table->layout;
     enum status generated = dml_generate(execution, table->definition, update->generated,
                                          update->on_null, update->values);
     if (generated != STATUS_OK) return generated;
     if (update->generated->all_count > 0)
         generated = dml_arrays_complete(table, update->values, execution->eval->arena);
     if (generated != STATUS_OK) return exec_report_failure(execution, generated);
-    enum status status =
-        dml_encode(execution, layout, dml_stored_values(execution, update->table, update->values),
-                   update->arena, &update->row);
+    enum status status = dml_encode_row(execution, table,
+                                        dml_stored_values(execution, update->table, update->values),
+                                        update->arena, &update->row);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 

@@ -78,6 +78,11 @@ MUST_USE enum status dml_check_view(struct execution *execution, const struct dm
 MUST_USE enum status dml_encode(struct execution *execution, const struct row_layout *layout,
                                 const struct value *values, struct arena *arena,
                                 struct slice *row_out);
+/* Works like dml_encode for a row that a statement writes to a table. While the binlog is on, it
+ * also reports ER_BINLOG_LOGGING_IMPOSSIBLE (1598) for a row that no event can carry (S4). */
+MUST_USE enum status dml_encode_row(struct execution *execution, const struct table *table,
+                                    const struct value *values, struct arena *arena,
+                                    struct slice *row_out);
 /* Returns whether a row of this size fills a batch by itself, so that it is written before the next
  * row is read. */
 bool dml_row_is_long(size_t size);

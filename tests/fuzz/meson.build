@@ -1,6 +1,7 @@
 # Each entry names a libFuzzer target fuzz_<name>.c and the library that it tests. A target feeds
 # one decoder of untrusted input. Its seed inputs, if it has any, are the files in <name>/.
 fuzzers = {
+    'binlog': binlog_format_dep,
     'geometry': sql_dep,
     'hand_over': declare_dependency(dependencies: storage_dep,
         sources: files('../storage/fake_disk.c', '../storage/shard_world.c')),

@@ -12,10 +12,10 @@ from client import Connection
 sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
 import live  # noqa: E402
 
-MYSQL_PACKAGE = "mysql-server=8.4.2"
+MYSQL_PACKAGES = ("mysql-server=8.4.2", "mysql-client=8.4.2")
 MYSQL_CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "tessera", "mysql-8.4.2")
 NO_MYSQL = f"""This test compares Tessera with MySQL 8.4, and found no MySQL. Do one of the following:
-  - install micromamba, and the test fetches {MYSQL_PACKAGE} from conda-forge into {MYSQL_CACHE};
+  - install micromamba, and the test fetches {MYSQL_PACKAGES[0]} from conda-forge into {MYSQL_CACHE};
   - set MYSQL_DIRECTORY to an installation of MySQL 8.4, which has bin/mysqld;
   - set MYSQL_PORT to a MySQL 8.4 on 127.0.0.1 where root has no password."""
 
@@ -30,10 +30,10 @@ DEPLOYMENTS = {
 def mysql_directory():
     if directory := os.environ.get("MYSQL_DIRECTORY"):
         return directory
-    if not os.path.exists(os.path.join(MYSQL_CACHE, "bin", "mysqld")):
+    if not os.path.exists(os.path.join(MYSQL_CACHE, "bin", "mysqlbinlog")):
         if shutil.which("micromamba") is None:
             sys.exit(NO_MYSQL)
-        live.output_of(["micromamba", "create", "--yes", "--prefix", MYSQL_CACHE, "--channel", "conda-forge", MYSQL_PACKAGE], timeout=500)
+        live.output_of(["micromamba", "create", "--yes", "--prefix", MYSQL_CACHE, "--channel", "conda-forge", *MYSQL_PACKAGES], timeout=500)
     return MYSQL_CACHE
 
 

@@ -197,15 +197,18 @@ def output_of(command, timeout=400, **options):
 NODE_PACKAGES = ("mysql2@3.27.0", "mariadb@3.4.0", "sequelize@6.37.8", "typeorm@1.1.4", "knex@3.3.0", "reflect-metadata@0.2.2")
 
 
-def node_program(name, *arguments):
-    """Runs programs/NAME with Node.js and returns its output. All npm packages are installed in one
-    command, because npm removes the packages that a command does not name."""
-    live = os.path.dirname(PROGRAMS)
+def install_node_packages(*more):
+    """Installs all npm packages in one command, because npm removes the packages that a command does not name."""
+    live, packages = os.path.dirname(PROGRAMS), (*NODE_PACKAGES, *more)
     with open(__file__) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Two test files may get here at the same time.
-        if not all(os.path.isdir(os.path.join(live, "node_modules", package.split("@")[0])) for package in NODE_PACKAGES):
-            output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *NODE_PACKAGES], cwd=live,
-                      timeout=400)
+        if not all(os.path.isdir(os.path.join(live, "node_modules", package.rsplit("@", 1)[0])) for package in packages):
+            output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *packages], cwd=live, timeout=400)
+
+
+def node_program(name, *arguments):
+    """Runs programs/NAME with Node.js and returns its output."""
+    install_node_packages()
     return output_of(["node", os.path.join(PROGRAMS, name), *arguments])
 
 
