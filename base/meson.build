@@ -6,6 +6,7 @@ base_sources = files(
     'codec/compress.c',
     'codec/crc32c.c',
     'codec/digest.c',
+    'codec/zstd_reader.c',
     'deadline.c',
     'fiber.c',
     'fiber_switch.S',

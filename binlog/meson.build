@@ -12,6 +12,7 @@ binlog_format_sources = files(
     'format/row_limits.c',
     'format/rows.c',
     'format/table_map.c',
+    'format/unpacker.c',
     'format/value.c',
 )
 

@@ -128,3 +128,20 @@ enum status rsa_decrypt(const struct rsa_pair *pair, struct slice encrypted, voi
     OPENSSL_cleanse(decrypted, sizeof decrypted);
     return is_right ? STATUS_OK : STATUS_DENIED;
 }
+
+enum status rsa_encrypt(struct slice public_key, struct slice bytes, void *memory, size_t size,
+                        size_t *size_out) {
+    BIO *pem = BIO_new_mem_buf(public_key.data, (int)MIN(public_key.size, (size_t)INT_MAX));
+    EVP_PKEY *key = pem == NULL ? NULL : PEM_read_bio_PUBKEY(pem, NULL, NULL, NULL);
+    EVP_PKEY_CTX *context = key == NULL ? NULL : EVP_PKEY_CTX_new(key, NULL);
+    *size_out = size;
+    bool is_done = context != NULL && (size_t)EVP_PKEY_get_size(key) <= size &&
+                   EVP_PKEY_encrypt_init(context) == 1 &&
+                   EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
+                   EVP_PKEY_encrypt(context, memory, size_out, bytes.data, bytes.size) == 1;
+    EVP_PKEY_CTX_free(context);
+    EVP_PKEY_free(key);
+    BIO_free(pem);
+    ERR_clear_error();
+    return is_done ? STATUS_OK : STATUS_INVALID;
+}

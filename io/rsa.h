@@ -22,5 +22,9 @@ struct slice rsa_public_key(const struct rsa_pair *pair);
  * was not encrypted for this key. Any thread may call this. */
 MUST_USE enum status rsa_decrypt(const struct rsa_pair *pair, struct slice encrypted, void *memory,
                                  size_t size, size_t *size_out);
+/* Encrypts in the same way with a public key in PEM format. Returns STATUS_INVALID if that is no
+ * RSA key, or if the input or the result does not fit. */
+MUST_USE enum status rsa_encrypt(struct slice public_key, struct slice bytes, void *memory,
+                                 size_t size, size_t *size_out);
 
 #endif

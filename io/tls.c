@@ -130,6 +130,43 @@ struct tls_context *tls_context_open_for_guest(void) {
     return context;
 }
 
+static const char *or_null(const char *text) { return text[0] == '\0' ? NULL : text; }
+
+static bool ssl_trust(SSL_CTX *ssl, const struct tls_client_options *options) {
+    const char *file = or_null(options->authority_file);
+    const char *directory = or_null(options->authority_directory);
+    X509_VERIFY_PARAM *rules = SSL_CTX_get0_param(ssl);
+    bool has_authority = file != NULL || directory != NULL;
+    if (!has_authority && options->host[0] == '\0') return options->revocation_file[0] == '\0';
+    SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, NULL);
+    if ((has_authority ? SSL_CTX_load_verify_locations(ssl, file, directory)
+                       : SSL_CTX_set_default_verify_paths(ssl)) != 1)
+        return false;
+    if (options->revocation_file[0] != '\0' &&
+        (SSL_CTX_load_verify_file(ssl, options->revocation_file) != 1 ||
+         X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_CRL_CHECK) != 1))
+        return false;
+    return options->host[0] == '\0' || X509_VERIFY_PARAM_set1_ip_asc(rules, options->host) == 1 ||
+           X509_VERIFY_PARAM_set1_host(rules, options->host, 0) == 1;
+}
+
+enum status tls_context_open_for_client(const struct tls_client_options *options,
+                                        struct tls_context **context_out) {
+    char no_password[] = "";
+    const char *certificate = or_null(options->certificate_file), *key = or_null(options->key_file);
+    SSL_CTX *ssl = ssl_context_make(TLS_client_method(), TLS1_2_VERSION);
+    SSL_CTX_set_default_passwd_cb_userdata(ssl, no_password);
+    bool is_loaded = ssl_trust(ssl, options);
+    if (certificate != NULL || key != NULL) /* One file may hold both. */
+        is_loaded =
+            is_loaded &&
+            SSL_CTX_use_certificate_chain_file(ssl, certificate != NULL ? certificate : key) == 1 &&
+            SSL_CTX_use_PrivateKey_file(ssl, key != NULL ? key : certificate, SSL_FILETYPE_PEM) ==
+                1;
+    SSL_CTX_set_default_passwd_cb_userdata(ssl, NULL);
+    return tls_context_finish(ssl, is_loaded ? STATUS_OK : STATUS_INVALID, context_out);
+}
+
 void tls_context_close(struct tls_context *context) {
     SSL_CTX_free(context->ssl);
     free(context);

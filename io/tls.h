@@ -31,6 +31,17 @@ MUST_USE enum status tls_context_open_for_links(const char *directory,
                                                 struct tls_context **context_out);
 /* Works like tls_context_open_for_links, for a client that shows no certificate. */
 struct tls_context *tls_context_open_for_guest(void);
+/* The files and the name for a connection to a MySQL server. Each is empty if it is not used. */
+struct tls_client_options {
+    /* The server's certificate is verified if there is an authority or a host. Without an
+     * authority, those of the operating system are used. */
+    const char *authority_file, *authority_directory, *revocation_file;
+    const char *host; /* The name or address that the server's certificate must have. */
+    const char *certificate_file, *key_file; /* The client's own. */
+};
+/* Opens a client's context for TLS 1.2 and 1.3. Returns STATUS_INVALID if a file is unusable. */
+MUST_USE enum status tls_context_open_for_client(const struct tls_client_options *options,
+                                                 struct tls_context **context_out);
 /* The sessions of the context stay usable. */
 void tls_context_close(struct tls_context *context);
 

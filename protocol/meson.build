@@ -5,6 +5,7 @@ protocol_sources = files(
     'login.c',
     'packet.c',
     'parameter.c',
+    'replica_client.c',
     'reply.c',
     'reply_row.c',
     'scramble.c',

@@ -21,6 +21,7 @@ static const char usage[] =
     "  leave        Move the rows of a running or dead host elsewhere, and remove the host.\n"
     "  zone         Put a host into a zone, or choose the zone of the primaries.\n"
     "  binlog       Turn the cluster's MySQL binlog on or off, or show its state.\n"
+    "  switchover   Make a standby cluster the primary, and let the old primary follow it.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
@@ -70,6 +71,7 @@ static const struct {
     {"leave", tool_leave},
     {"zone", tool_zone},
     {"binlog", tool_binlog},
+    {"switchover", tool_switchover},
     {"upgrade", tool_upgrade},
 };
 

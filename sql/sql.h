@@ -18,6 +18,7 @@
 #include "cluster/cluster.h"
 #include "row/mysql_error.h"
 #include "row/type/value.h"
+#include "sql/common/source_link.h"
 #include "sql/common/spill.h"
 
 struct meter;
@@ -81,6 +82,9 @@ struct sql_server_options {
     /* Enables a deliberate bug that the simulator must detect: the search for deadlocks through
      * metadata locks omits the waits for row locks (X10). */
     uint8_t omits_row_waits;
+    /* Enables a deliberate bug that the simulator must detect: the applier commits its progress
+     * after the rows, in another transaction (A1). */
+    uint8_t commits_progress_apart;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);
@@ -142,6 +146,22 @@ struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waite
 void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t connection_id);
 /* Frees the run. Call it after sql_event_run has returned, or after its fiber was destroyed. */
 void sql_event_close(struct sql_event *event);
+
+/* ---- replication channels (START REPLICA) ---- */
+
+#define SQL_CHANNELS_MAX 64
+
+/* This daemon's run of a started channel. It applies the channel, or stands by to take it over. */
+struct sql_channel;
+/* (fiber) Waits until a started channel has no run in this daemon, and meanwhile ends the runs of
+ * stopped ones. Returns NULL if the waiter is cancelled. Call it from one dedicated fiber. */
+struct sql_channel *sql_channel_next(struct sql_server *server, struct waiter *waiter);
+/* (fiber) Runs until the channel stops, or until the waiter is cancelled with CANCEL_SHUTDOWN. Each
+ * run needs its own fiber, link and connection id. */
+void sql_channel_run(struct sql_channel *run, struct waiter *waiter, struct source_link *link,
+                     uint64_t connection_id);
+/* Closes the run and its link, after sql_channel_run has returned or its fiber was destroyed. */
+void sql_channel_close(struct sql_channel *run);
 
 /* ---- accounts (logins) ---- */
 

@@ -21,6 +21,7 @@
 
 #include "row/json/json_build.h"
 #include "server/driver/peers.h"
+#include "server/front/channels.h"
 #include "server/front/connection.h"
 #include "server/front/events.h"
 #include "server/front/open_work.h"
@@ -99,6 +100,7 @@ static void front_on_ready(void *argument) {
     front->is_ready = true;
     LIST_EACH(link, &front->listeners) listener_arm(CONTAINER_OF(link, struct listener, link));
     front->events = front_events_open(front);
+    front->channels = front_channels_open(front);
     const struct task_entry answering = {front_answer_sql_peers, front_on_sql_peers_over, front};
     tasks_waiter_open(&front->tasks, &front->sql_peers);
     task_start(&front->tasks, &front->sql_peers, &answering);
@@ -440,11 +442,17 @@ void front_retire(struct front *front) {
     peers_flush(driver_peers(options->driver));
 }
 
+/* Returns true once the scheduled events and the replication channels have ended. */
+static bool stop_background(struct front *front) {
+    bool are_events_over = front_events_stop(front->events);
+    return front_channels_stop(front->channels) && are_events_over;
+}
+
 void front_stop(struct front *front) {
     struct driver *driver = front->options.driver;
     uint64_t until_us = clock_monotonic_us() + STOP_TIMEOUT_US;
-    while (front->events != NULL && !front_events_stop(front->events) &&
-           clock_monotonic_us() < until_us && driver_stop_reason(driver) == NULL)
+    while (front->is_ready && !stop_background(front) && clock_monotonic_us() < until_us &&
+           driver_stop_reason(driver) == NULL)
         driver_turn(driver, until_us);
 }
 
@@ -456,6 +464,7 @@ void front_close(struct front *front) {
     task_abandon(&front->tasks, &front->starter);
     if (front->is_ready) task_abandon(&front->tasks, &front->sql_peers);
     if (front->events != NULL) front_events_close(front->events);
+    if (front->channels != NULL) front_channels_close(front->channels);
     if (front->readiness != NULL) readiness_close(front->readiness);
     worker_close(front->worker);
     side_close(front->tasks.queue.side);

@@ -30,9 +30,10 @@ struct front {
     struct slice_map passwords; /* The cache of password digests for fast logins (credential.c). */
     struct compressor *compressor;
     struct list listeners, connections, dirty;
-    struct deadline_heap deadlines; /* The login and idle timeouts of the connections. */
-    struct waiter starter;          /* The waiter of the startup task. */
-    struct front_events *events;    /* The event scheduler. NULL until the daemon is ready. */
+    struct deadline_heap deadlines;  /* The login and idle timeouts of the connections. */
+    struct waiter starter;           /* The waiter of the startup task. */
+    struct front_events *events;     /* The event scheduler. NULL until the daemon is ready. */
+    struct front_channels *channels; /* The replication channels. NULL until then, too. */
     /* The waiter of the task that answers the queries of other SQL daemons. */
     struct waiter sql_peers;
     /* NULL if this daemon shares no port with others. */

@@ -11,6 +11,8 @@
  */
 #include "sql/catalog/binlog.h"
 
+#include "sql/catalog/replica_state.h"
+
 #define POLL_US_MIN 1000
 #define POLL_US_MAX 50000
 
@@ -59,13 +61,6 @@ enum status binlog_find_end(struct binlog_client *client, struct binlog_boundary
     return status == STATUS_OK ? binlog_client_at_snapshot(client, snapshot, boundary_out) : status;
 }
 
-static enum status foreign_gtids(struct session *session, struct txn *txn,
-                                 struct gtid_set *set_out) {
-    (void)txn;
-    *set_out = gtid_set_empty(session->frame->arena);
-    return STATUS_OK;
-}
-
 static void add_own(struct gtid_set *set, const struct binlog_client *client, uint64_t count) {
     gtid_set_add_range(set, &(struct gtid_range){gtid_source_of(client->uuid), 1, count});
 }
@@ -76,7 +71,8 @@ enum status binlog_position_at(struct session *session, struct txn *txn,
     struct binlog_client client;
     struct binlog_boundary boundary;
     *status_out = (struct binlog_status){.purged = gtid_set_empty(arena)};
-    enum status status = foreign_gtids(session, txn, &status_out->executed);
+    struct gtid_set loaded;
+    enum status status = foreign_gtids_read(session, txn, &status_out->executed, &loaded);
     if (status != STATUS_OK) return status;
     /* With a binlog, the foreign GTIDs do not count as purged. Consumers never receive them, and
      * Debezium would take each new one for a transaction that it has missed. */

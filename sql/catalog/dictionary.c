@@ -50,10 +50,12 @@ static enum status note_outcome(struct session *session, enum status status) {
  * utf8mb4, and not longer than the history allows. */
 static struct slice history_text(struct session *session) {
     struct arena *arena = session->frame->arena;
-    struct slice text = slice_part(session->frame->source, 0, DICTIONARY_STATEMENT_BYTES_MAX);
+    struct slice text = slice_part(session->frame->source, 0,
+                                   DICTIONARY_STATEMENT_BYTES_MAX - session->history_tag.size);
     text = redact_passwords(text, arena);
     /* Bytes that are no characters, as in a binary literal, become question marks. */
     struct buffer shown = buffer_of(arena);
+    buffer_append(&shown, session->history_tag);
     while (text.size > 0) {
         size_t size = charset_check(CHARSET_UTF8MB4, text);
         buffer_append(&shown, slice_part(text, 0, size));

@@ -11,6 +11,7 @@ sources = files(
     'event.c',
     'event_repair.c',
     'event_run.c',
+    'replica_state.c',
     'sql_peer.c',
     'blocker.c',
     'info_accounts.c',

@@ -9,6 +9,8 @@
  */
 #include "sql/catalog/role.h"
 
+#include "sql/catalog/privilege.h"
+
 #include <stdlib.h>
 
 #include "base/grow.h"
@@ -197,6 +199,8 @@ static struct role_set first_roles(const struct session *session, const struct a
 }
 
 const struct account *role_client_account(const struct session *session) {
+    static const struct account applier = {.global = PRIVILEGES_ALL};
+    if (session->is_applier) return &applier;
     const struct account_name *name = &session->client.account;
     const struct account *account =
         account_list_find(session->server->accounts, name->user, name->host);

@@ -7,6 +7,7 @@
 
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
+#include "sql/catalog/replica_state.h"
 #include "sql/catalog/routine.h"
 
 static const struct system_table_info {
@@ -36,7 +37,7 @@ struct slice system_table_name(enum system_table which) {
 
 bool system_table_is_named(struct slice database, struct slice name) {
     if (!slice_equal(database, SYSTEM_DATABASE)) return false;
-    if (slice_equal(name, DICTIONARY_TABLE_NAME) ||
+    if (slice_equal(name, DICTIONARY_TABLE_NAME) || slice_equal(name, REPLICA_STATE_TABLE_NAME) ||
         slice_equal(name, DICTIONARY_HISTORY_TABLE_NAME))
         return true;
     for (enum system_table which = 0; which < SYSTEM_TABLE_COUNT; which++)

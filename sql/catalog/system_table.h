@@ -17,7 +17,8 @@ enum { ATTEMPT_EVENT, ATTEMPT_TOKEN, ATTEMPT_DAEMON, ATTEMPT_DIED, ATTEMPT_COLUM
 
 struct slice system_table_name(enum system_table which);
 /* Returns whether the name is that of a system table, whether or not the table exists yet.
- * The two tables of the data dictionary (row/table/dictionary_table.h) count as system tables. */
+ * The two tables of the data dictionary (row/table/dictionary_table.h) count as system tables, and
+ * so does the applier's (replica_state.h). */
 bool system_table_is_named(struct slice database, struct slice name);
 /* Returns a system table, or NULL if it is missing or was altered, which earlier releases allowed.
  */

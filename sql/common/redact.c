@@ -8,7 +8,8 @@
 
 static const struct {
     const char *first, *second;
-} introducers[] = {{"identified", "by"}, {"identified", "with"}, {"set", "password"}};
+} introducers[] = {
+    {"identified", "by"}, {"identified", "with"}, {"set", "password"}, {"source_password", ""}};
 
 static bool has_at(struct slice text, size_t offset, const char *word) {
     struct slice wanted = slice_of_text(word);
@@ -42,7 +43,7 @@ static size_t introducer_end(struct slice text, size_t offset) {
         if (!has_at(text, offset, introducers[i].first)) continue;
         size_t first_end = offset + strlen(introducers[i].first);
         size_t second = skip_space(text, first_end);
-        if (is_comment_mark(text, second)) return first_end;
+        if (introducers[i].second[0] == 0 || is_comment_mark(text, second)) return first_end;
         if (second > first_end && has_at(text, second, introducers[i].second))
             return second + strlen(introducers[i].second);
     }

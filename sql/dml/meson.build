@@ -14,6 +14,8 @@ sources = files(
     'foreign_key.c',
     'foreign_key_action.c',
     'foreign_key_lookup.c',
+    'replay.c',
+    'replay_find.c',
     'row.c',
     'on_duplicate.c',
     'source.c',

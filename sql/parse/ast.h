@@ -26,6 +26,7 @@
  *     ast_table.h       DDL for tables, indexes, views and databases
  *     ast_account.h     accounts, roles and privileges
  *     ast_routine.h     stored programs
+ *     ast_replica.h     the control of replication, and BINLOG
  *     ast_statement.h   the root node, and session and administration statements
  */
 #ifndef SQL_PARSE_AST_H

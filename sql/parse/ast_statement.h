@@ -6,6 +6,7 @@
 #define SQL_PARSE_AST_STATEMENT_H
 
 #include "sql/parse/ast_account.h"
+#include "sql/parse/ast_replica.h"
 
 /* The kinds of statements. Each entry has the kind, the member of ast_statement's union that holds
  * the details, and the name for logs and for ER_NOT_SUPPORTED_YET (1235). A kind whose member is
@@ -90,6 +91,12 @@
     S(GET_DIAGNOSTICS, routine, "GET DIAGNOSTICS")                                                 \
     S(HANDLER, table_handler, "HANDLER")                                                           \
     S(HELP, help, "HELP")                                                                          \
+    S(CHANGE_SOURCE, replica, "CHANGE REPLICATION SOURCE")                                         \
+    S(CHANGE_FILTER, replica, "CHANGE REPLICATION FILTER")                                         \
+    S(START_REPLICA, replica, "START REPLICA")                                                     \
+    S(STOP_REPLICA, replica, "STOP REPLICA")                                                       \
+    S(RESET_REPLICA, replica, "RESET REPLICA")                                                     \
+    S(BINLOG, binlog, "BINLOG")                                                                    \
     S(SHUTDOWN, none, "SHUTDOWN")                                                                  \
     S(RESTART, none, "RESTART")                                                                    \
     S(UNSUPPORTED, unsupported, "unsupported statement") /* valid in MySQL, but not implemented */
@@ -413,6 +420,8 @@ struct ast_statement {
         struct ast_prepare *prepare;
         struct ast_call_statement *call;
         struct ast_help *help;
+        struct ast_replica *replica;
+        struct ast_binlog *binlog;
         struct ast_table_handler *table_handler;
         struct ast_unsupported *unsupported;
     };

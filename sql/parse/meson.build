@@ -23,6 +23,7 @@ sources = files(
     'steps/event.c',
     'steps/names.c',
     'steps/part.c',
+    'steps/replica.c',
     'steps/signal.c',
     'steps/steps.c',
 )

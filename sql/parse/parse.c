@@ -17,8 +17,8 @@
  *     rows of literals in VALUES     PACKED_ROWS              their own tokens
  *
  * Two groups of statements are recognized by their first words before the grammar runs. Unsupported
- * MySQL statements are skipped without parsing. Statements about stored programs go to the
- * hand-written parser in steps/.
+ * MySQL statements are skipped without parsing. Statements about stored programs or replication go
+ * to the hand-written parsers in steps/.
  */
 #include "sql/parse/parse.h"
 #include "sql/parse/ast_build.h"
@@ -192,12 +192,8 @@ static const struct unsupported_form forms[] = {
     {{"DROP", "RESOURCE"}, "DROP RESOURCE GROUP", false},
     {{"DROP", "SPATIAL", "REFERENCE"}, "DROP SPATIAL REFERENCE SYSTEM", false},
     {{"SET", "RESOURCE", "GROUP"}, "SET RESOURCE GROUP", false},
-    {{"CHANGE", "REPLICATION"}, "CHANGE REPLICATION", false},
-    {{"START", "REPLICA"}, "START REPLICA", false},
     {{"START", "GROUP_REPLICATION"}, "START GROUP_REPLICATION", false},
-    {{"STOP", "REPLICA"}, "STOP REPLICA", false},
     {{"STOP", "GROUP_REPLICATION"}, "STOP GROUP_REPLICATION", false},
-    {{"BINLOG"}, "BINLOG", false},
     {{"INSTALL"}, "INSTALL PLUGIN", false},
     {{"UNINSTALL"}, "UNINSTALL PLUGIN", false},
     {{"CLONE"}, "CLONE", false},
@@ -339,7 +335,8 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
         p->lexer = ahead;
         p->end = first.data + first.size;
         parse_nothing(p);
-    } else if (!parse_routine(p, &first) && !parse_unsupported(p, &first)) {
+    } else if (!parse_routine(p, &first) && !parse_replica(p, &first) &&
+               !parse_unsupported(p, &first)) {
         run_statement(p, input, result);
     }
     /* An unterminated executable comment is a syntax error (LEXER-3). */

@@ -23,6 +23,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/dml/copy.h"
 #include "sql/dml/dml.h"
+#include "sql/dml/replay.h"
 #include "sql/explain/explain.h"
 #include "sql/expr/in_set.h"
 #include "sql/parse/hint.h"
@@ -178,6 +179,8 @@ static enum status attempt_exec(struct attempt *attempt) {
         status = exec_into(attempt, &context);
     } else if (attempt->entry->plan->kind == BOUND_QUERY) {
         status = exec_query(&context, &attempt->result);
+    } else if (attempt->query->replay != NULL) {
+        status = dml_replay(&context, attempt->query->replay);
     } else {
         status = dml_statement(&context, &attempt->result);
     }
@@ -279,7 +282,7 @@ static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_st
 
 static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_state *retry) {
     bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
-                      !runs_once(attempt->session->frame);
+                      attempt->query->replay == NULL && !runs_once(attempt->session->frame);
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 

@@ -48,6 +48,8 @@ struct query {
     uint8_t is_expression;
     /* Strict mode is off, so a value that does not fit is adjusted with a warning. */
     uint8_t is_lenient;
+    /* Row events that are applied in place of the statement's rows (sql/dml/replay.h), or NULL. */
+    const struct replay *replay;
 };
 /* Plans and executes the statement in the session's transaction, and sends its rows to
  * session->frame->sink. It retries after a schema change or a failover if the client cannot notice

@@ -21,7 +21,9 @@
 
 #include "sql/catalog/sql_peer.h"
 #include "sql/exec/exec.h"
+#include "sql/query/gtid_next.h"
 #include "sql/query/query.h"
+#include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 
 struct savepoint {
@@ -138,6 +140,19 @@ static void transaction_forget(struct session *session) {
     table_lock_end_uses(session, 0);
 }
 
+/* Checks that the transaction may commit, and adds the GTID of gtid_next to it. Returns END if it
+ * must be rolled back without an error. */
+static enum status admit_commit(struct session *session, bool *has_gtid_out) {
+    const struct transaction *transaction = session->transaction;
+    *has_gtid_out = session->gtid_next != NULL && !transaction->is_read_only &&
+                    (transaction->has_written || transaction->is_begun);
+    /* The request of a single statement may have committed already (READ-ONLY-1). */
+    bool is_checked =
+        !transaction->is_single && transaction->has_written && txn_has_written(transaction->txn);
+    enum status status = is_checked ? read_only_check(session) : STATUS_OK;
+    return status == STATUS_OK && *has_gtid_out ? gtid_next_before_commit(session) : status;
+}
+
 static enum status transaction_commit(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     if (transaction->txn == NULL) {
@@ -146,7 +161,15 @@ static enum status transaction_commit(struct session *session) {
     }
     enum status status = table_lock_pass_commit(session);
     if (status != STATUS_OK) return status; /* The transaction stays open. */
+    bool has_gtid;
+    status = admit_commit(session, &has_gtid);
+    if (status != STATUS_OK) {
+        transaction_roll_back(session);
+        if (status == STATUS_END) gtid_next_after_commit(session);
+        return status == STATUS_END ? STATUS_OK : status;
+    }
     status = txn_commit(transaction->txn, &transaction->floor);
+    if (status == STATUS_OK && has_gtid) gtid_next_after_commit(session);
     session->counts.transactions.commits++;
     transaction_forget(session);
     /* The commit may have happened, but an error would tell the client that it did not. So the
@@ -200,19 +223,24 @@ enum status transaction_commit_implicitly(struct session *session) {
 
 /* ---- statements ---- */
 
+static enum status admit_write(struct session *session) {
+    if (!session->transaction->is_read_only) return read_only_check(session);
+    return diagnostics_error(session->frame->diagnostics, ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
+}
+
 enum status transaction_begin_statement(struct session *session, enum transaction_use use) {
     struct transaction *transaction = transaction_of(session);
     if (transaction->branch_phase > BRANCH_IS_ACTIVE) return transaction_refuse_phase(session);
     if (transaction->txn == NULL) {
         bool is_auto = session->settings->is_autocommit && !transaction->is_explicit;
-        bool is_single = is_auto && (use & TRANSACTION_HAS_INNER) == 0;
+        bool is_single =
+            is_auto && (use & TRANSACTION_HAS_INNER) == 0 && session->gtid_next == NULL;
         transaction_open(session, is_single ? TXN_AUTOCOMMIT : TXN_EXPLICIT, AST_ACCESS_UNSET);
         transaction->is_autocommit = is_auto;
     }
     bool writes = (use & TRANSACTION_WRITES) != 0;
-    if (writes && transaction->is_read_only) {
-        enum status refused = diagnostics_error(session->frame->diagnostics,
-                                                ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
+    enum status refused = writes ? admit_write(session) : STATUS_OK;
+    if (refused != STATUS_OK) {
         if (transaction->is_autocommit) transaction_roll_back(session);
         return refused;
     }
@@ -302,9 +330,8 @@ enum status transaction_enter_statement(struct session *session, enum transactio
                                         struct txn_outer *outer_out) {
     struct transaction *transaction = transaction_of(session);
     bool writes = (use & TRANSACTION_WRITES) != 0;
-    if (writes && transaction->is_read_only)
-        return diagnostics_error(session->frame->diagnostics,
-                                 ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
+    enum status refused = writes ? admit_write(session) : STATUS_OK;
+    if (refused != STATUS_OK) return refused;
     *outer_out = txn_enter_statement(transaction->txn);
     if (writes) transaction->has_written = 1;
     return STATUS_OK;

@@ -597,6 +597,8 @@ void settings_apply_global(struct sql_server *server, enum variable variable,
     keep_old_value(server, variable);
     variable_store_put(&server->globals, variable, value);
     quotas_renew(server);
+    if (variable == VARIABLE_read_only) server->is_read_only = value->i != 0;
+    if (variable == VARIABLE_super_read_only) server->is_super_read_only = value->i != 0;
     if (variable == VARIABLE_global_connection_memory_limit) memory_set_totals(server);
     if (variable == VARIABLE_mandatory_roles) forget_holders(server);
     if (variable == VARIABLE_event_scheduler && server->events_waiter != NULL)

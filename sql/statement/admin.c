@@ -8,12 +8,14 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/persisted.h"
+#include "sql/catalog/replica_state.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
 #include "sql/statement/authorize.h"
+#include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 
 /* ---- FLUSH, RESET, ALTER INSTANCE ---- */
@@ -70,16 +72,29 @@ enum status flush_run(struct session *session, const struct ast_statement *state
     return status;
 }
 
-/* Runs RESET PERSIST. MySQL's other forms of RESET concern replication and are not supported. */
+/* Without a binlog, the statement only forgets the GTIDs of other servers. */
+static enum status reset_gtids(struct session *session) {
+    if (cluster_binlog(session_cluster(session)) != NULL)
+        return diagnostics_unsupported(
+            session->frame->diagnostics,
+            "RESET BINARY LOGS AND GTIDS while the binlog is on; run `tessera binlog off` first");
+    enum status status = transaction_commit_implicitly(session);
+    if (status == STATUS_OK) status = replica_require_stopped(session);
+    return status == STATUS_OK ? foreign_gtids_reset(session) : status;
+}
+
+/* Runs RESET PERSIST or RESET BINARY LOGS AND GTIDS. */
 enum status reset_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_flush *reset = statement->flush;
     struct diagnostics *diagnostics = session->frame->diagnostics;
     const char *name = arena_text(session->frame->arena, reset->channel);
     bool is_persist =
         reset->what.count == 1 && slice_equal(reset->what.items[0], SLICE_LITERAL("PERSIST"));
+    if (reset->what.count == 1 && slice_equal(reset->what.items[0], SLICE_LITERAL("BINARY")))
+        return reset_gtids(session);
     if (!is_persist || routine_is_inner(session))
         return diagnostics_unsupported(
-            diagnostics, "RESET in a stored function or trigger, or other than RESET PERSIST");
+            diagnostics, "RESET in a stored function or trigger, or of several things");
     enum status status = STATUS_OK;
     bool is_there = reset->channel.size == 0 || persisted_has(session, reset->channel);
     if (is_there) status = persisted_forget(session, reset->channel);

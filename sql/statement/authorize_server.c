@@ -135,6 +135,19 @@ enum status needs_for_alter_instance(struct session *session,
     return privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(CONNECTION_ADMIN));
 }
 
+/* A channel applies its source's statements with all privileges. */
+enum status needs_for_replica(struct session *session, const struct ast_statement *statement) {
+    bool resets = statement->kind == AST_RESET_REPLICA;
+    return privilege_check_global(session, resets ? PRIVILEGE(RELOAD) : PRIVILEGE(SUPER));
+}
+
+/* Row events bypass triggers and constraints. The tables are checked as the events are applied. */
+enum status needs_for_binlog(struct session *session, const struct ast_statement *statement) {
+    (void)statement;
+    return privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(BINLOG_ADMIN) |
+                                               PRIVILEGE(REPLICATION_APPLIER));
+}
+
 enum status needs_for_shutdown(struct session *session, const struct ast_statement *statement) {
     (void)statement;
     return privilege_check_global(session, PRIVILEGE(SHUTDOWN));

@@ -15,6 +15,7 @@
 #include "sql/catalog/sql_peer.h"
 #include "sql/query/table_lock.h"
 #include "sql/session/plan_cache.h"
+#include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 
 #define STATEMENT_BYTES_DEFAULT (256 * MIB)
@@ -74,6 +75,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->uuid_short_last = (uint64_t)(options->node - NODE_SQL_FIRST + 1)
                               << UUID_SHORT_COUNTER_BITS;
     list_open(&server->sessions);
+    list_open(&server->channel_runs);
     map_open(&server->sessions_by_id, options->source);
     variable_store_open(&server->globals, &server->arena);
     server->persisted = persisted_list_open(&server->arena);
@@ -102,6 +104,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
 void sql_server_close(struct sql_server *server) {
     CHECK(list_is_empty(&server->sessions));
     event_scheduler_close(server->events);
+    channel_runs_close(server);
     plan_cache_close(server->plans);
     routine_cache_close(server->routines);
     table_lock_list_close(server->table_locks);
@@ -122,7 +125,8 @@ struct sql_counters *sql_server_counters(struct sql_server *server) {
 }
 
 bool sql_server_has_connection(const struct sql_server *server, uint64_t connection_id) {
-    return map_find(&server->sessions_by_id, connection_id) != NULL;
+    return map_find(&server->sessions_by_id, connection_id) != NULL ||
+           channel_runs_have_id(server, connection_id);
 }
 
 /* ---- accounts ---- */

@@ -12,12 +12,14 @@
 #include "sql/catalog/role.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
+#include "sql/query/gtid_next.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/metadata_wait.h"
 #include "sql/session/named_lock.h"
 #include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
+#include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 
 /* ---- opening ---- */
@@ -46,6 +48,8 @@ static void state_open(struct session *session) {
 static void state_close(struct session *session) {
     /* This ends the session's XA branch, or rolls back an ordinary transaction. */
     transaction_end_branch(session);
+    gtid_next_forget(session);
+    binlog_input_close(session);
     temporary_close_all(session);
     handler_close_part(session);
     prepared_close_all(session);
@@ -250,8 +254,9 @@ void session_query(struct session *session, struct slice query_text, struct resu
         statement_begin(session, sink, query_text, COMMAND_QUERY);
         struct slice text = statement_in_utf8(session, query_text);
         enum status status = statement_admit(session);
-        bool is_done = status != STATUS_OK || (offset == 0 && !session->must_change_password &&
-                                               query_run_text(session, text, &status));
+        bool is_done = status != STATUS_OK ||
+                       (offset == 0 && !session->must_change_password &&
+                        session->gtid_next == NULL && query_run_text(session, text, &status));
         if (is_done)
             offset = text.size;
         else

@@ -12,6 +12,8 @@
 #include "sql/catalog/role.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/ddl/ddl.h"
+#include "sql/query/gtid_next.h"
+#include "sql/query/read_only.h"
 #include "sql/query/transaction.h"
 #include "sql/session/user_variable.h"
 
@@ -41,13 +43,18 @@ static bool is_fixed_in_session(enum variable variable) {
            variable == VARIABLE_net_buffer_length;
 }
 
+/* Returns whether the cluster stores the variable, whether SET GLOBAL or SET PERSIST sets it. */
+static bool is_of_cluster(enum variable variable) {
+    return variable == VARIABLE_gtid_purged || read_only_is_variable(variable);
+}
+
 static enum status check_scope(struct session *session, const struct ast_setting *setting,
                                enum variable variable) {
     const struct variable_info *info = variable_info(variable);
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool is_global = scope_is_global(setting->scope);
     bool is_for_start = setting->scope == AST_SCOPE_PERSIST_ONLY;
-    if (info->change == VARIABLE_FIXED)
+    if (info->change == VARIABLE_FIXED || (is_for_start && is_of_cluster(variable)))
         return diagnostics_error(diagnostics, ER_INCORRECT_GLOBAL_LOCAL_VAR, info->name,
                                  is_for_start ? "non persistent read only" : "read only");
     if (is_global && (info->scope & VARIABLE_GLOBAL) == 0)
@@ -130,6 +137,7 @@ static enum status persist_all(struct session *session, const struct ast_set *se
         enum ast_scope scope = set->items[i].scope;
         struct value value;
         if (set->items[i].kind != AST_SET_SYSTEM || !scope_is_kept(scope)) continue;
+        if (is_of_cluster(values[i].variable)) continue;
         enum status status =
             settings_check_global(session, values[i].variable, &values[i].value, &value);
         if (status != STATUS_OK) return status;
@@ -160,6 +168,12 @@ static enum status take_effect(struct session *session, const struct ast_setting
                                const struct setting_value *computed) {
     switch (setting->kind) {
     case AST_SET_SYSTEM: {
+        if (computed->variable == VARIABLE_gtid_next)
+            return gtid_next_set(session, &computed->value);
+        if (computed->variable == VARIABLE_gtid_purged)
+            return gtid_purged_set(session, &computed->value);
+        if (read_only_is_variable(computed->variable))
+            return read_only_set(session, computed->variable, &computed->value);
         if (scope_is_kept(setting->scope)) return STATUS_OK; /* See persist_all. */
         bool was_autocommit = session->settings->is_autocommit != 0;
         enum status status = scope_is_global(setting->scope)

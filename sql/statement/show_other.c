@@ -4,6 +4,7 @@
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
+#include "sql/statement/replica/replica.h"
 #include "sql/statement/show.h"
 #include "sql/statement/show_private.h"
 #include "sql/statement/statement.h"
@@ -164,86 +165,11 @@ static enum status show_database(struct session *session, const struct ast_show 
 
 /* ---- features that Tessera lacks ---- */
 
-static enum status show_nothing(struct session *session, const struct text_column *columns,
-                                uint32_t count) {
-    show_send_columns(session, columns, count);
-    return STATUS_OK;
-}
-
 /* Fails unless the statement names the default replication channel, whose name is empty. */
 static enum status check_channel(struct session *session, const struct ast_show *show) {
     if (show->channel.size == 0) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CHANNEL_DOES_NOT_EXIST,
                              arena_text(session->frame->arena, show->channel));
-}
-
-static const struct text_column replica_status_columns[] = {
-    {"Replica_IO_State", COLUMN_VARCHAR, 14},
-    {"Source_Host", COLUMN_VARCHAR, 256},
-    {"Source_User", COLUMN_VARCHAR, 97},
-    {"Source_Port", COLUMN_INT, 0},
-    {"Connect_Retry", COLUMN_INT, 0},
-    {"Source_Log_File", COLUMN_VARCHAR, 512},
-    {"Read_Source_Log_Pos", COLUMN_BIGINT, 0},
-    {"Relay_Log_File", COLUMN_VARCHAR, 512},
-    {"Relay_Log_Pos", COLUMN_BIGINT, 0},
-    {"Relay_Source_Log_File", COLUMN_VARCHAR, 512},
-    {"Replica_IO_Running", COLUMN_VARCHAR, 3},
-    {"Replica_SQL_Running", COLUMN_VARCHAR, 3},
-    {"Replicate_Do_DB", COLUMN_VARCHAR, 20},
-    {"Replicate_Ignore_DB", COLUMN_VARCHAR, 20},
-    {"Replicate_Do_Table", COLUMN_VARCHAR, 20},
-    {"Replicate_Ignore_Table", COLUMN_VARCHAR, 23},
-    {"Replicate_Wild_Do_Table", COLUMN_VARCHAR, 24},
-    {"Replicate_Wild_Ignore_Table", COLUMN_VARCHAR, 28},
-    {"Last_Errno", COLUMN_INT, 0},
-    {"Last_Error", COLUMN_VARCHAR, 20},
-    {"Skip_Counter", COLUMN_INT, 0},
-    {"Exec_Source_Log_Pos", COLUMN_BIGINT, 0},
-    {"Relay_Log_Space", COLUMN_BIGINT, 0},
-    {"Until_Condition", COLUMN_VARCHAR, 6},
-    {"Until_Log_File", COLUMN_VARCHAR, 512},
-    {"Until_Log_Pos", COLUMN_BIGINT, 0},
-    {"Source_SSL_Allowed", COLUMN_VARCHAR, 7},
-    {"Source_SSL_CA_File", COLUMN_VARCHAR, 512},
-    {"Source_SSL_CA_Path", COLUMN_VARCHAR, 512},
-    {"Source_SSL_Cert", COLUMN_VARCHAR, 512},
-    {"Source_SSL_Cipher", COLUMN_VARCHAR, 512},
-    {"Source_SSL_Key", COLUMN_VARCHAR, 512},
-    {"Seconds_Behind_Source", COLUMN_BIGINT, 0},
-    {"Source_SSL_Verify_Server_Cert", COLUMN_VARCHAR, 3},
-    {"Last_IO_Errno", COLUMN_INT, 0},
-    {"Last_IO_Error", COLUMN_VARCHAR, 20},
-    {"Last_SQL_Errno", COLUMN_INT, 0},
-    {"Last_SQL_Error", COLUMN_VARCHAR, 20},
-    {"Replicate_Ignore_Server_Ids", COLUMN_VARCHAR, 512},
-    {"Source_Server_Id", COLUMN_INT, 0},
-    {"Source_UUID", COLUMN_VARCHAR, 36},
-    {"Source_Info_File", COLUMN_VARCHAR, 1024},
-    {"SQL_Delay", COLUMN_INT, 0},
-    {"SQL_Remaining_Delay", COLUMN_INT, 0},
-    {"Replica_SQL_Running_State", COLUMN_VARCHAR, 20},
-    {"Source_Retry_Count", COLUMN_BIGINT, 0},
-    {"Source_Bind", COLUMN_VARCHAR, 256},
-    {"Last_IO_Error_Timestamp", COLUMN_VARCHAR, 20},
-    {"Last_SQL_Error_Timestamp", COLUMN_VARCHAR, 20},
-    {"Source_SSL_Crl", COLUMN_VARCHAR, 512},
-    {"Source_SSL_Crlpath", COLUMN_VARCHAR, 512},
-    {"Retrieved_Gtid_Set", COLUMN_VARCHAR, 1024},
-    {"Executed_Gtid_Set", COLUMN_VARCHAR, 1024},
-    {"Auto_Position", COLUMN_INT, 0},
-    {"Replicate_Rewrite_DB", COLUMN_VARCHAR, 24},
-    {"Channel_Name", COLUMN_VARCHAR, 192},
-    {"Source_TLS_Version", COLUMN_VARCHAR, 512},
-    {"Source_public_key_path", COLUMN_VARCHAR, 512},
-    {"Get_Source_public_key", COLUMN_INT, 0},
-    {"Network_Namespace", COLUMN_VARCHAR, 193},
-};
-
-static enum status show_replica_status(struct session *session, const struct ast_show *show) {
-    enum status status = check_channel(session, show);
-    if (status != STATUS_OK) return status;
-    return show_nothing(session, replica_status_columns, ARRAY_COUNT(replica_status_columns));
 }
 
 static enum status show_relay_events(struct session *session, const struct ast_show *show) {

@@ -20,6 +20,8 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/ddl/ddl.h"
+#include "sql/query/gtid_next.h"
+#include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
@@ -27,6 +29,7 @@
 #include "sql/session/user_variable.h"
 #include "sql/statement/authorize.h"
 #include "sql/statement/logged.h"
+#include "sql/statement/replica/replica.h"
 
 #define DIAGNOSTICS_BYTES_MAX MIB
 
@@ -135,6 +138,12 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_SIGNAL] = {routine_standalone_run, needs_nothing, RULE_UNPREPARED},
     [AST_RESIGNAL] = {routine_standalone_run, needs_nothing, RULE_UNPREPARED},
     [AST_GET_DIAGNOSTICS] = {routine_standalone_run, needs_nothing, RULE_UNPREPARED},
+    [AST_CHANGE_SOURCE] = {change_source_run, needs_for_replica, RULE_COMMITS},
+    [AST_CHANGE_FILTER] = {change_filter_run, needs_for_replica, RULE_COMMITS},
+    [AST_START_REPLICA] = {start_replica_run, needs_for_replica, RULE_COMMITS},
+    [AST_STOP_REPLICA] = {stop_replica_run, needs_for_replica, RULE_COMMITS},
+    [AST_RESET_REPLICA] = {reset_replica_run, needs_for_replica, RULE_COMMITS},
+    [AST_BINLOG] = {binlog_run, needs_for_binlog, RULE_UNPREPARED},
     [AST_LOCK_INSTANCE] = {NULL, needs_for_backup_lock, 0},
     [AST_UNLOCK_INSTANCE] = {NULL, needs_for_backup_lock, 0},
     [AST_SHUTDOWN] = {NULL, needs_for_shutdown, 0},
@@ -329,6 +338,10 @@ static uint32_t flags_of(const struct statement_rule *rule, const struct ast_sta
     return is_own ? rule->flags & ~(uint32_t)RULE_COMMITS : rule->flags;
 }
 
+bool statement_is_ddl(const struct ast_statement *statement) {
+    return (flags_of(&rules[statement->kind], statement) & RULE_DDL) == RULE_DDL;
+}
+
 static bool sets_autocommit(const struct ast_set *set) {
     for (uint32_t i = 0; i < set->count; i++)
         if (set->items[i].kind == AST_SET_SYSTEM &&
@@ -366,7 +379,7 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
     return commits ? diagnostics_error(diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG) : STATUS_OK;
 }
 
-enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
+static enum status dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
     if (statement->kind == AST_EMPTY) return STATUS_OK;
@@ -389,6 +402,7 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     if (status == STATUS_OK) status = statement_authorize(session, statement);
     if (status == STATUS_OK && (rule->flags & RULE_COMMITS))
         status = table_lock_pass_ddl(session, statement);
+    if (status == STATUS_OK && statement_is_ddl(statement)) status = read_only_check(session);
     if (status != STATUS_OK) return status;
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
@@ -407,6 +421,25 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     bool is_restored = session->frame->run == NULL && statement_keeps_diagnostics(statement);
     if (status == STATUS_OK && is_restored) diagnostics_restore(session);
     return status;
+}
+
+static enum gtid_next_use gtid_use_of(const struct ast_statement *statement) {
+    enum ast_kind kind = statement->kind;
+    if (statement_is_ddl(statement)) return GTID_NEXT_DDL;
+    bool writes =
+        (statement_is_query(kind) && kind != AST_SELECT) || kind == AST_LOAD || kind == AST_BINLOG;
+    return writes ? GTID_NEXT_DML : GTID_NEXT_OTHER;
+}
+
+enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
+    if (session->gtid_next == NULL) return dispatch(session, statement);
+    enum gtid_next_use use = gtid_use_of(statement);
+    enum status status = gtid_next_admit(session, use);
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    status = dispatch(session, statement);
+    bool ends = use == GTID_NEXT_DDL || statement->kind == AST_COMMIT;
+    return status == STATUS_OK && ends && session->gtid_next != NULL ? gtid_next_record(session)
+                                                                     : status;
 }
 
 /* ---- statements of stored programs ---- */

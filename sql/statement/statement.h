@@ -23,6 +23,8 @@ MUST_USE enum status statement_authorize(struct session *session,
                                          const struct ast_statement *statement);
 /* Returns whether statements of this kind run through query_run. */
 bool statement_is_query(enum ast_kind kind);
+/* Returns whether the statement changes the dictionary: DDL on lasting objects, or accounts. */
+bool statement_is_ddl(const struct ast_statement *statement);
 bool statement_is_preparable(enum ast_kind kind);
 /* Returns whether the PREPARE statement accepts the statement. It accepts fewer than the protocol
  * does. */

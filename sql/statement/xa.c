@@ -17,6 +17,7 @@
 #include "sql/catalog/quota.h"
 #include "sql/query/answer.h"
 #include "sql/query/query.h"
+#include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/statement/statement.h"
@@ -117,6 +118,7 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
     if (session->transaction->branch_phase != BRANCH_IS_NONE || session->transaction->txn != NULL)
         return transaction_refuse_phase(session);
     enum status status = table_lock_pass_decision(session);
+    if (status == STATUS_OK && xa->kind == AST_XA_COMMIT) status = read_only_check(session);
     if (status == STATUS_OK) status = list_branches(session, name, &list);
     if (status != STATUS_OK) return status;
     if (list.count == 0 || !may_decide(session, &list.items[0]))

@@ -5,6 +5,7 @@ protocol_tests = [
     'login',
     'packet',
     'parameter',
+    'replica_client',
     'reply',
     'reply_row',
     'scramble',

@@ -92,6 +92,22 @@ void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t conn
 
 void sql_event_close(struct sql_event *event) { (void)event; }
 
+/* Waits until it is cancelled, because the fake has no replication channels. */
+struct sql_channel *sql_channel_next(struct sql_server *server, struct waiter *waiter) {
+    (void)sql_event_next(server, waiter);
+    return NULL;
+}
+
+void sql_channel_run(struct sql_channel *run, struct waiter *waiter, struct source_link *link,
+                     uint64_t connection_id) {
+    (void)run;
+    (void)waiter;
+    (void)link;
+    (void)connection_id;
+}
+
+void sql_channel_close(struct sql_channel *run) { (void)run; }
+
 enum status sql_account_find(struct sql_server *server, struct waiter *waiter, struct slice user,
                              struct slice host, struct sql_account *account_out) {
     (void)waiter;

@@ -13,6 +13,8 @@
  * if the statement is one of these, and then p holds the statement or an error. Otherwise p is
  * unchanged. */
 bool parse_routine(struct parser *p, const struct token *first);
+/* Does the same for the statements that control replication, and for BINLOG (steps/replica.c). */
+bool parse_replica(struct parser *p, const struct token *first);
 
 /* ---- running the grammar on a part of the text (parse.c) ---- */
 

@@ -1,0 +1,339 @@
+/* replay.c: turns the row events of one table into batches of writes.
+ *
+ * MySQL's replica looks up and changes one row at a time, which would cost two round trips for each
+ * row here. We work on segments of up to a thousand changes instead:
+ *
+ *     decode the images --> lock all old rows at once --> compute in order --> write all at once
+ *                               (replay_find.c)
+ *
+ *   (REPLAY-1) The writes keep the order of the events, and a shard applies the writes to one key
+ *       in order. A row or a unique value may therefore change many times in one segment.
+ *   (REPLAY-2) Foreign key actions and the mirror of an online rebuild treat a batch as one
+ *       statement. With either, a batch has one kind of write and changes each row once. If a
+ *       cascade can lead back to the table, a segment has one change, so that no row is stale.
+ *   (REPLAY-3) Columns correspond by position, as in MySQL. Extra columns of the source are
+ *       dropped, and a column that an image lacks keeps its value or gets its default.
+ */
+#include "row/type/temporal.h"
+#include "sql/dml/foreign_key.h"
+#include "sql/dml/replay_private.h"
+
+#define SEGMENT_BYTES_MAX MIB
+/* The cluster may send the long values of a larger row after the rest of its batch (WRITE-6). */
+#define REPEATED_ROW_BYTES_MAX (8 * KIB)
+
+struct replayer {
+    struct execution *execution;
+    const struct bound_insert *plan;
+    const struct table *table;
+    const struct replay *replay;
+    uint32_t next_event;
+    struct binlog_rows rows; /* The rest of the event that is being read. */
+    struct slice map_body;   /* The table map that `source` was decoded from. */
+    struct binlog_table source;
+    uint32_t column_count; /* The leading columns that both tables have. */
+    struct arena *map_arena;
+    bool is_strict; /* REPLAY-2 */
+
+    /* The current segment. */
+    struct arena *arena;
+    struct row_change *changes;
+    uint32_t count, count_max, insert_count;
+    struct finder finder;
+    struct dml_batch batch;
+    struct value *values;
+    uint64_t row_id_next, counter_max;
+};
+
+static const char *table_text(const struct replayer *replayer) {
+    const struct table_definition *table = replayer->table->definition;
+    struct arena *arena = replayer->execution->arena;
+    return arena_printf(arena, "%s.%s", arena_text(arena, table->database),
+                        arena_text(arena, table->name));
+}
+
+static enum status report_undecoded(struct replayer *replayer, enum status status) {
+    struct diagnostics *diagnostics = replayer->execution->eval->diagnostics;
+    if (status == STATUS_FULL) return diagnostics_over_budget(diagnostics);
+    if (status == STATUS_UNSUPPORTED)
+        return diagnostics_unsupported(diagnostics, arena_printf(replayer->execution->arena,
+                                                                 "a type or collation of %s",
+                                                                 table_text(replayer)));
+    return diagnostics_error(diagnostics, ER_REPLICA_CORRUPT_EVENT);
+}
+
+static enum status report_mismatch(struct replayer *replayer, uint32_t column) {
+    const struct column_definition *local = &replayer->table->definition->columns[column];
+    struct buffer type = buffer_of(replayer->execution->arena);
+    column_type_print(&local->type, &type);
+    return diagnostics_error_text(
+        replayer->execution->eval->diagnostics, ER_SERVER_REPLICA_CONVERSION_FAILED,
+        "Column %u of table '%s' cannot be converted from the source's type to type '%s'",
+        (unsigned)column, table_text(replayer), arena_text(type.arena, buffer_slice(&type)));
+}
+
+/* ---- decoding ---- */
+
+static enum status use_map(struct replayer *replayer, struct slice body) {
+    const struct table_definition *table = replayer->table->definition;
+    if (slice_equal(body, replayer->map_body)) return STATUS_OK;
+    arena_reset(replayer->map_arena);
+    enum status status = binlog_table_decode(body, replayer->map_arena, &replayer->source);
+    if (status != STATUS_OK) return report_undecoded(replayer, status);
+    replayer->map_body = body;
+    replayer->column_count = MIN(replayer->source.column_count, table_visible_column_count(table));
+    for (uint32_t i = 0; i < replayer->column_count; i++) {
+        binlog_column_complete(&replayer->source.columns[i], &table->columns[i].type);
+        if (!binlog_column_fits(&replayer->source.columns[i], &table->columns[i].type))
+            return report_mismatch(replayer, i);
+    }
+    return STATUS_OK;
+}
+
+/* Converts the values of an image to the types of the local columns. The source has accepted them,
+ * so no SQL mode applies. */
+static enum status convert_image(struct replayer *replayer, struct binlog_cell *cells) {
+    const struct convert_options options = {.temporal_flags = TEMPORAL_ALLOW_INVALID,
+                                            .waiter = replayer->execution->context->waiter};
+    for (uint32_t i = 0; cells != NULL && i < replayer->column_count; i++) {
+        const struct column_type *type = &replayer->table->definition->columns[i].type;
+        const struct value given = cells[i].value;
+        if (cells[i].kind != BINLOG_CELL_VALUE || value_is_null(&given)) continue;
+        enum status status =
+            value_convert(&given, type, &options, replayer->arena, &cells[i].value);
+        /* 0 is the empty string that an ENUM stores for a bad value in non-strict mode. */
+        bool is_empty_member = type->kind == COLUMN_ENUM && given.u == 0;
+        if (status != STATUS_OK && !is_empty_member) return report_mismatch(replayer, i);
+    }
+    return STATUS_OK;
+}
+
+static enum row_write_kind kind_of(const struct binlog_rows *rows) {
+    if (rows->type == BINLOG_WRITE_ROWS) return ROW_INSERT;
+    return rows->type == BINLOG_DELETE_ROWS ? ROW_DELETE : ROW_UPDATE;
+}
+
+/* Moves on to an event that has rows left. Returns END after the last one. */
+static enum status reach_rows(struct replayer *replayer) {
+    while (replayer->rows.images.size == 0) {
+        if (replayer->next_event == replayer->replay->count) return STATUS_END;
+        const struct replay_event *event = &replayer->replay->events[replayer->next_event++];
+        enum status status = use_map(replayer, event->table_map);
+        if (status != STATUS_OK) return status;
+        replayer->rows = event->rows;
+    }
+    return STATUS_OK;
+}
+
+/* Adds the next change to the segment. Returns END if there is none, or if it needs another. */
+static enum status read_change(struct replayer *replayer) {
+    enum status status = reach_rows(replayer);
+    if (status != STATUS_OK) return status;
+    struct binlog_rows rest = replayer->rows;
+    struct row_change change = {.kind = kind_of(&rest), .column_count = replayer->column_count};
+    if (replayer->is_strict && replayer->count > 0 && replayer->changes[0].kind != change.kind)
+        return STATUS_END;
+    status = binlog_rows_next(&rest, &replayer->source, replayer->arena, &change.images);
+    if (status != STATUS_OK) return report_undecoded(replayer, status);
+    if (change.kind != ROW_INSERT) {
+        if (replayer->finder.is_compared == NULL) finder_choose(&replayer->finder, &change);
+        if (!finder_suits(&replayer->finder, &change)) return STATUS_END;
+        status = convert_image(replayer, change.images.before);
+    }
+    if (status == STATUS_OK && change.kind != ROW_DELETE)
+        status = convert_image(replayer, change.images.after);
+    if (status != STATUS_OK) return status;
+    replayer->rows = rest;
+    replayer->changes[replayer->count++] = change;
+    replayer->insert_count += change.kind == ROW_INSERT;
+    return exec_yield(replayer->execution);
+}
+
+static enum status read_segment(struct replayer *replayer) {
+    arena_reset(replayer->arena);
+    exec_free_temporaries(replayer->execution);
+    replayer->count = replayer->insert_count = 0;
+    replayer->finder = (struct finder){.table = replayer->table, .arena = replayer->arena};
+    enum status status;
+    do status = read_change(replayer);
+    while (status == STATUS_OK && replayer->count < replayer->count_max &&
+           replayer->arena->used_bytes < SEGMENT_BYTES_MAX);
+    return status == STATUS_END && replayer->count > 0 ? STATUS_OK : status;
+}
+
+/* ---- computing the new rows ---- */
+
+static enum status fill_defaults(struct replayer *replayer, const struct row_change *change) {
+    const struct table_definition *table = replayer->table->definition;
+    struct expr **expressions = replayer->plan->default_expressions;
+    int32_t row_id_column = table_row_id_column(table);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < table->column_count && status == STATUS_OK; i++) {
+        if (i < change->column_count && change->images.after[i].kind != BINLOG_CELL_ABSENT)
+            continue;
+        if ((int32_t)i == row_id_column)
+            replayer->values[i] = value_of_uint(replayer->row_id_next++);
+        else if ((table->columns[i].options & COLUMN_GENERATED) == 0)
+            status = dml_default(replayer->execution, &table->columns[i],
+                                 expressions != NULL ? expressions[i] : NULL, &replayer->values[i]);
+    }
+    return status;
+}
+
+static enum status apply_diff(struct replayer *replayer, uint32_t column, struct slice diff) {
+    const struct table_definition *table = replayer->table->definition;
+    const struct value old = replayer->values[column];
+    enum status status = old.kind != VALUE_JSON ? STATUS_NOT_FOUND
+                                                : binlog_json_apply(&old, diff, replayer->arena,
+                                                                    &replayer->values[column]);
+    if (status == STATUS_OK) return STATUS_OK;
+    if (status != STATUS_NOT_FOUND) return report_undecoded(replayer, status);
+    return diagnostics_error(replayer->execution->eval->diagnostics, ER_COULD_NOT_APPLY_JSON_DIFF,
+                             (int)table->name.size, (const char *)table->name.data,
+                             arena_text(replayer->arena, table->columns[column].name));
+}
+
+static enum status take_after_image(struct replayer *replayer, const struct row_change *change) {
+    const struct table_definition *table = replayer->table->definition;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < change->column_count && status == STATUS_OK; i++) {
+        const struct binlog_cell *cell = &change->images.after[i];
+        if (cell->kind == BINLOG_CELL_ABSENT) continue;
+        if (cell->kind == BINLOG_CELL_JSON_DIFF)
+            status = apply_diff(replayer, i, value_slice(&cell->value));
+        else if (value_is_null(&cell->value) && (table->columns[i].options & COLUMN_GENERATED) == 0)
+            status = dml_convert(replayer->execution, &table->columns[i], DML_NULL_ERROR,
+                                 &cell->value, &replayer->values[i]);
+        else
+            replayer->values[i] = cell->value;
+    }
+    return status;
+}
+
+/* Later local inserts must not draw a value that the source has used (X11). */
+static void note_counter(struct replayer *replayer) {
+    int32_t column = table_auto_increment_column(replayer->table->definition);
+    uint64_t used;
+    if (column < 0 || value_is_null(&replayer->values[column])) return;
+    if (replayer->values[column].kind == VALUE_INT && replayer->values[column].i < 0) return;
+    if (value_to_uint(&replayer->values[column], &used) == STATUS_OK)
+        replayer->counter_max = MAX(replayer->counter_max, used);
+}
+
+static enum status compute_row(struct replayer *replayer, const struct row_change *change,
+                               struct row_write *write) {
+    struct execution *execution = replayer->execution;
+    const struct bound_insert *plan = replayer->plan;
+    const struct table *table = replayer->table;
+    struct value *values = replayer->values;
+    enum status status = STATUS_OK;
+    if (change->kind == ROW_INSERT)
+        status = fill_defaults(replayer, change);
+    else
+        row_values(table->layout, write->old_row, replayer->arena, values);
+    if (status == STATUS_OK) status = take_after_image(replayer, change);
+    if (status == STATUS_OK)
+        status =
+            dml_generate(execution, table->definition, &plan->generated, DML_NULL_ZERO, values);
+    if (status != STATUS_OK) return status;
+    note_counter(replayer);
+    if (plan->generated.count > 0) status = dml_arrays_complete(table, values, replayer->arena);
+    if (status == STATUS_OK)
+        status =
+            dml_encode(execution, table->layout, dml_stored_values(execution, plan->table, values),
+                       replayer->arena, &write->row);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
+    return dml_check_partition(execution, plan->table, write->row);
+}
+
+/* ---- writing ---- */
+
+static enum status take_old_row(struct replayer *replayer, const struct row_change *change,
+                                struct slice *row_out) {
+    const struct found_row *found = change->sought->rows;
+    if (found == NULL)
+        return diagnostics_error(replayer->execution->eval->diagnostics, ER_KEY_NOT_FOUND,
+                                 table_text(replayer));
+    change->sought->rows = found->next;
+    *row_out = found->bytes;
+    bool must_be_sent =
+        found->is_written && (replayer->is_strict || found->bytes.size > REPEATED_ROW_BYTES_MAX);
+    return must_be_sent ? dml_batch_send(&replayer->batch, WRITE_PART) : STATUS_OK;
+}
+
+static enum status add_write(struct replayer *replayer, const struct row_change *change) {
+    struct row_write write = {.kind = change->kind};
+    enum status status = STATUS_OK;
+    if (change->kind != ROW_INSERT) status = take_old_row(replayer, change, &write.old_row);
+    if (status == STATUS_OK && change->kind != ROW_DELETE)
+        status = compute_row(replayer, change, &write);
+    if (status != STATUS_OK) return status;
+    if (change->kind != ROW_DELETE) finder_offer(&replayer->finder, write.row);
+    dml_batch_add(&replayer->batch, &write);
+    return exec_yield(replayer->execution);
+}
+
+static enum status draw_row_ids(struct replayer *replayer) {
+    const struct exec_context *context = replayer->execution->context;
+    const struct sequence_draw draw = {replayer->table, SEQUENCE_ROW_ID, replayer->insert_count};
+    if (draw.count == 0 || table_row_id_column(replayer->table->definition) < 0) return STATUS_OK;
+    enum status status =
+        cluster_sequence_next(context->cluster, context->waiter, &draw, &replayer->row_id_next);
+    return status == STATUS_OK ? status : exec_report_failure(replayer->execution, status);
+}
+
+static enum status apply_segment(struct replayer *replayer) {
+    enum status status = draw_row_ids(replayer);
+    if (status == STATUS_OK)
+        status = finder_fetch(&replayer->finder, replayer->execution, replayer->changes,
+                              replayer->count);
+    for (uint32_t i = 0; i < replayer->count && status == STATUS_OK; i++)
+        status = add_write(replayer, &replayer->changes[i]);
+    return status == STATUS_OK ? dml_batch_send(&replayer->batch, WRITE_PART) : status;
+}
+
+static enum status replayer_open(struct replayer *replayer, struct execution *execution) {
+    const struct table *table = replayer->plan->table->base;
+    replayer->execution = execution;
+    replayer->table = table;
+    if (replayer->plan->named != replayer->plan->table)
+        return diagnostics_unsupported(execution->eval->diagnostics, "row events for a view");
+    replayer->map_arena = exec_arena_open(execution);
+    replayer->arena = exec_arena_open(execution);
+    replayer->values = arena_array(execution->arena, struct value, table->definition->column_count);
+    dml_batch_open(&replayer->batch, execution, table);
+    replayer->batch.arena = replayer->arena;
+    replayer->batch.foreign_keys = dml_foreign_keys_open(execution, table, NULL);
+    replayer->is_strict =
+        replayer->batch.foreign_keys != NULL || table->definition->successor != NULL;
+    bool has_cycle = false;
+    enum status status = dml_foreign_keys_find_cycle(replayer->batch.foreign_keys, &has_cycle);
+    replayer->count_max = has_cycle ? 1 : dml_batch_rows_max(&replayer->batch);
+    replayer->changes =
+        arena_alloc(execution->arena, replayer->count_max * sizeof *replayer->changes);
+    return status;
+}
+
+static enum status run(struct execution *execution, const struct replay *replay) {
+    const struct exec_context *context = execution->context;
+    struct replayer replayer = {.plan = context->plan->bound->insert, .replay = replay};
+    enum status status = replayer_open(&replayer, execution);
+    while (status == STATUS_OK && (status = read_segment(&replayer)) == STATUS_OK)
+        status = apply_segment(&replayer);
+    if (status != STATUS_END) return status;
+    if (replayer.counter_max == 0) return STATUS_OK;
+    status = cluster_sequence_raise(context->cluster, context->waiter, replayer.table,
+                                    replayer.counter_max);
+    return status == STATUS_OK ? status : exec_report_failure(execution, status);
+}
+
+enum status dml_replay(struct exec_context *context, const struct replay *replay) {
+    struct execution execution;
+    context->fire = NULL;
+    context->checks_foreign_keys = replay->follows_foreign_keys;
+    enum status status = execution_open(&execution, context);
+    if (status == STATUS_OK) status = run(&execution, replay);
+    if (status == STATUS_OK && exec_has_deferred_error(&execution)) status = STATUS_INVALID;
+    execution_close(&execution);
+    return status;
+}

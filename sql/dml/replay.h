@@ -1,0 +1,27 @@
+/* replay.h: applies the row events of a binlog to one table (A1). */
+#ifndef SQL_DML_REPLAY_H
+#define SQL_DML_REPLAY_H
+
+#include "binlog/format/rows.h"
+#include "sql/exec/exec.h"
+
+struct replay_event {
+    struct slice table_map; /* The body of the Table_map that describes the images. */
+    struct binlog_rows rows;
+};
+
+/* Row events of one table, in the source's order. */
+struct replay {
+    struct replay_event *events;
+    uint32_t count, capacity;
+    /* Foreign keys are enforced and their actions run, because MySQL does not log cascades. */
+    bool follows_foreign_keys;
+};
+
+/* Applies the events in place of the rows of context->plan, which must be a REPLACE that lists no
+ * column. That plan supplies the table, its defaults and its generated columns. No trigger fires
+ * and no CHECK is evaluated, because the source has done both. A row that is missing fails with
+ * ER_KEY_NOT_FOUND (1032). Errors go to the diagnostics. */
+MUST_USE enum status dml_replay(struct exec_context *context, const struct replay *replay);
+
+#endif

@@ -1,0 +1,254 @@
+/* replay_find.c: finds and locks the rows that the before-images of a segment describe.
+ *
+ * The choice of the index is that of MySQL's replica. The primary key or a unique index without
+ * NULLs identifies a row by itself. Otherwise all columns of the image are compared, and the
+ * candidates come from any other index, or from one scan of the whole table for the whole segment
+ * (MySQL's HASH_SCAN).
+ *
+ *   (REPLAY-FIND-1) Two rows have the same identity exactly if a before-image cannot tell them
+ *       apart. Changing either of them then gives the same table.
+ */
+#include "base/yielding_sort.h"
+#include "sql/dml/replay_private.h"
+
+/* ---- the choice of the index ---- */
+
+static bool has_before(const struct row_change *change, uint32_t column) {
+    return column < change->column_count && change->images.before[column].kind == BINLOG_CELL_VALUE;
+}
+
+static bool is_usable(const struct index_definition *index, const struct row_change *change) {
+    if (index->state != INDEX_PUBLIC || index_has_key_list(index)) return false;
+    for (uint32_t i = 0; i < index->part_count; i++)
+        if (!has_before(change, index->parts[i].column)) return false;
+    return true;
+}
+
+static bool identifies(const struct table_definition *table, const struct index_definition *index) {
+    if (index->kind != INDEX_PRIMARY && index->kind != INDEX_UNIQUE) return false;
+    for (uint32_t i = 0; i < index->part_count; i++)
+        if (column_type_is_nullable(&table->columns[index->parts[i].column].type)) return false;
+    return true;
+}
+
+void finder_choose(struct finder *finder, const struct row_change *change) {
+    const struct table_definition *table = finder->table->definition;
+    finder->index = FINDER_NO_INDEX;
+    for (uint32_t i = 0; i < table->index_count && !finder->is_unique; i++) {
+        if (!is_usable(&table->indexes[i], change)) continue;
+        finder->is_unique = identifies(table, &table->indexes[i]);
+        if (finder->is_unique || finder->index == FINDER_NO_INDEX) finder->index = i;
+    }
+    uint8_t *is_compared = arena_array(finder->arena, uint8_t, table->column_count);
+    for (uint32_t i = 0; i < table->column_count; i++) is_compared[i] = has_before(change, i);
+    finder->is_compared = is_compared;
+}
+
+bool finder_suits(const struct finder *finder, const struct row_change *change) {
+    const struct table_definition *table = finder->table->definition;
+    if (finder->is_unique) return is_usable(&table->indexes[finder->index], change);
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (finder->is_compared[i] != has_before(change, i)) return false;
+    return true;
+}
+
+/* ---- identities ---- */
+
+/* Strings are compared as bytes and not by their collation. Otherwise a change of 'a' could hit the
+ * row 'A'. A document is compared as text, because equal ones may be stored differently. */
+static void identity_append(const struct column_type *type, const struct value *value,
+                            struct buffer *out) {
+    if (value_is_null(value) || (value->kind != VALUE_STRING && value->kind != VALUE_JSON)) {
+        buffer_append_byte(out, 0);
+        /* A value that does not fit its column is in no row, and neither is this identity. */
+        if (key_append_value(type, value, 0, out) != STATUS_OK) buffer_append_byte(out, 0xff);
+        return;
+    }
+    struct slice bytes =
+        value->kind == VALUE_JSON ? value_text_typed(value, type, out->arena) : value_slice(value);
+    uint8_t head[5] = {1};
+    store_le32(head + 1, (uint32_t)bytes.size);
+    buffer_append(out, slice_of(head, sizeof head));
+    buffer_append(out, bytes);
+}
+
+/* A VIRTUAL column follows from the others, and need not be in the stored row. */
+static bool is_in_identity(const struct finder *finder, uint32_t column) {
+    return finder->is_compared[column] &&
+           (finder->table->definition->columns[column].options & COLUMN_GENERATED_VIRTUAL) == 0;
+}
+
+static struct slice identity_of_row(const struct finder *finder, struct slice row,
+                                    struct arena *arena) {
+    const struct table *table = finder->table;
+    struct buffer identity = buffer_of(arena);
+    if (finder->is_unique) key_of_row(table->index_keys[finder->index], row, &identity);
+    for (uint32_t i = 0; !finder->is_unique && i < table->definition->column_count; i++) {
+        if (!is_in_identity(finder, i)) continue;
+        const struct value value = row_value(table->layout, row, i, arena);
+        identity_append(&table->definition->columns[i].type, &value, &identity);
+    }
+    return buffer_slice(&identity);
+}
+
+static enum status sought_of(const struct finder *finder, const struct row_change *change,
+                             struct sought_row *sought) {
+    const struct table_definition *table = finder->table->definition;
+    const struct binlog_cell *cells = change->images.before;
+    struct buffer key = buffer_of(finder->arena), identity = buffer_of(finder->arena);
+    if (finder->index != FINDER_NO_INDEX) {
+        const struct index_definition *index = &table->indexes[finder->index];
+        struct value values[INDEX_PART_COUNT_MAX];
+        for (uint32_t i = 0; i < index->part_count; i++)
+            values[i] = cells[index->parts[i].column].value;
+        enum status status = key_of_values(finder->table->index_keys[finder->index], values,
+                                           index->part_count, &key);
+        if (status != STATUS_OK) return status;
+    }
+    for (uint32_t i = 0; !finder->is_unique && i < table->column_count; i++)
+        if (is_in_identity(finder, i))
+            identity_append(&table->columns[i].type, &cells[i].value, &identity);
+    sought->key = buffer_slice(&key);
+    sought->identity = finder->is_unique ? sought->key : buffer_slice(&identity);
+    return STATUS_OK;
+}
+
+static struct sought_row *sought_find(const struct finder *finder, struct slice identity) {
+    uint32_t low = 0, high = finder->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        int order = slice_compare(identity, finder->sought[middle]->identity);
+        if (order == 0) return finder->sought[middle];
+        if (order < 0)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return NULL;
+}
+
+static void sought_push(struct finder *finder, struct sought_row *sought,
+                        const struct found_row *row) {
+    struct found_row *found = arena_new(finder->arena, struct found_row);
+    *found = *row;
+    found->next = sought->rows;
+    sought->rows = found;
+}
+
+void finder_offer(struct finder *finder, struct slice row) {
+    if (finder->count == 0) return;
+    const struct arena_mark mark = arena_mark(finder->arena);
+    struct sought_row *sought = sought_find(finder, identity_of_row(finder, row, finder->arena));
+    arena_release(finder->arena, &mark);
+    if (sought != NULL)
+        sought_push(finder, sought, &(struct found_row){.bytes = row, .is_written = true});
+}
+
+/* ---- reading ---- */
+
+static int compare_identities(const void *a, const void *b, void *of) {
+    (void)of;
+    const struct row_change *first = a, *second = b;
+    return slice_compare(first->sought->identity, second->sought->identity);
+}
+
+static int compare_keys(const void *a, const void *b, void *of) {
+    (void)of;
+    return slice_compare(((const struct sought_row *)a)->key, ((const struct sought_row *)b)->key);
+}
+
+/* Gives the changes with equal before-images one struct sought_row, and lists those in order. */
+static enum status collect(struct finder *finder, struct row_change *changes, uint32_t count) {
+    struct yielding_sort sort = {.items = arena_array(finder->arena, const void *, count),
+                                 .compare = compare_identities,
+                                 .arena = finder->arena};
+    for (uint32_t i = 0; i < count; i++) {
+        if (changes[i].kind == ROW_INSERT) continue;
+        changes[i].sought = arena_new(finder->arena, struct sought_row);
+        enum status status = sought_of(finder, &changes[i], changes[i].sought);
+        if (status != STATUS_OK) return status;
+        sort.items[sort.count++] = &changes[i];
+    }
+    enum status status = yielding_sort(&sort);
+    finder->sought = arena_array(finder->arena, struct sought_row *, sort.count);
+    for (uint32_t i = 0; i < sort.count && status == STATUS_OK; i++) {
+        struct row_change *change = &changes[(const struct row_change *)sort.items[i] - changes];
+        struct sought_row *last = finder->count == 0 ? NULL : finder->sought[finder->count - 1];
+        if (last != NULL && slice_equal(last->identity, change->sought->identity))
+            change->sought = last;
+        else
+            finder->sought[finder->count++] = change->sought;
+        change->sought->missing_count++;
+    }
+    return status;
+}
+
+static enum status set_positions(const struct finder *finder, struct scan_spec *spec) {
+    struct buffer positions = buffer_of(finder->arena);
+    struct yielding_sort sort = {.items = arena_array(finder->arena, const void *, finder->count),
+                                 .count = finder->index == FINDER_NO_INDEX ? 0 : finder->count,
+                                 .compare = compare_keys,
+                                 .arena = finder->arena};
+    for (uint32_t i = 0; i < sort.count; i++) sort.items[i] = finder->sought[i];
+    enum status status = finder->is_unique ? STATUS_OK : yielding_sort(&sort);
+    for (uint32_t i = 0; i < sort.count && status == STATUS_OK; i++) {
+        if (i > 0 && compare_keys(sort.items[i - 1], sort.items[i], NULL) == 0) continue;
+        struct slice key = ((const struct sought_row *)sort.items[i])->key;
+        if (finder->is_unique)
+            scan_add_point(&positions, key);
+        else
+            scan_add_range(&positions, &(struct pack_range){RANGE_UPPER_PREFIX, key, key});
+        spec->position_count++;
+    }
+    if (finder->index == FINDER_NO_INDEX) {
+        scan_add_range(&positions,
+                       &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
+        spec->position_count = 1;
+    }
+    spec->positions = buffer_slice(&positions);
+    return status;
+}
+
+/* Keeps the row if a change needs it. Returns whether it did. */
+static bool keep(struct finder *finder, struct slice row) {
+    const struct arena_mark mark = arena_mark(finder->arena);
+    struct sought_row *sought = sought_find(finder, identity_of_row(finder, row, finder->arena));
+    arena_release(finder->arena, &mark);
+    if (sought == NULL || sought->missing_count == 0) return false;
+    sought->missing_count--;
+    sought_push(finder, sought, &(struct found_row){.bytes = arena_copy(finder->arena, row)});
+    return true;
+}
+
+static enum status read_rows(struct finder *finder, struct execution *execution,
+                             struct scan *scan) {
+    struct scan_batch batch;
+    enum status status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++) {
+            if (!keep(finder, batch.rows[i].bytes) && !finder->is_unique)
+                scan_reject(scan, &batch.rows[i]);
+            status = exec_yield(execution);
+            if (status != STATUS_OK) return status;
+        }
+    return status == STATUS_END ? STATUS_OK : exec_report_failure(execution, status);
+}
+
+enum status finder_fetch(struct finder *finder, struct execution *execution,
+                         struct row_change *changes, uint32_t count) {
+    if (finder->is_compared == NULL) return STATUS_OK; /* The segment only inserts. */
+    struct scan_spec spec = {.table = finder->table,
+                             .index = finder->index == FINDER_NO_INDEX ? 0 : finder->index,
+                             .position_kind = finder->is_unique ? POSITION_POINTS : POSITION_RANGES,
+                             .lock_mode = LOCK_EXCLUSIVE,
+                             .rejects_rows = !finder->is_unique};
+    struct scan *scan;
+    enum status status = collect(finder, changes, count);
+    if (status == STATUS_OK) status = set_positions(finder, &spec);
+    if (status == STATUS_OK)
+        status = scan_open(execution->context->txn, &spec, execution->eval->arena, &scan);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
+    status = read_rows(finder, execution, scan);
+    scan_close(scan);
+    return status;
+}

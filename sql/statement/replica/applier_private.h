@@ -1,0 +1,103 @@
+/* applier_private.h: the state that the files of the applier share. */
+#ifndef SQL_STATEMENT_REPLICA_APPLIER_PRIVATE_H
+#define SQL_STATEMENT_REPLICA_APPLIER_PRIVATE_H
+
+#include "base/machine.h"
+#include "sql/catalog/replica_state.h"
+#include "sql/dml/replay.h"
+#include "sql/query/transaction.h"
+#include "sql/statement/replica/applier.h"
+
+/* The row events of one table that are applied by one statement. */
+struct row_group {
+    struct ast_name table;
+    bool has_foreign_keys; /* The table is the parent or the child of a foreign key. */
+    struct replay replay;
+};
+
+/* The row events that have been fed and not applied yet (rows.c). */
+struct pending_rows {
+    struct arena arena;
+    struct row_group *groups;
+    uint32_t count, capacity;
+    size_t bytes;
+    struct arena map_arena; /* The table maps of the source's current statement. */
+    struct map maps;
+};
+
+/* The local transaction. */
+struct batch {
+    struct txn *txn; /* NULL between batches. */
+    struct transaction_span span;
+    struct arena arena;
+    struct applied_gtids gtids; /* Its entry is locked. */
+    uint32_t added_count;       /* The transactions that have been added to `gtids`. */
+    uint32_t origin;
+    uint64_t bytes;
+    uint64_t rows_event_count; /* Of the source's current transaction. */
+    bool has_intent;           /* The current transaction has run DDL (ddl.c). */
+};
+
+/* The XA transaction whose events are being stored (xa.c). */
+struct stored_xa {
+    struct arena arena;
+    struct slice xid;
+    struct buffer piece;
+    uint32_t piece_count;
+};
+
+struct applier {
+    struct arena arena;
+    struct session *session;
+    const struct applier_options *options;
+    struct machine machine;
+    struct applier_report report;
+    uint32_t single_count; /* The transactions that are still to be committed one by one. */
+    struct batch batch;
+    struct pending_rows rows;
+    struct stored_xa xa;
+};
+
+/* ---- batch.c ---- */
+
+/* Opens the local transaction and locks the progress, unless that has been done. */
+MUST_USE enum status batch_begin(struct applier *applier);
+/* Applies the pending rows, stores the progress and commits. */
+MUST_USE enum status batch_commit(struct applier *applier);
+void batch_roll_back(struct applier *applier);
+/* Returns the access to mysql.replica_state in the local transaction. */
+struct replica_state batch_state(const struct applier *applier, struct arena *arena);
+/* Reports a status of replica_state.h, and returns it. */
+MUST_USE enum status batch_report(const struct applier *applier, enum status status);
+
+/* ---- rows.c ---- */
+
+void rows_open(struct applier *applier);
+void rows_close(struct applier *applier);
+/* Drops the pending rows and the table maps. */
+void rows_forget(struct applier *applier);
+/* Takes a Table_map or a rows event. It may apply what is pending. */
+MUST_USE enum status rows_feed(struct applier *applier, const struct binlog_event *event);
+MUST_USE enum status rows_apply(struct applier *applier);
+
+/* ---- ddl.c ---- */
+
+/* Runs the statement of a Query event exactly once, unless it is filtered out. It commits the batch
+ * before, and begins another one afterwards. */
+MUST_USE enum status ddl_apply(struct applier *applier, const struct binlog_event *event);
+/* Deletes the record of that statement, in the batch that adds its GTID. */
+MUST_USE enum status ddl_forget(struct applier *applier);
+/* Runs a SAVEPOINT or a ROLLBACK TO in the local transaction. */
+MUST_USE enum status ddl_run_savepoint(struct applier *applier, struct slice text);
+
+/* ---- xa.c ---- */
+
+void xa_store_begin(struct applier *applier, struct slice xid);
+MUST_USE enum status xa_store_event(struct applier *applier, const struct binlog_event *event,
+                                    struct slice bytes);
+MUST_USE enum status xa_store_end(struct applier *applier);
+/* Deletes the stored events of a transaction, and applies them if it commits. */
+MUST_USE enum status xa_decide(struct applier *applier, struct slice xid,
+                               enum branch_decision decision);
+
+#endif

@@ -1,0 +1,81 @@
+/* batch.c: the applier's local transaction, which holds several transactions of the source.
+ *
+ *   (BATCH-1) A batch first locks the entry with the applied GTIDs, and reads it. It applies only
+ *       transactions that the entry lacks, and writes the entry in its own commit. Two appliers
+ *       therefore take turns and apply each transaction once, and a commit with an unknown outcome
+ *       needs no repair (A1).
+ */
+#include "sql/statement/replica/applier_private.h"
+
+static bool has_progress(const struct applier *applier) {
+    return applier->options->progress.size > 0;
+}
+
+struct replica_state batch_state(const struct applier *applier, struct arena *arena) {
+    return (struct replica_state){applier->session, applier->batch.txn, arena};
+}
+
+enum status batch_report(const struct applier *applier, enum status status) {
+    if (status == STATUS_OK) return STATUS_OK;
+    return diagnostics_status(applier->session->frame->diagnostics, status);
+}
+
+enum status batch_begin(struct applier *applier) {
+    struct session *session = applier->session;
+    struct batch *batch = &applier->batch;
+    if (batch->txn != NULL) return STATUS_OK;
+    if (transaction_reads_only(session))
+        return diagnostics_error(session->frame->diagnostics,
+                                 ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
+    if (session->is_applier) session->origin_server_id = batch->origin;
+    enum status status = transaction_span_begin(session, &batch->span);
+    if (status != STATUS_OK) return status;
+    batch->txn = session->transaction->txn;
+    batch->bytes = batch->added_count = 0;
+    arena_reset(&batch->arena);
+    batch->gtids.executed = gtid_set_empty(&batch->arena);
+    if (!has_progress(applier)) return STATUS_OK;
+    const struct replica_state state = batch_state(applier, &batch->arena);
+    return batch_report(applier, applied_gtids_read(&state, applier->options->progress,
+                                                    LOCK_EXCLUSIVE, &batch->gtids));
+}
+
+/* The planted fault of the simulator: the rows commit first, and the progress afterwards. */
+static enum status commit_apart(struct applier *applier) {
+    struct batch *batch = &applier->batch;
+    enum status status = transaction_span_end(applier->session, &batch->span, STATUS_OK);
+    batch->txn = NULL;
+    if (status != STATUS_OK) return status;
+    const struct replica_state state = replica_state_begin(applier->session, &batch->arena);
+    status =
+        replica_state_read(&state, applier->options->progress, LOCK_EXCLUSIVE, &batch->gtids.entry);
+    if (status == STATUS_OK) status = applied_gtids_write(&state, &batch->gtids);
+    return batch_report(applier, replica_state_end(&state, status));
+}
+
+enum status batch_commit(struct applier *applier) {
+    struct batch *batch = &applier->batch;
+    if (batch->txn == NULL) return STATUS_OK;
+    enum status status = rows_apply(applier);
+    if (status == STATUS_OK && has_progress(applier) && batch->added_count > 0) {
+        const struct replica_state state = batch_state(applier, &batch->arena);
+        status = applier->session->server->options.commits_progress_apart
+                     ? commit_apart(applier)
+                     : batch_report(applier, applied_gtids_write(&state, &batch->gtids));
+    }
+    if (status == STATUS_OK) status = transaction_span_end(applier->session, &batch->span, status);
+    if (status != STATUS_OK) return status;
+    batch->txn = NULL;
+    applier->report.applied_count += batch->added_count;
+    applier->report.batch_count = applier_is_in_transaction(applier);
+    return STATUS_OK;
+}
+
+void batch_roll_back(struct applier *applier) {
+    struct batch *batch = &applier->batch;
+    /* A failed statement or a client may have ended the transaction already. */
+    if (batch->txn != NULL && batch->txn == applier->session->transaction->txn)
+        (void)!transaction_span_end(applier->session, &batch->span, STATUS_INVALID);
+    batch->txn = NULL;
+    batch->has_intent = false;
+}

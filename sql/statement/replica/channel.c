@@ -1,0 +1,157 @@
+/* channel.c: the stored forms of a channel's definition and of its status.
+ *
+ *   definition   | u8 format | texts | numbers | for each filter rule: count, texts |
+ *   status       | u8 format | the fields of struct channel_status in their order |
+ *
+ * Numbers and counts are varints, and a text has its size in front.
+ */
+#include "sql/statement/replica/channel.h"
+
+#define CHANNEL_FORMAT 1
+#define OBJECT_PREFIX  SLICE_LITERAL("replica/")
+
+static struct slice prefixed(struct slice prefix, struct slice name, struct arena *arena) {
+    struct buffer whole = buffer_of(arena);
+    buffer_append(&whole, prefix);
+    buffer_append(&whole, name);
+    return buffer_slice(&whole);
+}
+
+struct slice channel_object_name(struct slice name, struct arena *arena) {
+    return prefixed(OBJECT_PREFIX, name, arena);
+}
+
+struct slice channel_lock_name(struct slice name, struct arena *arena) {
+    return prefixed(SLICE_LITERAL("REPLICA/"), name, arena);
+}
+
+static void put_number(struct buffer *out, uint64_t number) {
+    uint8_t bytes[10];
+    buffer_append(out, slice_of(bytes, (size_t)(varint_write(bytes, number) - bytes)));
+}
+
+static void put_text(struct buffer *out, struct slice text) {
+    put_number(out, text.size);
+    buffer_append(out, text);
+}
+
+/* ---- the definition ---- */
+
+struct slice channel_encode(const struct channel *channel, struct arena *arena) {
+    struct buffer out = buffer_of(arena);
+    buffer_append_byte(&out, CHANNEL_FORMAT);
+    for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) put_text(&out, channel->texts[i]);
+    for (size_t i = 0; i < CHANNEL_NUMBER_COUNT; i++) put_number(&out, channel->numbers[i]);
+    for (size_t i = 0; i < FILTER_RULE_COUNT; i++) {
+        const struct ast_identifiers *list = &channel->filter.rules[i];
+        put_number(&out, list->count);
+        for (uint32_t k = 0; k < list->count; k++) put_text(&out, list->items[k]);
+    }
+    return buffer_slice(&out);
+}
+
+static bool decode(struct slice name, struct slice bytes, struct arena *arena,
+                   struct channel *channel) {
+    struct reader reader = reader_of(arena_copy(arena, bytes));
+    *channel = (struct channel){.name = arena_copy(arena, name)};
+    if (reader_u8(&reader) != CHANNEL_FORMAT) return false;
+    for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) channel->texts[i] = reader_slice(&reader);
+    for (size_t i = 0; i < CHANNEL_NUMBER_COUNT; i++) channel->numbers[i] = reader_varint(&reader);
+    for (size_t i = 0; i < FILTER_RULE_COUNT; i++) {
+        struct ast_identifiers *list = &channel->filter.rules[i];
+        uint64_t count = reader_varint(&reader);
+        if (count > reader_left(&reader)) return false;
+        list->count = (uint32_t)count;
+        list->items = arena_array(arena, struct slice, list->count);
+        for (uint32_t k = 0; k < list->count; k++) list->items[k] = reader_slice(&reader);
+    }
+    return !reader.failed;
+}
+
+bool channel_find(const struct schema *schema, struct slice name, struct arena *arena,
+                  struct channel *channel_out) {
+    struct slice bytes;
+    return schema_object(schema, SYSTEM_DATABASE, channel_object_name(name, arena), &bytes) &&
+           decode(name, bytes, arena, channel_out);
+}
+
+bool channel_next(const struct schema *schema, struct schema_cursor *cursor, struct arena *arena,
+                  struct channel *channel_out) {
+    const struct slice prefix = OBJECT_PREFIX;
+    struct slice name, bytes;
+    if (!cursor->is_begun) *cursor = schema_seek_object(schema, SYSTEM_DATABASE, prefix);
+    while (schema_next_object(schema, SYSTEM_DATABASE, cursor, &name, &bytes) &&
+           slice_equal(slice_part(name, 0, prefix.size), prefix)) {
+        name = slice_part(name, prefix.size, name.size);
+        if (!slice_equal(name, CHANNEL_DEFAULTS) && decode(name, bytes, arena, channel_out))
+            return true;
+    }
+    return false;
+}
+
+/* ---- the status ---- */
+
+static struct slice status_name_of(struct slice name, struct arena *arena) {
+    return prefixed(SLICE_LITERAL("channel/"), name, arena);
+}
+
+static void put_error(struct buffer *out, const struct channel_error *error) {
+    put_number(out, error->number);
+    put_number(out, error->time_s);
+    put_text(out, slice_of_text(error->text));
+}
+
+enum status channel_status_write(const struct replica_state *state, struct slice name,
+                                 const struct channel_status *status) {
+    struct buffer out = buffer_of(state->arena);
+    if (status != NULL) {
+        buffer_append_byte(&out, CHANNEL_FORMAT);
+        put_number(&out, status->run);
+        put_number(&out, status->phase);
+        put_number(&out, status->incarnation);
+        put_number(&out, status->source_id);
+        put_text(&out, slice_of_text(status->source_uuid));
+        put_text(&out, slice_of_text(status->file));
+        put_number(&out, status->position);
+        put_number(&out, status->behind_since_s);
+        put_error(&out, &status->io_error);
+        put_error(&out, &status->sql_error);
+        gtid_set_encode(&status->retrieved, &out);
+    }
+    return replica_state_put(state, status_name_of(name, state->arena), buffer_slice(&out));
+}
+
+static void read_text(struct reader *reader, char *text, size_t capacity) {
+    const struct slice stored = slice_part(reader_slice(reader), 0, capacity - 1);
+    if (stored.size > 0) memcpy(text, stored.data, stored.size);
+    text[stored.size] = '\0';
+}
+
+static void read_error(struct reader *reader, struct channel_error *error) {
+    error->number = (uint32_t)reader_varint(reader);
+    error->time_s = reader_varint(reader);
+    read_text(reader, error->text, sizeof error->text);
+}
+
+enum status channel_status_read(const struct replica_state *state, struct slice name,
+                                struct channel_status *status_out) {
+    struct replica_entry entry;
+    *status_out = (struct channel_status){.retrieved = gtid_set_empty(state->arena)};
+    enum status status =
+        replica_state_read(state, status_name_of(name, state->arena), LOCK_NONE, &entry);
+    if (status != STATUS_OK || entry.value.size == 0) return status;
+    struct reader reader = reader_of(entry.value);
+    if (reader_u8(&reader) != CHANNEL_FORMAT) return STATUS_CORRUPT;
+    status_out->run = reader_varint(&reader);
+    status_out->phase = (uint8_t)reader_varint(&reader);
+    status_out->incarnation = (uint32_t)reader_varint(&reader);
+    status_out->source_id = (uint32_t)reader_varint(&reader);
+    read_text(&reader, status_out->source_uuid, sizeof status_out->source_uuid);
+    read_text(&reader, status_out->file, sizeof status_out->file);
+    status_out->position = reader_varint(&reader);
+    status_out->behind_since_s = reader_varint(&reader);
+    read_error(&reader, &status_out->io_error);
+    read_error(&reader, &status_out->sql_error);
+    return gtid_set_decode(reader_take(&reader, reader_left(&reader)), state->arena,
+                           &status_out->retrieved);
+}

@@ -1,0 +1,305 @@
+/* filter.c: evaluates replication filters for row events and for DDL statements.
+ *
+ * The rules are those of MySQL ("How Servers Evaluate Replication Filtering Rules"): a database is
+ * renamed first, then the rules for databases apply, and then those for tables. Two things go
+ * further than MySQL, because a filter must not let a statement harm a table that it excludes.
+ *
+ *   (FILTER-1) A DROP loses the tables that are filtered out. Any other statement that names tables
+ *       of both kinds is an error.
+ *   (FILTER-2) A renaming also applies to the names in a statement's text, and not only to its
+ *       default database.
+ */
+#include "sql/statement/replica/filter.h"
+
+#include "base/grow.h"
+#include "sql/common/quote.h"
+#include "sql/parse/grammar.h"
+#include "sql/parse/lexer.h"
+
+static const char *const rule_names[FILTER_RULE_COUNT] = {
+    "REPLICATE_DO_DB",        "REPLICATE_IGNORE_DB",     "REPLICATE_DO_TABLE",
+    "REPLICATE_IGNORE_TABLE", "REPLICATE_WILD_DO_TABLE", "REPLICATE_WILD_IGNORE_TABLE",
+    "REPLICATE_REWRITE_DB"};
+
+enum filter_rule filter_rule_find(struct slice name) {
+    enum filter_rule rule = 0;
+    while (rule < FILTER_RULE_COUNT && !slice_equal(name, slice_of_text(rule_names[rule]))) rule++;
+    return rule;
+}
+
+void filter_print(const struct filter *filter, enum filter_rule rule, struct buffer *out) {
+    const struct ast_identifiers *list = &filter->rules[rule];
+    bool is_table = rule == FILTER_DO_TABLE || rule == FILTER_IGNORE_TABLE;
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (i > 0) buffer_append_byte(out, is_table && i % 2 == 1 ? '.' : ',');
+        if (rule == FILTER_REWRITE_DB && i % 2 == 0) buffer_append_byte(out, '(');
+        buffer_append(out, list->items[i]);
+        if (rule == FILTER_REWRITE_DB && i % 2 == 1) buffer_append_byte(out, ')');
+    }
+}
+
+/* ---- names ---- */
+
+static bool has_only(const struct filter *filter) { return filter->only.schema.size > 0; }
+static bool has_only_table(const struct filter *filter) { return filter->only.object.size > 0; }
+
+static bool lists(const struct ast_identifiers *list, struct slice name) {
+    for (uint32_t i = 0; i < list->count; i++)
+        if (slice_equal(list->items[i], name)) return true;
+    return false;
+}
+
+static bool lists_table(const struct ast_identifiers *list, const struct ast_name *name) {
+    for (uint32_t i = 0; i + 1 < list->count; i += 2)
+        if (slice_equal(list->items[i], name->schema) &&
+            slice_equal(list->items[i + 1], name->object))
+            return true;
+    return false;
+}
+
+static bool matches(const struct ast_identifiers *patterns, const struct ast_name *name,
+                    struct arena *arena) {
+    if (patterns->count == 0) return false;
+    struct buffer dotted = buffer_of(arena);
+    buffer_append(&dotted, name->schema);
+    buffer_append_byte(&dotted, '.');
+    buffer_append(&dotted, name->object);
+    for (uint32_t i = 0; i < patterns->count; i++)
+        if (collation_like(COLLATION_UTF8MB4_BIN, buffer_slice(&dotted), patterns->items[i], '\\'))
+            return true;
+    return false;
+}
+
+struct slice filter_database(const struct filter *filter, struct slice database) {
+    const struct ast_identifiers *pairs = &filter->rules[FILTER_REWRITE_DB];
+    if (has_only(filter) && slice_equal(database, filter->only.schema))
+        return filter->renamed.schema;
+    for (uint32_t i = 0; i + 1 < pairs->count; i += 2)
+        if (slice_equal(pairs->items[i], database)) return pairs->items[i + 1];
+    return database;
+}
+
+bool filter_passes_default(const struct filter *filter, struct slice database) {
+    database = filter_database(filter, database);
+    if (database.size == 0) return true;
+    if (filter->rules[FILTER_DO_DB].count > 0) return lists(&filter->rules[FILTER_DO_DB], database);
+    return !lists(&filter->rules[FILTER_IGNORE_DB], database);
+}
+
+/* Applies ONLY, or the rules for tables, to a name of the source. A name without an object stands
+ * for a database or a routine in it, to which only the patterns apply. */
+static bool passes_name(const struct filter *filter, const struct ast_name *source,
+                        struct arena *arena) {
+    const struct ast_identifiers *rules = filter->rules;
+    if (has_only(filter))
+        return slice_equal(source->schema, filter->only.schema) &&
+               (!has_only_table(filter) || slice_equal(source->object, filter->only.object));
+    const struct ast_name name = {.schema = filter_database(filter, source->schema),
+                                  .object = source->object};
+    if (lists_table(&rules[FILTER_DO_TABLE], &name)) return true;
+    if (lists_table(&rules[FILTER_IGNORE_TABLE], &name)) return false;
+    if (matches(&rules[FILTER_WILD_DO_TABLE], &name, arena)) return true;
+    if (matches(&rules[FILTER_WILD_IGNORE_TABLE], &name, arena)) return false;
+    return rules[FILTER_WILD_DO_TABLE].count == 0 &&
+           (name.object.size == 0 || rules[FILTER_DO_TABLE].count == 0);
+}
+
+static struct ast_name local_name(const struct filter *filter, const struct ast_name *source) {
+    if (has_only_table(filter)) return filter->renamed;
+    return (struct ast_name){.schema = filter_database(filter, source->schema),
+                             .object = source->object};
+}
+
+bool filter_table(const struct filter *filter, struct ast_name *name_io, struct arena *arena) {
+    bool passes =
+        filter_passes_default(filter, name_io->schema) && passes_name(filter, name_io, arena);
+    *name_io = local_name(filter, name_io);
+    return passes;
+}
+
+/* ---- the names that a statement changes ---- */
+
+struct changed_names {
+    struct arena *arena;
+    struct slice database; /* For unqualified names. */
+    struct ast_name *items;
+    uint32_t count, capacity;
+};
+
+static void note(struct changed_names *names, struct slice schema, struct slice object) {
+    names->items = array_grow(names->arena, names->items, names->count, &names->capacity,
+                              sizeof *names->items);
+    names->items[names->count++] =
+        (struct ast_name){.schema = schema.size > 0 ? schema : names->database, .object = object};
+}
+
+static void note_name(struct changed_names *names, const struct ast_name *name) {
+    note(names, name->schema, name->object);
+}
+
+static void note_all(struct changed_names *names, const struct ast_names *list) {
+    for (uint32_t i = 0; i < list->count; i++) note_name(names, &list->items[i]);
+}
+
+static void note_alter(struct changed_names *names, const struct ast_alter_table *alter) {
+    note_name(names, &alter->table);
+    for (uint32_t i = 0; i < alter->actions.count; i++)
+        if (alter->actions.items[i].table.object.size > 0)
+            note_name(names, &alter->actions.items[i].table);
+}
+
+/* Statements about accounts change the database `mysql`, as they do in MySQL. */
+static void note_statement(struct changed_names *names, const struct ast_statement *ast) {
+    switch ((int)ast->kind) {
+    case AST_CREATE_TABLE: note_name(names, &ast->create_table->table); return;
+    case AST_ALTER_TABLE: note_alter(names, ast->alter_table); return;
+    case AST_DROP_TABLE:
+    case AST_DROP_VIEW:
+    case AST_TRUNCATE: note_all(names, &ast->drop->names); return;
+    case AST_RENAME_TABLE:
+        note_all(names, &ast->rename->from);
+        note_all(names, &ast->rename->to);
+        return;
+    case AST_CREATE_INDEX: note_name(names, &ast->create_index->table); return;
+    case AST_DROP_INDEX: note_name(names, &ast->drop_index->table); return;
+    case AST_CREATE_VIEW:
+    case AST_ALTER_VIEW: note_name(names, &ast->create_view->name); return;
+    case AST_CREATE_TRIGGER: note_name(names, &ast->routine->table); return;
+    case AST_CREATE_DATABASE:
+    case AST_ALTER_DATABASE:
+    case AST_DROP_DATABASE: note(names, ast->database->name, SLICE_EMPTY); return;
+    }
+    bool is_routine = ast->kind >= AST_CREATE_PROCEDURE && ast->kind <= AST_DROP_EVENT;
+    if (is_routine)
+        note(names, ast->routine->name.schema, SLICE_EMPTY);
+    else
+        note(names, SYSTEM_DATABASE, SLICE_LITERAL("user"));
+}
+
+/* ---- the text of a statement ---- */
+
+static void append_name(struct buffer *out, const struct ast_name *name) {
+    quote_name(out, name->schema);
+    buffer_append_byte(out, '.');
+    quote_name(out, name->object);
+}
+
+/* Builds a DROP of the names that pass (FILTER-1). */
+static struct slice drop_text(const struct filter *filter, const struct ast_statement *ast,
+                              const struct changed_names *names) {
+    struct buffer text = buffer_of(names->arena);
+    const char *separator = " ";
+    buffer_printf(&text, "%s%s", ast_kind_name(ast->kind),
+                  ast->drop->if_exists ? " IF EXISTS" : "");
+    for (uint32_t i = 0; i < names->count; i++) {
+        if (!passes_name(filter, &names->items[i], names->arena)) continue;
+        const struct ast_name local = local_name(filter, &names->items[i]);
+        buffer_printf(&text, "%s", separator);
+        append_name(&text, &local);
+        separator = ", ";
+    }
+    return buffer_slice(&text);
+}
+
+/* Three consecutive tokens of a statement, and the one before them. */
+struct token_window {
+    struct lexer lexer;
+    struct token before, at[3];
+};
+
+static void window_shift(struct token_window *window) {
+    bool is_over = window->at[2].kind == TOKEN_END_OF_INPUT || window->at[2].kind == TOKEN_ILLEGAL;
+    window->before = window->at[0];
+    window->at[0] = window->at[1];
+    window->at[1] = window->at[2];
+    if (!is_over) window->at[2] = lexer_next(&window->lexer);
+}
+
+static struct slice name_of(const struct token_window *window, const struct token *token,
+                            struct arena *arena) {
+    if (token->kind == TOKEN_IDENT) return token_text(arena, token, &window->lexer);
+    return slice_of(token->data, token->size);
+}
+
+static bool follows(const struct token_window *window, const char *const *words) {
+    const struct slice before = slice_of(window->before.data, window->before.size);
+    for (; *words != NULL; words++)
+        if (slice_equal_nocase(before, slice_of_text(*words))) return true;
+    return false;
+}
+
+/* Appends the new name for the one that begins the window, if it is renamed. Returns the number of
+ * tokens that this replaces. */
+static uint32_t rename_at(const struct filter *filter, const struct filtered_statement *statement,
+                          const struct token_window *window, struct buffer *out) {
+    static const char *const before_table[] = {"TABLE", "EXISTS",     "ON", "TRUNCATE",
+                                               "VIEW",  "REFERENCES", NULL};
+    static const char *const before_database[] = {"DATABASE", "SCHEMA", "EXISTS", NULL};
+    enum ast_kind kind = statement->ast->kind;
+    const struct slice first = name_of(window, &window->at[0], out->arena);
+    bool is_qualifier = window->at[1].kind == TOKEN_DOT;
+    if (window->before.kind == TOKEN_DOT) return 0;
+    if (has_only_table(filter)) {
+        const struct ast_name name = {
+            .schema = is_qualifier ? first : statement->database,
+            .object = is_qualifier ? name_of(window, &window->at[2], out->arena) : first};
+        if (!is_qualifier && !follows(window, before_table)) return 0;
+        if (!passes_name(filter, &name, out->arena)) return 0;
+        append_name(out, &filter->renamed);
+        return is_qualifier ? 3 : 1;
+    }
+    bool is_database = kind >= AST_CREATE_DATABASE && kind <= AST_DROP_DATABASE &&
+                       follows(window, before_database);
+    const struct slice renamed = filter_database(filter, first);
+    if ((!is_qualifier && !is_database) || slice_equal(renamed, first)) return 0;
+    quote_name(out, renamed);
+    return 1;
+}
+
+/* Copies the statement's text with the new names (FILTER-2). */
+static struct slice renamed_text(const struct filter *filter, struct session *session,
+                                 const struct filtered_statement *statement) {
+    const struct slice text = statement->text;
+    struct buffer out = buffer_of(session->frame->arena), name = buffer_of(session->frame->arena);
+    struct token_window window = {.lexer = lexer_of(text, 0, session->settings->parse_mode)};
+    const uint8_t *copied = text.data;
+    for (size_t i = 0; i < ARRAY_COUNT(window.at); i++) window.at[i].kind = TOKEN_SEMICOLON;
+    for (size_t i = 0; i < ARRAY_COUNT(window.at); i++) window_shift(&window);
+    while (window.at[0].kind != TOKEN_END_OF_INPUT && window.at[0].kind != TOKEN_ILLEGAL) {
+        name.size = 0;
+        uint32_t count = rename_at(filter, statement, &window, &name);
+        if (count > 0) {
+            buffer_append(&out, slice_of(copied, (size_t)(window.at[0].data - copied)));
+            buffer_append(&out, buffer_slice(&name));
+            copied = window.at[count - 1].data + window.at[count - 1].size;
+        }
+        for (uint32_t i = 0; i < MAX(count, 1u); i++) window_shift(&window);
+    }
+    buffer_append(&out, slice_of(copied, (size_t)(text.data + text.size - copied)));
+    return buffer_slice(&out);
+}
+
+enum status filter_statement(const struct filter *filter, struct session *session,
+                             const struct filtered_statement *statement, struct slice *text_out) {
+    const struct ast_statement *ast = statement->ast;
+    struct changed_names names = {.arena = session->frame->arena, .database = statement->database};
+    uint32_t passed_count = 0;
+    note_statement(&names, ast);
+    for (uint32_t i = 0; i < names.count; i++)
+        passed_count += passes_name(filter, &names.items[i], names.arena);
+    /* A restored table gets its triggers from the backup, and their names belong to the database. */
+    if (passed_count == 0 || (has_only_table(filter) && ast->kind == AST_CREATE_TRIGGER))
+        return STATUS_END;
+    bool renames = has_only(filter) || filter->rules[FILTER_REWRITE_DB].count > 0;
+    bool is_drop = ast->kind == AST_DROP_TABLE || ast->kind == AST_DROP_VIEW;
+    if (passed_count < names.count && !is_drop)
+        return diagnostics_unsupported(
+            session->frame->diagnostics,
+            "a statement that names both replicated tables and tables that are filtered out");
+    *text_out = statement->text;
+    if (is_drop && (renames || passed_count < names.count))
+        *text_out = drop_text(filter, ast, &names);
+    else if (renames)
+        *text_out = renamed_text(filter, session, statement);
+    return STATUS_OK;
+}

@@ -1,0 +1,48 @@
+/* filter.h: replication filters, which choose and rename the tables that an applier changes. */
+#ifndef SQL_STATEMENT_REPLICA_FILTER_H
+#define SQL_STATEMENT_REPLICA_FILTER_H
+
+#include "sql/parse/ast.h"
+#include "sql/session/session.h"
+
+/* The rules of CHANGE REPLICATION FILTER. Their order is part of a channel's stored form. */
+enum filter_rule {
+    FILTER_DO_DB,
+    FILTER_IGNORE_DB,
+    FILTER_DO_TABLE,
+    FILTER_IGNORE_TABLE,
+    FILTER_WILD_DO_TABLE,
+    FILTER_WILD_IGNORE_TABLE,
+    FILTER_REWRITE_DB,
+    FILTER_RULE_COUNT
+};
+
+struct filter {
+    struct ast_identifiers rules[FILTER_RULE_COUNT]; /* As in struct ast_replica_option. */
+    /* The ONLY clause of BINLOG (struct ast_binlog). A filter has either that or rules. */
+    struct ast_name only, renamed;
+};
+
+/* Returns the rule of that name, or FILTER_RULE_COUNT. */
+enum filter_rule filter_rule_find(struct slice name);
+/* Appends a rule's list as SHOW REPLICA STATUS has it. */
+void filter_print(const struct filter *filter, enum filter_rule rule, struct buffer *out);
+
+/* Replaces the source's name of a table by the local one. Returns whether its rows are applied. */
+bool filter_table(const struct filter *filter, struct ast_name *name_io, struct arena *arena);
+/* Returns the local name of a database of the source. */
+struct slice filter_database(const struct filter *filter, struct slice database);
+/* Returns whether the rules for databases let a statement with this default database pass. */
+bool filter_passes_default(const struct filter *filter, struct slice database);
+
+struct filtered_statement {
+    const struct ast_statement *ast; /* Parsed from `text`. */
+    struct slice text, database;     /* As the source has them. */
+};
+/* Returns the text to run in place of the statement, in the frame's arena. Returns END if the
+ * statement is filtered out, and reports an error if it cannot be divided. */
+MUST_USE enum status filter_statement(const struct filter *filter, struct session *session,
+                                      const struct filtered_statement *statement,
+                                      struct slice *text_out);
+
+#endif

@@ -1,0 +1,23 @@
+/* replica.h: what the rest of sql/statement knows of replication (README.md in this folder). */
+#ifndef SQL_STATEMENT_REPLICA_REPLICA_H
+#define SQL_STATEMENT_REPLICA_REPLICA_H
+
+#include "sql/session/session.h"
+
+statement_handler change_source_run, change_filter_run, start_replica_run, stop_replica_run,
+    reset_replica_run, binlog_run;
+MUST_USE enum status show_replica_status(struct session *session, const struct ast_show *show);
+/* Fails with ER_REPLICA_CHANNEL_MUST_STOP (3081) if any channel runs. */
+MUST_USE enum status replica_require_stopped(struct session *session);
+/* Frees what the session's BINLOG statements have left. Its transaction must have ended. */
+void binlog_input_close(struct session *session);
+
+/* Returns whether a run of a channel has the id, which it keeps between its sessions. */
+bool channel_runs_have_id(const struct sql_server *server, uint64_t connection_id);
+/* Frees the runs of channels, which must all have been closed. */
+void channel_runs_close(struct sql_server *server);
+
+/* Returns the name of a channel in lower case, in the frame's arena. */
+struct slice replica_channel_name(struct session *session, struct slice written);
+
+#endif

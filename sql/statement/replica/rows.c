@@ -1,0 +1,207 @@
+/* rows.c: collects the row events of a batch by table, and applies each group as one statement.
+ *
+ * A source under OLTP load writes many small transactions that each touch a few tables. Grouping
+ * their events by table turns thousands of round trips into two for each table.
+ *
+ *   (ROWS-1) The events of one table keep their order. Events of different tables may be reordered,
+ *       because no other transaction sees the batch before it is complete.
+ *   (ROWS-2) MySQL does not log the rows that CASCADE and SET NULL change. An event that may cause
+ *       such an action runs with foreign keys enforced, and no event of a table with foreign keys
+ *       passes it in either direction. All other events need no check, because the source has made
+ *       it on the same rows.
+ */
+#include "base/grow.h"
+#include "sql/common/quote.h"
+#include "sql/query/query.h"
+#include "sql/statement/replica/applier_private.h"
+
+#define PENDING_BYTES_MAX MIB
+#define GROUP_COUNT_MAX   256
+#define MAP_COUNT_MAX     4096
+
+struct table_map {
+    struct slice body;
+    struct ast_name table; /* The local name. */
+    bool is_applied;
+};
+
+void rows_open(struct applier *applier) {
+    struct chunk_source *source = session_source(applier->session);
+    arena_open(&applier->rows.arena, source, 0);
+    arena_open(&applier->rows.map_arena, source, 0);
+    map_open(&applier->rows.maps, source);
+}
+
+void rows_close(struct applier *applier) {
+    arena_close(&applier->rows.arena);
+    arena_close(&applier->rows.map_arena);
+    map_close(&applier->rows.maps);
+}
+
+static void forget_groups(struct pending_rows *rows) {
+    arena_reset(&rows->arena);
+    rows->groups = NULL;
+    rows->bytes = rows->count = rows->capacity = 0;
+}
+
+static void forget_maps(struct pending_rows *rows) {
+    arena_reset(&rows->map_arena);
+    map_close(&rows->maps);
+}
+
+void rows_forget(struct applier *applier) {
+    forget_groups(&applier->rows);
+    forget_maps(&applier->rows);
+}
+
+static enum status report_corrupt(const struct applier *applier) {
+    return diagnostics_error(applier->session->frame->diagnostics, ER_REPLICA_CORRUPT_EVENT);
+}
+
+/* ---- applying ---- */
+
+static enum status run_group(struct session *session, const struct row_group *group) {
+    struct buffer text = buffer_of(session->frame->arena);
+    buffer_append(&text, SLICE_LITERAL("REPLACE INTO "));
+    quote_name(&text, group->table.schema);
+    buffer_append_byte(&text, '.');
+    quote_name(&text, group->table.object);
+    buffer_append(&text, SLICE_LITERAL(" () VALUES ()"));
+    const struct query query = {.text = buffer_slice(&text),
+                                .key = buffer_slice(&text),
+                                .is_own = 1,
+                                .is_lenient = 1,
+                                .replay = &group->replay};
+    return query_run(session, &query);
+}
+
+static enum status apply_group(struct session *session, const struct row_group *group) {
+    const struct value on = value_of_int(1), off = value_of_int(0);
+    /* The variable decides whether the statement pins the tables that its actions reach. */
+    bool turns_on = group->replay.follows_foreign_keys && !session->settings->checks_foreign_keys;
+    struct answer answer = {0};
+    struct frame *frame = frame_push(session);
+    frame_take_arena(session);
+    frame->answer = &answer;
+    enum status status =
+        turns_on ? settings_put(session, VARIABLE_foreign_key_checks, &on) : STATUS_OK;
+    if (status == STATUS_OK) status = run_group(session, group);
+    if (turns_on) (void)!settings_put(session, VARIABLE_foreign_key_checks, &off);
+    frame_pop(session);
+    return status;
+}
+
+enum status rows_apply(struct applier *applier) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < applier->rows.count && status == STATUS_OK; i++)
+        status = apply_group(applier->session, &applier->rows.groups[i]);
+    forget_groups(&applier->rows);
+    return status;
+}
+
+/* ---- grouping ---- */
+
+static bool is_action(uint8_t action) {
+    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
+}
+
+static bool may_cause_action(const struct schema *schema, const struct table *table,
+                             const struct binlog_rows *rows) {
+    if (rows->type == BINLOG_WRITE_ROWS || (rows->flags & BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS) != 0)
+        return false;
+    for (uint32_t i = 0; i < table->child_key_count; i++) {
+        const struct table *child = schema_table_by_id(schema, table->child_keys[i].table_id);
+        if (child == NULL) continue;
+        const struct foreign_key_definition *key =
+            &child->definition->foreign_keys[table->child_keys[i].foreign_key];
+        if (is_action(rows->type == BINLOG_DELETE_ROWS ? key->on_delete : key->on_update))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the group that the event may join (ROWS-2), or NULL. */
+static struct row_group *group_find(const struct pending_rows *rows,
+                                    const struct row_group *wanted) {
+    for (uint32_t i = rows->count; i-- > 0;) {
+        struct row_group *group = &rows->groups[i];
+        bool follows = group->replay.follows_foreign_keys;
+        if (slice_equal(group->table.object, wanted->table.object) &&
+            slice_equal(group->table.schema, wanted->table.schema))
+            return follows == wanted->replay.follows_foreign_keys ? group : NULL;
+        bool are_related = group->has_foreign_keys && wanted->has_foreign_keys;
+        if (are_related && (follows || wanted->replay.follows_foreign_keys)) return NULL;
+    }
+    return NULL;
+}
+
+static struct row_group *group_of(struct applier *applier, const struct table_map *map,
+                                  const struct binlog_rows *event) {
+    struct pending_rows *rows = &applier->rows;
+    const struct schema *schema = applier->session->schema;
+    const struct table *table = schema_table(schema, map->table.schema, map->table.object);
+    struct row_group wanted = {.table = map->table};
+    if (table != NULL) { /* Otherwise the group's statement reports the missing table. */
+        wanted.has_foreign_keys = table->definition->foreign_key_count + table->child_key_count > 0;
+        wanted.replay.follows_foreign_keys = may_cause_action(schema, table, event);
+    }
+    struct row_group *group = group_find(rows, &wanted);
+    if (group != NULL) return group;
+    wanted.table.schema = arena_copy(&rows->arena, wanted.table.schema);
+    wanted.table.object = arena_copy(&rows->arena, wanted.table.object);
+    rows->groups =
+        array_grow(&rows->arena, rows->groups, rows->count, &rows->capacity, sizeof wanted);
+    rows->groups[rows->count] = wanted;
+    return &rows->groups[rows->count++];
+}
+
+static void keep_event(struct applier *applier, const struct table_map *map,
+                       const struct binlog_rows *rows) {
+    struct arena *arena = &applier->rows.arena;
+    struct replay *replay = &group_of(applier, map, rows)->replay;
+    struct slice body =
+        replay->count > 0 ? replay->events[replay->count - 1].table_map : SLICE_EMPTY;
+    struct replay_event event = {slice_equal(body, map->body) ? body : arena_copy(arena, map->body),
+                                 *rows};
+    event.rows.before_columns = arena_copy(arena, rows->before_columns);
+    event.rows.after_columns = arena_copy(arena, rows->after_columns);
+    event.rows.images = arena_copy(arena, rows->images);
+    replay->events =
+        array_grow(arena, replay->events, replay->count, &replay->capacity, sizeof event);
+    replay->events[replay->count++] = event;
+    applier->rows.bytes += rows->images.size + sizeof event;
+    applier->batch.bytes += rows->images.size + sizeof event;
+    applier->batch.rows_event_count++;
+}
+
+/* Reads only the names, because a table that is filtered out may have types that we lack. */
+static enum status take_map(struct applier *applier, const struct binlog_event *event) {
+    struct pending_rows *rows = &applier->rows;
+    if (rows->maps.count >= MAP_COUNT_MAX) return report_corrupt(applier);
+    struct table_map *map = arena_new(&rows->map_arena, struct table_map);
+    map->body = arena_copy(&rows->map_arena, event->body);
+    struct reader reader = reader_of(map->body);
+    (void)reader_take(&reader, 8); /* the table id and the flags */
+    map->table.schema = reader_take(&reader, reader_u8(&reader));
+    (void)reader_u8(&reader);
+    map->table.object = reader_take(&reader, reader_u8(&reader));
+    if (reader.failed) return report_corrupt(applier);
+    /* The tables of `mysql` are the source's own. Accounts arrive as statements. */
+    map->is_applied = !slice_equal(map->table.schema, SYSTEM_DATABASE) &&
+                      filter_table(&applier->options->filter, &map->table, &rows->map_arena);
+    map_put(&rows->maps, event->table_id + 1, map);
+    return STATUS_OK;
+}
+
+enum status rows_feed(struct applier *applier, const struct binlog_event *event) {
+    struct pending_rows *rows = &applier->rows;
+    if (event->header.type == BINLOG_TABLE_MAP) return take_map(applier, event);
+    if (event->rows.images.size > 0) {
+        const struct table_map *map = map_find(&rows->maps, event->rows.table_id + 1);
+        if (map == NULL) return report_corrupt(applier);
+        if (map->is_applied) keep_event(applier, map, &event->rows);
+    }
+    if (event->rows.flags & BINLOG_ROWS_STATEMENT_END) forget_maps(rows);
+    bool is_full = rows->bytes >= PENDING_BYTES_MAX || rows->count >= GROUP_COUNT_MAX;
+    return is_full ? rows_apply(applier) : STATUS_OK;
+}

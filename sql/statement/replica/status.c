@@ -1,0 +1,209 @@
+/* status.c: SHOW REPLICA STATUS, which any SQL daemon answers from the stored state.
+ *
+ * A channel has no relay log, so what it has read is what it has applied. The columns about the
+ * relay log are empty, and the two "threads" of MySQL run and stop together.
+ */
+#include "row/type/temporal.h"
+#include "sql/catalog/binlog.h"
+#include "sql/query/answer.h"
+#include "sql/statement/replica/channel.h"
+#include "sql/statement/replica/replica.h"
+
+#define COLUMN_COUNT 60
+
+struct shown_channel {
+    struct session *session;
+    struct channel channel;
+    struct channel_status status;
+    bool is_running, is_connected;
+    struct value executed;
+};
+
+struct status_cell {
+    const char *name;
+    struct value value;
+};
+
+static struct value bytes(struct slice slice) {
+    return value_of_string(slice, COLLATION_UTF8MB3_GENERAL_CI);
+}
+static struct value text(const char *words) { return bytes(slice_of_text(words)); }
+static struct value yes_or_no(uint64_t flag) { return text(flag != 0 ? "Yes" : "No"); }
+
+static struct value option(const struct shown_channel *shown, enum channel_text which) {
+    return bytes(shown->channel.texts[which]);
+}
+
+static struct value rule(const struct shown_channel *shown, enum filter_rule which) {
+    struct buffer out = buffer_of(shown->session->frame->arena);
+    filter_print(&shown->channel.filter, which, &out);
+    return bytes(buffer_slice(&out));
+}
+
+static struct value gtids(const struct shown_channel *shown, const struct gtid_set *set) {
+    struct buffer out = buffer_of(shown->session->frame->arena);
+    gtid_set_print(set, &out);
+    return bytes(buffer_slice(&out));
+}
+
+/* Formats the time as MySQL does, YYMMDD hh:mm:ss, but in UTC. */
+static struct value error_time(const struct shown_channel *shown,
+                               const struct channel_error *error) {
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    int64_t packed;
+    if (error->number == 0 ||
+        temporal_from_epoch_us((int64_t)error->time_s * US_PER_SECOND, &packed) != STATUS_OK)
+        return text("");
+    const struct value moment = value_of_temporal(VALUE_DATETIME, packed, 0);
+    const char *full = arena_text(shown->session->frame->arena, value_text(&moment, memory));
+    return text(
+        arena_printf(shown->session->frame->arena, "%.2s%.2s%s", full + 2, full + 5, full + 8));
+}
+
+static struct value seconds_behind(const struct shown_channel *shown) {
+    uint64_t now_s = shown->session->server->wall_us / US_PER_SECOND;
+    uint64_t since_s = shown->status.behind_since_s;
+    if (!shown->is_connected) return value_null();
+    return value_of_uint(since_s == 0 || since_s > now_s ? 0 : now_s - since_s);
+}
+
+static const char *io_state(const struct shown_channel *shown) {
+    if (!shown->is_running) return "";
+    return shown->is_connected ? "Waiting for source to send event" : "Connecting to source";
+}
+
+static const char *sql_state(const struct shown_channel *shown) {
+    if (!shown->is_running) return "";
+    return shown->is_connected && shown->status.behind_since_s != 0
+               ? "Applying batch of row changes"
+               : "Replica has read all relay log; waiting for more updates";
+}
+
+static void fill_cells(const struct shown_channel *shown, struct status_cell *cells_out) {
+    static const char *const until_names[] = {"None", "SQL_BEFORE_GTIDS", "SQL_AFTER_GTIDS"};
+    const struct channel_status *status = &shown->status;
+    const uint64_t *numbers = shown->channel.numbers;
+    const struct status_cell cells[COLUMN_COUNT] = {
+        {"Replica_IO_State", text(io_state(shown))},
+        {"Source_Host", option(shown, CHANNEL_HOST)},
+        {"Source_User", option(shown, CHANNEL_USER)},
+        {"Source_Port", value_of_uint(numbers[CHANNEL_PORT])},
+        {"Connect_Retry", value_of_uint(numbers[CHANNEL_CONNECT_RETRY_S])},
+        {"Source_Log_File", text(status->file)},
+        {"Read_Source_Log_Pos", value_of_uint(status->position)},
+        {"Relay_Log_File", text("")},
+        {"Relay_Log_Pos", value_of_uint(0)},
+        {"Relay_Source_Log_File", text(status->file)},
+        {"Replica_IO_Running", text(!shown->is_running    ? "No"
+                                    : shown->is_connected ? "Yes"
+                                                          : "Connecting")},
+        {"Replica_SQL_Running", yes_or_no(shown->is_running)},
+        {"Replicate_Do_DB", rule(shown, FILTER_DO_DB)},
+        {"Replicate_Ignore_DB", rule(shown, FILTER_IGNORE_DB)},
+        {"Replicate_Do_Table", rule(shown, FILTER_DO_TABLE)},
+        {"Replicate_Ignore_Table", rule(shown, FILTER_IGNORE_TABLE)},
+        {"Replicate_Wild_Do_Table", rule(shown, FILTER_WILD_DO_TABLE)},
+        {"Replicate_Wild_Ignore_Table", rule(shown, FILTER_WILD_IGNORE_TABLE)},
+        {"Last_Errno", value_of_uint(status->sql_error.number)},
+        {"Last_Error", text(status->sql_error.text)},
+        {"Skip_Counter", value_of_uint(0)},
+        {"Exec_Source_Log_Pos", value_of_uint(status->position)},
+        {"Relay_Log_Space", value_of_uint(0)},
+        {"Until_Condition", text(until_names[MIN(numbers[CHANNEL_UNTIL], UNTIL_AFTER_GTIDS)])},
+        {"Until_Log_File", text("")},
+        {"Until_Log_Pos", value_of_uint(0)},
+        {"Source_SSL_Allowed", yes_or_no(numbers[CHANNEL_SSL])},
+        {"Source_SSL_CA_File", option(shown, CHANNEL_SSL_CA)},
+        {"Source_SSL_CA_Path", option(shown, CHANNEL_SSL_CAPATH)},
+        {"Source_SSL_Cert", option(shown, CHANNEL_SSL_CERT)},
+        {"Source_SSL_Cipher", text("")},
+        {"Source_SSL_Key", option(shown, CHANNEL_SSL_KEY)},
+        {"Seconds_Behind_Source", seconds_behind(shown)},
+        {"Source_SSL_Verify_Server_Cert", yes_or_no(numbers[CHANNEL_SSL_VERIFIES_HOST])},
+        {"Last_IO_Errno", value_of_uint(status->io_error.number)},
+        {"Last_IO_Error", text(status->io_error.text)},
+        {"Last_SQL_Errno", value_of_uint(status->sql_error.number)},
+        {"Last_SQL_Error", text(status->sql_error.text)},
+        {"Replicate_Ignore_Server_Ids", text("")},
+        {"Source_Server_Id", value_of_uint(status->source_id)},
+        {"Source_UUID", text(status->source_uuid)},
+        {"Source_Info_File", text("")},
+        {"SQL_Delay", value_of_uint(0)},
+        {"SQL_Remaining_Delay", value_null()},
+        {"Replica_SQL_Running_State", text(sql_state(shown))},
+        {"Source_Retry_Count", value_of_uint(numbers[CHANNEL_RETRY_COUNT])},
+        {"Source_Bind", text("")},
+        {"Last_IO_Error_Timestamp", error_time(shown, &status->io_error)},
+        {"Last_SQL_Error_Timestamp", error_time(shown, &status->sql_error)},
+        {"Source_SSL_Crl", option(shown, CHANNEL_SSL_CRL)},
+        {"Source_SSL_Crlpath", text("")},
+        {"Retrieved_Gtid_Set", gtids(shown, &status->retrieved)},
+        {"Executed_Gtid_Set", shown->executed},
+        {"Auto_Position", value_of_uint(1)},
+        {"Replicate_Rewrite_DB", rule(shown, FILTER_REWRITE_DB)},
+        {"Channel_Name", bytes(shown->channel.name)},
+        {"Source_TLS_Version", text("")},
+        {"Source_public_key_path", option(shown, CHANNEL_PUBLIC_KEY_PATH)},
+        {"Get_Source_public_key", value_of_uint(numbers[CHANNEL_GETS_PUBLIC_KEY])},
+        {"Network_Namespace", text("")},
+    };
+    memcpy(cells_out, cells, sizeof cells);
+}
+
+static void send_columns(const struct shown_channel *empty) {
+    struct arena *arena = empty->session->frame->arena;
+    struct result_column *columns = arena_array(arena, struct result_column, COLUMN_COUNT);
+    struct status_cell cells[COLUMN_COUNT];
+    fill_cells(empty, cells);
+    for (uint32_t i = 0; i < COLUMN_COUNT; i++)
+        columns[i] = (struct result_column){
+            .name = slice_of_text(cells[i].name),
+            .type = cells[i].value.kind == VALUE_STRING
+                        ? column_type_varchar(1024, COLLATION_UTF8MB3_GENERAL_CI)
+                        : column_type_bigint(COLUMN_UNSIGNED)};
+    answer_columns(empty->session, columns, COLUMN_COUNT);
+}
+
+static enum status send_row(struct shown_channel *shown) {
+    struct session *session = shown->session;
+    const struct channel_status *stored = &shown->status;
+    const struct replica_state state = replica_state_begin(session, session->frame->arena);
+    enum status status =
+        replica_state_end(&state, channel_status_read(&state, shown->channel.name, &shown->status));
+    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+    bool is_current = stored->run == shown->channel.numbers[CHANNEL_RUN];
+    shown->is_running = channel_is_running(&shown->channel, stored);
+    shown->is_connected =
+        shown->is_running && is_current && stored->phase == CHANNEL_CONNECTED &&
+        !cluster_incarnation_is_over(session_cluster(session), stored->incarnation);
+    /* START REPLICA clears the errors, even before the new run has written its status. */
+    if (shown->is_running && !is_current)
+        shown->status.io_error = shown->status.sql_error = (struct channel_error){0};
+    /* The set is read after the status, so that it is final if the channel is shown as stopped. */
+    struct binlog_status position;
+    status = binlog_position(session, &position);
+    if (status != STATUS_OK) return status;
+    shown->executed = gtids(shown, &position.executed);
+    struct status_cell cells[COLUMN_COUNT];
+    struct value values[COLUMN_COUNT];
+    fill_cells(shown, cells);
+    for (uint32_t i = 0; i < COLUMN_COUNT; i++) values[i] = cells[i].value;
+    return answer_row(session, values, COLUMN_COUNT);
+}
+
+enum status show_replica_status(struct session *session, const struct ast_show *show) {
+    struct arena *arena = session->frame->arena;
+    struct shown_channel *shown = arena_new(arena, struct shown_channel);
+    const struct slice name = replica_channel_name(session, show->channel);
+    struct schema_cursor cursor = {0};
+    struct channel channel;
+    enum status status = STATUS_OK;
+    if (name.size > 0 && !channel_find(session->schema, name, arena, &channel))
+        return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CHANNEL_DOES_NOT_EXIST,
+                                 arena_text(arena, name));
+    *shown = (struct shown_channel){.session = session, .executed = text("")};
+    send_columns(shown);
+    while (status == STATUS_OK && channel_next(session->schema, &cursor, arena, &shown->channel))
+        if (name.size == 0 || slice_equal(name, shown->channel.name)) status = send_row(shown);
+    return status;
+}
