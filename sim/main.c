@@ -78,6 +78,7 @@ static const struct {
     [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, SCENARIO_LOOKUPS},
     [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
     [FAULT_FORGET_CHANGES] = {"forget-changes", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
+    [FAULT_PROGRESS_APART] = {"progress-apart", FOUND_APPLIER, SCENARIO_APPLIER},
     [FAULT_TRUST_OLD_ENTRY] = {"trust-old-entry", FOUND_INDEX, SCENARIO_LOOKUPS},
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
@@ -441,6 +442,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
     if (strcmp(name, "lookups") == 0) return SCENARIO_LOOKUPS;
     if (strcmp(name, "replicated") == 0) return SCENARIO_REPLICATED;
+    if (strcmp(name, "applier") == 0) return SCENARIO_APPLIER;
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
     if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
@@ -480,6 +482,7 @@ static const char usage[] =
     "                  power: all replicas lose power with `replicated` durability.\n"
     "                  lookups: keys move between shards while clients look them up.\n"
     "                  replicated: clients read the copies of a fully replicated table.\n"
+    "                  applier: the cluster follows a modelled MySQL.\n"
     "                  upgrades: nodes change between two releases, and the format level rises.\n"
     "                  restarts: planned moves of primaries in every seed.\n"
     "                  planned: no faults, but restarts and changes that no client may notice.\n"

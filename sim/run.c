@@ -447,8 +447,8 @@ static void wait_for_first_commits(struct run *run) {
 /* Adds a long outage to some of the seeds that run schema changes (V11). */
 static void interrupt_jobs(struct run *run) {
     const struct sim_cluster_options *options = sim_cluster_options(run->sim_cluster);
-    bool has_jobs =
-        options->has_migration_clients || options->has_rebuild_clients || options->has_ddl_clients;
+    bool has_jobs = options->has_applier_clients || options->has_migration_clients ||
+                    options->has_rebuild_clients || options->has_ddl_clients;
     if (has_jobs && random_chance(&run->random, 0.4))
         job_crash_long_outage(run->sim_cluster, &run->random, &run->job_crashes);
 }

@@ -180,6 +180,14 @@ static void add_lookup_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->shards_per_group = (uint16_t)(6 / groups);
 }
 
+/* Adds the clients of SCENARIO_APPLIER, in two SQL daemons so that one can take over. */
+static void add_applier_clients(struct sim_cluster_options *sim_cluster) {
+    sim_cluster->has_applier_clients = true;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 /* Adds the clients of SCENARIO_REPLICATED, in two SQL daemons that each keep a copy. */
 static void add_replicated_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->has_replicated_clients = true;
@@ -315,6 +323,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_rebuild_clients(side_random, scenario, &sim_cluster);
     if (scenario == SCENARIO_LOOKUPS) add_lookup_clients(&sim_cluster);
     if (scenario == SCENARIO_REPLICATED) add_replicated_clients(&sim_cluster);
+    if (scenario == SCENARIO_APPLIER) add_applier_clients(&sim_cluster);
     if (has_restarts) add_contention(&sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too

@@ -7,6 +7,7 @@
  *   (SIM-SQL-NODE-1) A crash discards the fibers together with the rest of the process's memory.
  *       Their unfinished commits stay HISTORY_PENDING in the history.
  */
+#include "sim/applier_client.h"
 #include "sim/atomicity_client.h"
 #include "sim/lookup_client.h"
 #include "sim/replicated_client.h"
@@ -39,6 +40,7 @@ struct sql_node_machine {
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
+    struct applier_client applier_client;
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -156,6 +158,14 @@ static void sql_node_open_bucket_clients(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_applier_client(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    const struct sql_client_options options = sql_client_options(sql_node, common, 0);
+    applier_client_open(&sql_node->applier_client, &options,
+                        &sql_node->sql_clients[sql_node->sql_client_count]);
+    sql_node->sql_client_count += APPLIER_TASK_COUNT;
+}
+
 static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
     static const enum nearest_fault faults[FAULT_COUNT] = {
         [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
@@ -166,8 +176,8 @@ static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
 
 static bool has_sql_clients(const struct sim_cluster_options *options) {
     return options->oltp_client_count + options->bulk_client_count > 0 ||
-           options->has_ddl_clients || options->has_xa_clients || options->has_lock_clients ||
-           options->has_order_clients || options->has_column_clients ||
+           options->has_applier_clients || options->has_ddl_clients || options->has_xa_clients ||
+           options->has_lock_clients || options->has_order_clients || options->has_column_clients ||
            options->has_migration_clients || options->has_rebuild_clients ||
            options->has_lookup_clients || options->has_nearest_clients ||
            options->has_replicated_clients || options->has_upgrades || options->has_bucket_clients;
@@ -188,6 +198,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     server.splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
     server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
     server.omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
+    server.commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
     sql_node->server = sql_server_open(&server);
     sql_client_open_peer_server(
         &sql_node->peer_server,
@@ -240,6 +251,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
     if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
+    if (options->has_applier_clients) sql_node_open_applier_client(sql_node, common);
 }
 
 static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
@@ -309,6 +321,8 @@ static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) 
     struct sql_node_machine *sql_node = machine;
     cluster_bind(sql_node->cluster, out, now_us);
     if (sql_node->server != NULL) sql_server_set_clock(sql_node->server, WALL_US + now_us);
+    if (sql_node->node->sim_cluster->options.has_applier_clients)
+        applier_client_follow_phase(&sql_node->applier_client);
     uint32_t count = sql_node->client_count + sql_node->sql_client_count;
     for (uint32_t i = 0; i < count; i++) {
         struct waiter *waiter = sql_node_waiter(sql_node, i);

@@ -253,9 +253,8 @@ static void peer_server_run(struct fiber *fiber, void *argument) {
     sql_server_answer_sql_peers(sql_client->options.server, &sql_client->waiter);
 }
 
-static void sql_client_start(struct sql_client *sql_client,
-                             const struct sql_client_options *options,
-                             void (*run)(struct fiber *fiber, void *argument)) {
+void sql_client_open_task(struct sql_client *sql_client, const struct sql_client_options *options,
+                          void (*run)(struct fiber *fiber, void *argument)) {
     const struct workload_options *common = &options->common;
     *sql_client = (struct sql_client){.options = *options};
     random_open(&sql_client->random, common->seed);
@@ -267,12 +266,12 @@ static void sql_client_start(struct sql_client *sql_client,
 }
 
 void sql_client_open(struct sql_client *sql_client, const struct sql_client_options *options) {
-    sql_client_start(sql_client, options, sql_client_run);
+    sql_client_open_task(sql_client, options, sql_client_run);
 }
 
 void sql_client_open_peer_server(struct sql_client *sql_client,
                                  const struct sql_client_options *options) {
-    sql_client_start(sql_client, options, peer_server_run);
+    sql_client_open_task(sql_client, options, peer_server_run);
 }
 
 void sql_client_forget(struct sql_client *sql_client) {

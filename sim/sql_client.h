@@ -53,6 +53,9 @@ void sql_client_open(struct sql_client *sql_client, const struct sql_client_opti
 /* Starts a fiber without a session, which serves the peer queries of the other SQL daemons. */
 void sql_client_open_peer_server(struct sql_client *sql_client,
                                  const struct sql_client_options *options);
+/* Starts a fiber without a session, which calls `run` with `sql_client`. */
+void sql_client_open_task(struct sql_client *sql_client, const struct sql_client_options *options,
+                          void (*run)(struct fiber *fiber, void *argument));
 /* Abandons the client's fiber when its daemon crashes. */
 void sql_client_forget(struct sql_client *sql_client);
 /* Suspends the client for `us` of virtual time. An open transaction stays open. */

@@ -90,6 +90,7 @@ enum planted_fault {
     FAULT_TRUST_OLD_ENTRY,    /* a lookup without a snapshot overlooks that its key moved (K3) */
     FAULT_IGNORE_UNDECIDED,   /* a copy of a table stays valid despite a prepared change (E9) */
     FAULT_FORGET_CHANGES,     /* a new system primary reports no change from before its term (E9) */
+    FAULT_PROGRESS_APART,     /* the applier commits its GTIDs after the rows (A1) */
     FAULT_COVER_AT_ONCE,      /* a backup counts a snapshot as covered without a read index (E8) */
     FAULT_IGNORE_OWN_COMMIT,  /* a nearest read may be older than the session's last commit (E8) */
     FAULT_HIDE_NEAREST,       /* the snapshots for nearest reads are not reported as live (E8) */
