@@ -168,8 +168,8 @@ enum status logged_attach(struct session *session, struct ddl_change *change) {
     }
     if (query.text.size > TEXT_BYTES_MAX) {
         if (cluster_binlog(session_cluster(session)) == NULL) return STATUS_OK;
-        (void)diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
-                                "the statement is too long");
+        (void)!diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
+                                 "the statement is too long");
         return STATUS_INVALID;
     }
     if (query.text.size > 0 && change->kind == DDL_CREATE_TABLE && change->confirms) {
