@@ -4,8 +4,8 @@
  *     positions:  | trimmed | only in the redo log | in the in-memory tail | not durable yet |
  *     a fetch:     NOT_FOUND      feed_disk.c          answered at once        is held
  *
- * A fetch is a long poll. Under load, a primary answers each node only every BATCH_US, so that the
- * cost of a message is shared by many commits.
+ * A fetch is a long poll. A stream node that has caught up pauses between two fetches, so that many
+ * commits share the cost of a message.
  */
 #include "storage/feed/private.h"
 
@@ -17,18 +17,12 @@
 #include "storage/system/system_shard.h"
 #include "storage/txn/participant.h"
 
-#define BATCH_US 4000
-
-enum follower_state {
-    FOLLOWER_IDLE,    /* It has no unanswered fetch. */
-    FOLLOWER_WAITING, /* Its fetch waits for a durable record, or for the end of BATCH_US. */
-    FOLLOWER_READING, /* Its fetch waits for the disk. */
-};
+/* A follower waits while its fetch is unanswered, for a durable record or for the disk. */
+enum follower_state { FOLLOWER_IDLE, FOLLOWER_WAITING };
 
 static const struct machine_state states[] = {
     [FOLLOWER_IDLE] = {"idle", TO(FOLLOWER_WAITING)},
-    [FOLLOWER_WAITING] = {"waiting", TO(FOLLOWER_IDLE) | TO(FOLLOWER_READING)},
-    [FOLLOWER_READING] = {"reading", TO(FOLLOWER_IDLE) | TO(FOLLOWER_WAITING)},
+    [FOLLOWER_WAITING] = {"waiting", TO(FOLLOWER_IDLE)},
 };
 
 /* One stream node that reads from this replica. */
@@ -36,7 +30,6 @@ struct follower {
     struct machine machine; /* enum follower_state */
     struct message request; /* Its last LOG_FETCH, which has no slices. */
     uint64_t asked_us;
-    uint64_t batch_us; /* No records are sent before this time. */
     struct feed_disk disk;
 };
 
@@ -115,8 +108,6 @@ static void follower_answer(struct shard *shard, struct follower *follower,
         reply.status == STATUS_OK && next > shard->log.appended && shard_has_finished(shard);
     shard_answer(shard, &follower->request, MESSAGE_LOG_RECORDS, out)->log_records = reply;
     machine_move(&follower->machine, FOLLOWER_IDLE);
-    bool has_caught_up = reply.record_count > 0 && next > range->last;
-    follower->batch_us = has_caught_up ? shard->store->now_us + BATCH_US : 0;
 }
 
 static void follower_refuse(struct shard *shard, struct follower *follower, enum status status,
@@ -134,8 +125,6 @@ static void follower_read(struct shard *shard, struct follower *follower,
     struct log_records reply = {.status = STATUS_OK};
     enum status status = feed_disk_read(shard, &follower->disk, range, &reply, out);
     bool is_overdue = shard->store->now_us >= follower->asked_us + LOG_FEED_WAIT_US;
-    if (follower->machine.state == FOLLOWER_WAITING)
-        machine_move(&follower->machine, FOLLOWER_READING);
     if (status == STATUS_END && !is_overdue) return;
     if (status != STATUS_END) reply.status = (uint8_t)status;
     follower_answer(shard, follower, range, reply, out);
@@ -153,16 +142,12 @@ static void follower_serve(struct shard *shard, struct follower *follower, struc
         return;
     }
     feed_disk_close(shard, &follower->disk);
-    if (follower->machine.state == FOLLOWER_READING)
-        machine_move(&follower->machine, FOLLOWER_WAITING);
-    uint64_t now_us = shard->store->now_us;
     struct log_records reply = {.status = STATUS_OK};
     if (range.first <= range.last) {
-        if (now_us < follower->batch_us) return;
         tail_read(&shard->log.tail, &range, &reply, out->arena);
     } else if (!shard_is_primary(shard)) {
         reply.status = STATUS_END;
-    } else if (now_us < follower->asked_us + LOG_FEED_WAIT_US) {
+    } else if (shard->store->now_us < follower->asked_us + LOG_FEED_WAIT_US) {
         return;
     }
     follower_answer(shard, follower, &range, reply, out);
@@ -217,10 +202,6 @@ uint64_t feed_deadline(const struct shard *shard) {
         const struct follower *follower = &shard->feed->followers[i];
         if (follower->machine.state == FOLLOWER_IDLE) continue;
         earliest = deadline_min(earliest, follower->asked_us + LOG_FEED_WAIT_US);
-        if (follower->machine.state != FOLLOWER_WAITING) continue;
-        const struct feed_range range = fetch_range(shard, &follower->request.log_fetch);
-        if (range.first <= range.last)
-            earliest = deadline_min(earliest, MAX(follower->batch_us, shard->store->now_us));
     }
     return earliest;
 }

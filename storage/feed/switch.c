@@ -1,7 +1,7 @@
 /* switch.c: turns a shard's before-images on and off through its log (S3).
  *
- * The switch is a log record, so a failover, a restart and a full copy all preserve it, and a backup
- * keeps its log for the stream nodes even if the configuration reaches it late.
+ * The switch is a log record, so a failover, a restart and a full copy all preserve it, and a
+ * backup keeps its log for the stream nodes even if the configuration reaches it late.
  * storage/state/binlog.h draws the stages.
  */
 #include "storage/feed/feed.h"
@@ -91,6 +91,8 @@ void feed_describe(const struct shard *shard, struct json_builder *json) {
     json_add_text(json, "binlog", applied->stage == SHARD_BINLOG_READY ? "ready" : "starting");
     json_add_number(json, "binlog_kept_from",
                     MIN(shard_binlog_kept_position(shard), shard->log.appended + 1));
+    if (replica_learner_awaits_binlog(shard))
+        json_add_text(json, "learner_waits_for", "the binlog");
     if (shard->binlog.appended.stage != SHARD_BINLOG_ON) return;
     const struct shard_txn *txn = earlier_transaction(shard);
     if (txn != NULL)

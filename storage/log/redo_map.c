@@ -6,8 +6,9 @@
  *   (REDO-MAP-1) A shard's positions increase from one index entry to the next, except across a
  *       truncation. The last entry at or before a position is the right one in both cases, because
  *       the records after a truncation are the valid ones.
- *   (REDO-MAP-2) When the index is full, it is thinned to half as many entries at even distances, so
- *       reads begin somewhat earlier. The first entry stays, because it tells which positions the log still holds.
+ *   (REDO-MAP-2) When the index is full, it is thinned to half as many entries at even distances,
+ *       so reads begin somewhat earlier. The first entry stays, because it tells which positions
+ *       the log still holds.
  *   - A record is void if its shard was later truncated to a lower position. The record itself does
  *     not show this, so readers must call redo_map_is_void.
  */

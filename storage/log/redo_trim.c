@@ -1,15 +1,16 @@
 /* redo_trim.c: decides where the replay of a checkpoint begins, and trims the redo log below that.
  *
- * The records that stream nodes still need are kept by an earlier start of the replay (S6). Recovery
- * applies none of them, but it learns their places and truncations, so readers find them again.
+ * The records that stream nodes still need are kept by an earlier start of the replay (S6).
+ * Recovery applies none of them, but it learns their places and truncations, so readers find them
+ * again.
  *
  *     | trimmed | kept for stream nodes | needed to recover the rows |
  *               ^ start_lsn
  *
  *   (REDO-TRIM-1) Keeping records never moves a shard's start below that of the previous
  *       checkpoint, because the log is trimmed to there when the new one is published.
- *   (REDO-TRIM-2) The log is trimmed only up to an entry of the sparse index. Readers could not find
- *       the records between the start of the log and its first entry.
+ *   (REDO-TRIM-2) The log is trimmed only up to an entry of the sparse index. Readers could not
+ *       find the records between the start of the log and its first entry.
  */
 #include "storage/log/redo_private.h"
 

@@ -169,6 +169,16 @@ static bool replica_awaits_binlog(const struct shard *shard, const struct replic
            redo_has_position(shard->store->redo, shard->id, needed);
 }
 
+bool replica_learner_awaits_binlog(const struct shard *shard) {
+    const struct replication *replication = shard->replication;
+    for (uint32_t i = 0; i < replication->peer_count; i++) {
+        const struct replica_peer *peer = &replication->peers[i];
+        if (peer->machine.state == REPLICA_CATCHING && replica_awaits_binlog(shard, peer))
+            return true;
+    }
+    return false;
+}
+
 void replica_on_release(struct shard *shard, struct effects *out) {
     struct replication *replication = shard->replication;
     for (uint32_t i = 0; i < replication->peer_count; i++)

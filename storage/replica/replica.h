@@ -136,7 +136,9 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
 /* Proposes the removal of a backup that is about to stop. */
 void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out);
-/* Promotes the learners that have waited until the stream nodes released older records (S6). */
+/* A learner may have to wait until the stream nodes have released the records that it lacks (S6).
+ * The first function returns whether one does, and the second promotes those that no longer do. */
+bool replica_learner_awaits_binlog(const struct shard *shard);
 void replica_on_release(struct shard *shard, struct effects *out);
 /* Begins a term as primary, with the in-sync replicas of the configuration as peers. */
 void replica_take_over(struct shard *shard);

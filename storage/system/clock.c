@@ -98,7 +98,8 @@ static void clock_reserve_ahead(struct shard *shard, struct effects *out) {
 }
 
 /* Raises the counter and returns it (CLOCK-4). The wall time is logged before the first commit can
- * use the new value, so that a commit after a pause does not get the time before it (LOG-FEED-4). */
+ * use the new value, so that a commit after a pause does not get the time before it (LOG-FEED-4).
+ * */
 static uint64_t clock_floor_for_binlog(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     clock_reserve_ahead(shard, out);

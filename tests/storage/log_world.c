@@ -385,6 +385,7 @@ static void shard_cut(struct log_world *world, uint32_t index) {
     shard->history.count = position - shard->history.base_position;
     shard->synced = MIN(shard->synced, position);
     shard->term++;
+    if (shard->kept > position + 1) shard->kept = 0;
     world->cut_count++;
     if (world->reader_shard == index) world->may_reader_be_lost = true;
 }
@@ -411,7 +412,7 @@ static void shard_reset(struct log_world *world, uint32_t index) {
     }
     memcpy(shard->rows, shard->history.base_rows, sizeof(shard->rows));
     shard->applied = position;
-    shard->synced = 0;
+    shard->synced = shard->kept = 0;
     shard->is_whole = false;
     shard->whole_after = world->scans_begun + 1;
     world->reset_count++;
@@ -480,6 +481,8 @@ static void scan_begin(struct log_world *world) {
     world->is_scan_in_shard = false;
     world->scans_begun++;
     world->scan_number = checkpoint_published_count(world->checkpoint);
+    for (uint32_t i = 0; i < WORLD_SHARDS && world->kept_bytes_max != 0; i++)
+        redo_keep(world->redo, WORLD_SHARD(i), world->shards[i].kept, world->kept_bytes_max);
     checkpoint_begin(world->checkpoint, &source, world->now_us, &world->out);
 }
 
@@ -508,8 +511,12 @@ static void reader_begin(struct log_world *world) {
     uint64_t end = world_appended(world, index);
     uint64_t back = random_below(&world->random, 200);
     uint64_t from = end - MIN(end, back) + 1;
-    if (redo_reader_open(world->redo, WORLD_SHARD(index), from, &world->reader) != STATUS_OK)
+    bool is_kept = world->shards[index].kept != 0 && world->kept_bytes_max == UINT64_MAX;
+    if (is_kept) from = world->shards[index].kept;
+    if (redo_reader_open(world->redo, WORLD_SHARD(index), from, &world->reader) != STATUS_OK) {
+        if (is_kept) world_fail(world, "a kept record is gone", index, from);
         return;
+    }
     world->is_reading = true;
     world->is_read_asked = world->may_reader_be_lost = false;
     world->reader_shard = index;
@@ -600,6 +607,15 @@ void world_flush(struct log_world *world) {
     turn_end(world);
 }
 
+/* Lets a stream node begin to follow the shard, or release some of the durable records. */
+static void shard_release(struct log_world *world, struct world_shard *shard) {
+    bool may_begin = shard->is_whole && shard->old_count == 0 && shard->applied <= shard->synced;
+    uint64_t durable = MIN(shard->applied, shard->synced);
+    if (shard->kept == 0 && may_begin) shard->kept = shard->applied + 1;
+    if (shard->kept != 0 && shard->kept <= durable && random_chance(&world->random, 0.01))
+        shard->kept = random_range(&world->random, shard->kept, durable + 1);
+}
+
 static void shard_turn(struct log_world *world, uint32_t index) {
     struct random *random = &world->random;
     if (!world->shards[index].is_whole && world->shards[index].whole_after == 0) {
@@ -615,6 +631,7 @@ static void shard_turn(struct log_world *world, uint32_t index) {
     if (kept > world->shards[index].applied && random_chance(random, 0.3)) {
         shard_apply(world, index, random_range(random, world->shards[index].applied, kept));
     }
+    if (world->kept_bytes_max != 0) shard_release(world, &world->shards[index]);
     if (random_chance(random, 0.01)) shard_cut(world, index);
     if (random_chance(random, 0.001)) shard_reset(world, index);
     if (random_chance(random, 0.01)) {

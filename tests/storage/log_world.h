@@ -29,6 +29,7 @@ struct world_shard {
     struct world_history history;
     struct world_row rows[WORLD_KEYS]; /* the rows at position `applied` */
     uint64_t applied, synced;
+    uint64_t kept; /* the first position that a stream node has not released, or 0 */
     uint32_t term;
     /* False from the moment when a full copy replaces the shard's rows (a reset) until a checkpoint
      * has saved the new rows. */
@@ -63,6 +64,9 @@ struct log_world {
     uint32_t segment_bytes;
     uint32_t block_bytes; /* the size of a checkpoint's blocks */
     bool skip_sync;
+    /* If this is not 0, the shards keep that much log for a stream node. With UINT64_MAX, the world
+     * checks that all kept records stay readable. */
+    uint64_t kept_bytes_max;
     /* The cursor of the running checkpoint. */
     uint32_t scan_shard, scan_key;
     bool is_scan_in_shard;

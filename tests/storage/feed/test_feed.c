@@ -1,5 +1,5 @@
-/* test_feed.c: tests of all that the shards owe the binlog (S1 to S3, S6). The test plays the stream
- * nodes. */
+/* test_feed.c: tests of all that the shards owe the binlog (S1 to S3, S6). The test plays the
+ * stream nodes. */
 #include <criterion/criterion.h>
 
 #include "storage/log/redo.h"

@@ -41,6 +41,7 @@ Test(recovery, synced_records_survive_every_crash, .timeout = 3600) {
              old = 0;
     for (uint64_t seed = 1; seed <= seed_count(150); seed++) {
         struct log_world *world = world_open(seed, seed % 3 == 0 ? 16 * KIB : SEGMENT);
+        if (seed % 2 == 0) world->kept_bytes_max = seed % 8 == 0 ? 3 * SEGMENT : UINT64_MAX;
         recover_whole(world, seed);
         for (int generation = 0; generation < 6; generation++) {
             run_turns(world, seed, random_below(&world->random, 150));
