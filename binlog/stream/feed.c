@@ -18,8 +18,6 @@
 #define RETRY_US 5000
 /* The wait for a reply that its sender does not hold back. */
 #define REPLY_US 100000
-/* A follower that has caught up lets records accumulate this long, to save messages. */
-#define FETCH_PAUSE_US (FEED_ROUND_US / 2)
 /* How long missing records may still be on a replica that is out of sync. */
 #define MISSING_US      30000000
 #define FETCH_BYTES_MIN (4 * KIB)
@@ -61,9 +59,12 @@ struct feed {
     struct deadline_heap timers;
     uint64_t binlog_id, revision, request_id;
     uint64_t snapshot; /* The newest one from the system shard. */
+    /* A snapshot that was requested after the feed had last seen a shard retire, or 0 (FEED-4). */
+    uint64_t fresh_snapshot;
     uint64_t wanted;
     uint64_t release_us; /* When the next LOG_RELEASE is due. */
     uint64_t now_us;
+    bool has_input; /* The merger has got something since it has last advanced. */
     struct feed_unsaved unsaved;
     struct stream_failure failure;
 };
@@ -92,6 +93,7 @@ void feed_close(struct feed *feed) {
 struct stream_failure feed_failure(const struct feed *feed) {
     return feed->failure;
 }
+uint64_t feed_fresh_snapshot(const struct feed *feed) { return feed->fresh_snapshot; }
 struct feed_unsaved feed_unsaved(const struct feed *feed) {
     return feed->unsaved;
 }
@@ -211,13 +213,16 @@ static void on_covered(struct feed *feed, struct follower *follower,
         cover->node = 0;
         if (covered->status != STATUS_OK) cover->at_us = feed->now_us + RETRY_US;
         if (covered->status == STATUS_OK && is_system) cover->at_us += FEED_ROUND_US;
+        if (covered->status == STATUS_OK && is_system && feed->fresh_snapshot == 0)
+            feed->fresh_snapshot = covered->snapshot;
     }
     if (covered->status != STATUS_OK || follower->promised_snapshot != 0) return;
     follower->promised_snapshot = covered->snapshot;
     follower->promised_position = covered->position;
     follower_keep_promise(follower);
-    /* The wait for a fetch, or the pause before one, begins anew now that records are expected. */
-    if (follower->promised_snapshot != 0) follower->fetch.at_us = feed->now_us;
+    /* The wait for a fetch begins anew now that records are expected. */
+    if (follower->promised_snapshot != 0 && follower->fetch.node != 0)
+        follower->fetch.at_us = feed->now_us;
     if (!is_system || covered->snapshot <= feed->snapshot) return;
     feed->snapshot = covered->snapshot;
     for (uint32_t i = 0; i < feed->follower_count; i++) follower_wake(feed, feed->followers[i]);
@@ -250,8 +255,10 @@ static bool follower_take(struct feed *feed, struct follower *follower, struct s
         feed->unsaved.bytes += bytes.size;
         follower->search.since_us = 0;
     }
-    feed->failure.is_defect = status != STATUS_END;
-    if (status == STATUS_WRONG_ORDER)
+    feed->failure.is_defect = status != STATUS_END && status != STATUS_NOT_FOUND;
+    if (status == STATUS_NOT_FOUND)
+        feed_fail(feed, follower, "it has ceded buckets to a shard that has retired since");
+    else if (status == STATUS_WRONG_ORDER)
         feed_fail(feed, follower, "a transaction commits at a timestamp that was closed");
     else if (status != STATUS_END)
         feed_fail(feed, follower, "a record is damaged, or contradicts an earlier one");
@@ -298,12 +305,9 @@ static void on_records(struct feed *feed, struct follower *follower,
     if (is_whole && reply->is_final) {
         merger_finish_shard(feed->options.merger, follower->shard);
         feed->unsaved.has_finished_shard = true;
-    } else if (is_whole) {
-        bool has_more = follower->shard->position < reply->durable_position;
-        if (!has_more && follower->promised_snapshot == 0) fetch->at_us += FETCH_PAUSE_US;
     } else if (reply->status == STATUS_NOT_FOUND) {
         follower_on_missing(feed, follower, reply);
-    } else {
+    } else if (!is_whole) {
         const struct configuration_shard *placed = follower_placement(feed, follower);
         if (reply->status == STATUS_END || placed == NULL) follower->search.replica = 0;
         if (follower->search.replica != 0) search_advance(&follower->search, placed);
@@ -324,11 +328,32 @@ static void on_peer(struct feed *feed, const struct peer *peer) {
 
 /* ---- the set of shards ---- */
 
+static bool feed_is_founding(const struct feed *feed) {
+    return binlog_files_phase(feed->options.files) == BINLOG_FILES_EMPTY;
+}
+
+/* Handles a shard that has retired before the feed had read its log to the end (FEED-4). */
+static void follower_on_retired(struct feed *feed, struct follower *follower) {
+    if (feed_is_founding(feed)) {
+        feed->fresh_snapshot = 0;
+        feed->by_shard[SHARD_SYSTEM]->cover.node = 0;
+    } else if (follower->shard->is_owner) {
+        feed_fail(feed, follower, "the shard has retired");
+    } else {
+        follower->shard->is_missed = true;
+    }
+    merger_finish_shard(feed->options.merger, follower->shard);
+    feed->has_input = true;
+}
+
 static void feed_on_configuration(struct feed *feed,
                                   const struct cluster_configuration *configuration) {
     feed->revision = configuration->revision;
-    for (uint32_t i = 0; i < configuration->shard_count; i++)
-        (void)merger_add_shard(feed->options.merger, configuration->shards[i].shard);
+    for (uint32_t i = 0; i < configuration->shard_count; i++) {
+        const struct configuration_shard *placed = &configuration->shards[i];
+        struct merger_shard *shard = merger_add_shard(feed->options.merger, placed->shard);
+        shard->is_owner |= feed_is_founding(feed) && !placed->is_loading;
+    }
     for (uint32_t i = 0; i < feed->follower_count; i++) {
         struct follower *follower = feed->followers[i];
         const struct configuration_shard *placed = follower_placement(feed, follower);
@@ -368,7 +393,7 @@ static void feed_update_shards(struct feed *feed) {
     for (uint32_t i = first; i < feed->follower_count; i++) {
         shard = feed->followers[i]->shard;
         if (!shard->is_finished && configuration_shard_is_retired(configuration, shard->id))
-            feed_fail(feed, feed->followers[i], "the shard has retired");
+            follower_on_retired(feed, feed->followers[i]);
     }
 }
 
@@ -384,6 +409,7 @@ void feed_on_message(struct feed *feed, const struct message *message, uint64_t 
         on_records(feed, follower, message);
     else
         on_covered(feed, follower, message);
+    feed->has_input = true;
     follower_wake(feed, follower);
 }
 
@@ -435,18 +461,25 @@ static void feed_release(struct feed *feed, struct effects *out) {
     }
 }
 
+void feed_advance(struct feed *feed) {
+    if (feed->has_input) merger_advance(feed->options.merger);
+    feed->has_input = false;
+}
+
 void feed_drive(struct feed *feed, uint64_t wanted, uint64_t now_us, struct effects *out) {
     feed->now_us = now_us;
     feed_update_shards(feed);
     /* While the window is full, an idle shard must not keep the lowest bound (FEED-3). */
     if (merger_progress(feed->options.merger).held_bytes > feed->options.window_bytes)
         wanted = UINT64_MAX;
+    if (feed->fresh_snapshot == 0) wanted = UINT64_MAX;
     struct follower *system = feed->by_shard[SHARD_SYSTEM];
     if (wanted != feed->wanted && system != NULL) follower_wake(feed, system);
     feed->wanted = wanted;
     struct deadline *timer;
     while ((timer = deadline_pop(&feed->timers, now_us)) != NULL)
         follower_drive(feed, CONTAINER_OF(timer, struct follower, timer));
+    if (feed->has_input) effects_deadline(out, now_us);
     if (feed->release_us <= now_us) feed_release(feed, out);
     effects_deadline(out, deadline_min(deadline_earliest_us(&feed->timers), feed->release_us));
 }

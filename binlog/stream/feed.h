@@ -8,6 +8,8 @@
  *   (FEED-3) While the merger holds more than window_bytes, the feed reads only the shards with the
  *       lowest bound, and only if the merger has nothing to return. So a stalled shard or a slow
  *       disk stops the others, whose logs wait on the storage nodes.
+ *   (FEED-4) A shard may retire unread while a node is down. That is a gap unless the shard never
+ *       had buckets, or the stream has not begun yet. It then begins above a later snapshot.
  */
 #ifndef BINLOG_STREAM_FEED_H
 #define BINLOG_STREAM_FEED_H
@@ -32,6 +34,11 @@ void feed_close(struct feed *feed);
 
 /* Handles a message, and ignores those that are not for the feed. */
 void feed_on_message(struct feed *feed, const struct message *message, uint64_t now_us);
+/* Lets the merger advance if it has got something. Call it at each deadline, so that all replies of
+ * a turn share the work. */
+void feed_advance(struct feed *feed);
+/* Returns the lowest timestamp at which the stream may begin (FEED-4), or 0 if none is known. */
+uint64_t feed_fresh_snapshot(const struct feed *feed);
 /* Sends the requests that are due, and sets a deadline. `wanted` is the timestamp to close. */
 void feed_drive(struct feed *feed, uint64_t wanted, uint64_t now_us, struct effects *out);
 

@@ -314,8 +314,9 @@ static void on_binlog(struct merger *merger, struct merger_shard *shard,
 static enum status on_move(struct merger *merger, const struct record_move *move) {
     if (move->step != MOVE_STEP_CEDE) return STATUS_OK;
     if (move->peer == 0 || move->peer > SHARDS_TOTAL_MAX) return STATUS_CORRUPT;
-    (void)merger_add_shard(merger, move->peer); /* MERGER-2 */
-    return STATUS_OK;
+    struct merger_shard *target = merger_add_shard(merger, move->peer); /* MERGER-2 */
+    target->is_owner = true;
+    return target->is_missed ? STATUS_NOT_FOUND : STATUS_OK;
 }
 
 enum status merger_take(struct merger *merger, struct merger_shard *shard,

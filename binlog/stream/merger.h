@@ -67,6 +67,8 @@ struct merger_shard {
     uint64_t bound;
     bool is_ready; /* From here on, all its transactions are whole and have before-images (S3). */
     bool is_finished;                /* It is retiring, and all its changes have been taken. */
+    bool is_owner;                   /* It has had buckets, as far as the records so far tell. */
+    bool is_missed;                  /* It was finished unread, because it was no owner. */
     struct merged_share *chains;     /* The long transactions that are still being logged. */
     struct merged_share *last_chain; /* The one whose last PART was the previous record. */
 };
@@ -82,8 +84,9 @@ void merger_close(struct merger *merger);
 struct merger_shard *merger_add_shard(struct merger *merger, uint16_t id);
 /* Returns the shard that was added as number `index`, from 0, or NULL if there are fewer. */
 struct merger_shard *merger_shard_at(const struct merger *merger, uint32_t index);
-/* Takes the shard's next record. Returns WRONG_ORDER for a violation of MERGER-3, and CORRUPT for
- * a record that contradicts earlier ones. Both leave the merger unusable. */
+/* Takes the shard's next record. Returns WRONG_ORDER for a violation of MERGER-3, NOT_FOUND if
+ * it gives buckets to a missed shard, and CORRUPT if it contradicts earlier records. All three leave
+ * the merger unusable. */
 MUST_USE enum status merger_take(struct merger *merger, struct merger_shard *shard,
                                  const struct record *record);
 /* Notes that no further record of the shard proposes a timestamp up to `timestamp`. */

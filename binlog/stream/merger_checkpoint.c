@@ -13,7 +13,7 @@
  */
 #include "binlog/stream/private.h"
 
-enum { SHARD_IS_READY = 1, SHARD_IS_FINISHED = 2 };
+enum { SHARD_IS_READY = 1, SHARD_IS_FINISHED = 2, SHARD_IS_OWNER = 4, SHARD_IS_MISSED = 8 };
 enum { TXN_IS_DECIDED = 1, TXN_IS_BRANCH = 2, TXN_IS_PREPARED = 4 };
 
 static void put(struct buffer *out, uint64_t number) {
@@ -57,7 +57,9 @@ void merger_save(const struct merger *merger, struct buffer *out) {
         const struct merger_shard *shard = merger->shards[i];
         put(out, shard->id);
         put(out, (shard->is_ready ? SHARD_IS_READY : 0u) |
-                     (shard->is_finished ? SHARD_IS_FINISHED : 0u));
+                     (shard->is_finished ? SHARD_IS_FINISHED : 0u) |
+                     (shard->is_owner ? SHARD_IS_OWNER : 0u) |
+                     (shard->is_missed ? SHARD_IS_MISSED : 0u));
         put(out, shard->position);
         put(out, shard->bound);
         shares_save(shard->chains, out);
@@ -103,6 +105,8 @@ static void shard_load(struct merger *merger, struct reader *reader) {
     uint64_t flags = reader_varint(reader);
     shard->is_ready = (flags & SHARD_IS_READY) != 0;
     shard->is_finished = (flags & SHARD_IS_FINISHED) != 0;
+    shard->is_owner = (flags & SHARD_IS_OWNER) != 0;
+    shard->is_missed = (flags & SHARD_IS_MISSED) != 0;
     merger->unready_count -= shard->is_ready;
     shard->position = reader_varint(reader);
     shard->bound = reader_varint(reader);

@@ -47,7 +47,6 @@ struct stream {
     uint64_t begin_timestamp;
     uint64_t resumed_timestamp; /* The closed timestamp of the checkpoint that was loaded. */
     uint64_t written_timestamp;
-    bool has_input; /* The merger has got something since it has last advanced. */
     struct stream_failure failure;
 
     struct machine stage; /* enum txn_stage */
@@ -268,7 +267,9 @@ static void stream_pause(struct stream_node *node) {
     struct stream *stream = &node->stream;
     const struct merger_progress progress = merger_progress(stream->merger);
     if (!progress.is_between_timestamps) return;
-    if (!is_writing(node) && progress.may_begin && stream_schema_is_complete(stream->schema)) {
+    const uint64_t fresh = feed_fresh_snapshot(stream->feed);
+    if (!is_writing(node) && progress.may_begin && fresh != 0 && progress.passed >= fresh &&
+        stream_schema_is_complete(stream->schema)) {
         stream->begin_timestamp = progress.passed;
         binlog_files_found(node->files, progress.passed, seconds_of(progress.wall_us));
         stream_save(node);
@@ -311,34 +312,22 @@ static uint64_t stream_wanted_timestamp(const struct stream_node *node) {
     return MAX(wanted, asked);
 }
 
-/* Replies are only taken as they arrive. The merger advances at the deadline that follows, once for
- * all replies of a turn. */
 static void stream_step(struct stream_node *node, const struct event *event, struct effects *out) {
     struct stream *stream = &node->stream;
     if (stream->is_saving && !binlog_files_is_checkpointing(node->files)) {
         stream->is_saving = false;
         feed_on_durable(stream->feed);
     }
-    if (event->kind == EVENT_DEADLINE && stream->has_input) {
-        stream->has_input = false;
-        merger_advance(stream->merger);
-    }
+    if (event->kind == EVENT_DEADLINE) feed_advance(stream->feed);
     stream_write(node, out);
     if (stream->failure.reason != NULL) return;
     feed_drive(stream->feed, stream_wanted_timestamp(node), node->now_us, out);
-    if (stream->has_input) effects_deadline(out, node->now_us);
     /* A checkpoint that is overdue waits for the end of a transaction, which has its own event. */
     const uint64_t save_us = stream_save_due_us(node);
     if (save_us > node->now_us) effects_deadline(out, save_us);
     if (merger_progress(stream->merger).held_bytes > node->options.memory_bytes)
         stream->failure.reason =
             "the unfinished transactions are larger than the stream node's memory";
-}
-
-static void stream_on_message(struct stream_node *node, const struct message *message) {
-    const uint8_t kind = message->header.kind;
-    feed_on_message(node->stream.feed, message, node->now_us);
-    node->stream.has_input |= kind == MESSAGE_LOG_RECORDS || kind == MESSAGE_LOG_COVERED;
 }
 
 static struct stream_failure stream_failure(const struct stream *stream) {
@@ -363,7 +352,8 @@ void stream_node_step(struct stream_node *node, const struct event *event, struc
     else if (stream->merger == NULL)
         stream_open(node);
     if (stream->merger != NULL) {
-        if (is_for_writer && event->kind == EVENT_MESSAGE) stream_on_message(node, event->message);
+        if (is_for_writer && event->kind == EVENT_MESSAGE)
+            feed_on_message(stream->feed, event->message, node->now_us);
         if (stream_failure(stream).reason == NULL) stream_step(node, event, out);
         if (stream_failure(stream).reason != NULL) stream_lose(node, out);
     }

@@ -3,6 +3,7 @@ binlog_tests = files(
     'format/test_events.c',
     'format/test_gtid.c',
     'render/test_render.c',
+    'stream/test_merger.c',
 )
 mysql_binlog = source_root / 'tests' / 'fuzz' / 'binlog' / 'mysql84'
 
