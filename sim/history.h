@@ -85,6 +85,7 @@ enum history_outcome {
     F(RETIRED, "retired")         /* a shard has retired too early, or is not dropped */           \
     F(LEVEL, "format level")      /* a format level was used or raised too early */                \
     F(APPLIER, "applier")         /* a replica is not a prefix of its source */                    \
+    F(BINLOG, "binlog")           /* the binlog is wrong, differs or has ended */                  \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */
 

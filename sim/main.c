@@ -136,11 +136,14 @@ static const struct {
     [FAULT_IGNORE_ZONES] = {"ignore-zones", FOUND_ZONE, SCENARIO_ZONES},
     [FAULT_KEEP_VOTERS] = {"keep-voters", FOUND_ZONE, SCENARIO_ZONES},
     [FAULT_KEEP_REMOVED] = {"keep-removed", FOUND_MEMBERS, SCENARIO_HOSTS},
-    [FAULT_COVER_UNCHECKED] = {"cover-unchecked", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_OMIT_BEFORE_IMAGE] = {"omit-before-image", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_TRIM_UNRELEASED] = {"trim-unreleased", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_FEED_UNSYNCED] = {"feed-unsynced", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_EQUAL_FLOORS] = {"equal-floors", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_COVER_UNCHECKED] = {"cover-unchecked", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_OMIT_BEFORE_IMAGE] = {"omit-before-image", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_TRIM_UNRELEASED] = {"trim-unreleased", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_FEED_UNSYNCED] = {"feed-unsynced", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_EQUAL_FLOORS] = {"equal-floors", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_CLOSE_PAST_PREPARE] = {"close-past-a-prepare", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_UNSYNCED_BINLOG] = {"unsynced-binlog", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_TIES_BY_ID] = {"ties-by-id", FOUND_BINLOG, SCENARIO_BINLOG},
 };
 
 struct totals {
@@ -256,6 +259,16 @@ struct totals {
     T(elections.move_crashes, "crashes while the placement moves")                                 \
     T(elections.store_outages, "outages of the shared store")                                      \
     T(elections.hosts_lost, "power failures of the leader's host")                                 \
+    T(binlogs.streams, "binlogs begun")                                                            \
+    T(binlogs.transactions, "transactions in them")                                                \
+    T(binlogs.rows, "row changes in them")                                                         \
+    T(binlogs.statements, "statements in them")                                                    \
+    T(binlogs.compared, "tables compared with the model")                                          \
+    T(binlogs.whole, "of those with all rows known")                                               \
+    T(binlogs.losses, "stream nodes that missed a log")                                            \
+    T(binlogs.wipes, "stream nodes with a new disk")                                               \
+    T(binlogs.pulses, "commits timed to the binlog")                                               \
+    T(binlogs.hosts_lost, "hosts lost meanwhile")                                                  \
     T(events, "events")
 #define TOTAL_ADD(member, words)   sum->member += result->member;
 #define TOTAL_PRINT(member, words) printf("%llu %s, ", (unsigned long long)sum->member, words);
@@ -458,6 +471,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "large") == 0) return SCENARIO_LARGE;
     if (strcmp(name, "planned") == 0) return SCENARIO_PLANNED;
     if (strcmp(name, "power") == 0) return SCENARIO_POWER;
+    if (strcmp(name, "binlog") == 0) return SCENARIO_BINLOG;
     if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
     return (enum scenario)no_such("world", name);
 }
@@ -493,6 +507,7 @@ static const char usage[] =
     "                  hosts: hosts join with tokens, and those that vote are replaced.\n"
     "                  buckets: buckets move among the shards, in one of the other worlds.\n"
     "                  elastic: a cluster grows from one shard, and shrinks again.\n"
+    "                  binlog: stream nodes write the binlog of one of the other worlds.\n"
     "                  large: like elastic, up to 144 storage nodes. A seed takes a minute.\n"
     "  --move-buckets  Keep moving buckets among the shards, whatever the world is.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"

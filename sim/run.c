@@ -65,6 +65,7 @@ struct run {
     struct elections elections;
     struct members members;
     struct buckets buckets;
+    struct binlogs binlogs;
     struct elastic elastic;
     struct hosts joins;
     struct sim_zones zones;
@@ -372,6 +373,7 @@ static void busy(struct run *run) {
         members_step(&run->members);
         hosts_step(&run->joins);
         upgrades_step(&run->upgrades);
+        binlogs_step(&run->binlogs);
         run_until(run, sim_now(run->sim) + random_range(&run->random, 5000, 150000));
         link_cuts_step(&run->link_cuts);
         elections_step(&run->elections);
@@ -417,6 +419,7 @@ static void busy_with_sizes(struct run *run, enum scenario scenario) {
     bool aims_at_moves = sim_cluster_options(run->sim_cluster)->bucket_mode == BUCKETS_CRASHES;
     uint64_t end_us = scenario == SCENARIO_LARGE ? UINT64_MAX : sim_now(run->sim) + SIZES_BUSY_US;
     while (sim_now(run->sim) < end_us && elastic_step(&run->elastic)) {
+        binlogs_step(&run->binlogs);
         if (aims_at_moves) {
             down_in_move(run);
         } else {
@@ -500,6 +503,7 @@ static void collect_faults(const struct run *run, struct seed_result *result_out
     result_out->planned = run->planned;
     result_out->members = run->members.counts;
     result_out->buckets = run->buckets.counts;
+    result_out->binlogs = run->binlogs.counts;
     result_out->elastic = run->elastic.counts;
     result_out->joins = run->joins.counts;
     result_out->zones = run->zones.counts;
@@ -581,6 +585,8 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
 static void run_scripted_faults(struct run *run, const struct run_options *options,
                                 struct outage_counts *outages) {
     elections_finish(&run->elections);
+    /* The following checks lose logs on purpose, or allow no time for the binlog's clients. */
+    if (sim_cluster_options(run->sim_cluster)->stream_count > 0) return;
     interrupt_jobs(run);
     if (sim_cluster_options(run->sim_cluster)->has_ddl_clients)
         run->daemon_pauses += daemon_pause_run(run->sim_cluster, &run->random);
@@ -603,6 +609,8 @@ static struct sim_cluster_options draw_cluster(struct run *run, struct run_optio
     if (options->moves_buckets) mode = options->seed % 2 == 0 ? BUCKETS_FAULTS : BUCKETS_CRASHES;
     if (options->scenario == SCENARIO_BUCKETS)
         options->scenario = buckets_choose(options->seed, &mode);
+    const bool has_binlog = options->scenario == SCENARIO_BINLOG;
+    if (has_binlog) options->scenario = binlogs_choose(options->seed, &mode);
     const enum scenario world = options->scenario;
     const bool is_elastic = world == SCENARIO_ELASTIC || world == SCENARIO_LARGE;
     if (is_elastic) options->scenario = elastic_choose(options->seed, world, &mode);
@@ -616,6 +624,7 @@ static struct sim_cluster_options draw_cluster(struct run *run, struct run_optio
     if (options->scenario == SCENARIO_ZONES) sim_zones_draw(&cluster);
     if (is_elastic) elastic_draw(&cluster, world);
     if (mode != BUCKETS_STAY) buckets_draw(&cluster, mode);
+    if (has_binlog) binlogs_draw(&cluster);
     return cluster;
 }
 
@@ -651,6 +660,7 @@ static void run_faults(struct run *run, const struct run_options *options,
     else if (options->scenario != SCENARIO_POWER && options->scenario != SCENARIO_PLANNED &&
              !is_calm)
         run_scripted_faults(run, options, outages);
+    binlogs_settle(&run->binlogs);
 }
 
 /* Runs the phases 5 to 7. */
@@ -658,12 +668,14 @@ static void run_checks(struct run *run) {
     const struct sim_cluster_options *options = sim_cluster_options(run->sim_cluster);
     wait_for_audit(run);
     buckets_finish(&run->buckets);
+    binlogs_finish(&run->binlogs);
     if (options->founder_count == 0) outage_check_resync(run->sim_cluster);
     run_until(run, sim_now(run->sim) + REST_US);
     sim_cluster_check_idle(run->sim_cluster);
     if (job_count_running(run->sim_cluster) > 0)
         history_violation(sim_cluster_history(run->sim_cluster), FOUND_JOB,
                           "the idle controller still runs a schema change job");
+    if (options->stream_count > 0) return;
     lose_power_after_change(run);
     if (options->founder_count == 0)
         mix_up_run_last(run->sim_cluster, options->seed, &run->mix_ups);
@@ -687,6 +699,7 @@ void run_seed(const struct run_options *given, struct seed_result *result_out) {
     upgrades_open(&run.upgrades, run.sim_cluster);
     elastic_open(&run.elastic, run.sim_cluster);
     buckets_open(&run.buckets, run.sim_cluster);
+    binlogs_open(&run.binlogs, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     if (cluster_options.has_zones) sim_zones_build(&run.zones);
@@ -697,4 +710,5 @@ void run_seed(const struct run_options *given, struct seed_result *result_out) {
     result_out->elections = run.elections.counts;
     elections_close(&run.elections);
     sim_cluster_close(run.sim_cluster);
+    binlogs_close(&run.binlogs);
 }

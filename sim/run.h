@@ -2,6 +2,7 @@
 #ifndef SIM_RUN_H
 #define SIM_RUN_H
 
+#include "sim/binlog.h"
 #include "sim/buckets.h"
 #include "sim/disaster.h"
 #include "sim/elastic.h"
@@ -62,6 +63,7 @@ struct seed_result {
     struct election_counts elections;
     struct members_counts members;
     struct buckets_counts buckets;
+    struct binlog_counts binlogs;
     struct elastic_counts elastic;
     struct hosts_counts joins;
     struct zones_counts zones;

@@ -33,6 +33,7 @@ enum scenario {
     SCENARIO_ELASTIC,     /* The cluster grows from one shard, and shrinks (sim/elastic.h). */
     SCENARIO_ZONES,       /* Three zones with a delay between them (sim/zones.h). */
     SCENARIO_LARGE,       /* Like SCENARIO_ELASTIC, with 144 storage nodes. */
+    SCENARIO_BINLOG,      /* Stream nodes follow one of the other worlds (sim/binlog.h). */
     SCENARIO_POWER,       /* All replicas lose power with `replicated` durability (sim/power.h). */
 };
 

@@ -108,10 +108,10 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
         dictionary_checker_observe(&sim_cluster->dictionary_checker, &sim_cluster->history,
                                    effects);
     }
-    if (node >= NODE_SQL_FIRST && message != NULL && message->header.kind == MESSAGE_DICTIONARY)
+    if (node_is_sql(node) && message != NULL && message->header.kind == MESSAGE_DICTIONARY)
         dictionary_checker_compare(&sim_cluster->dictionary_checker, &sim_cluster->history,
                                    sim_cluster_cluster(sim_cluster, node - NODE_SQL_FIRST));
-    if (node >= NODE_SQL_FIRST && sim_cluster->options.has_order_clients)
+    if (node_is_sql(node) && sim_cluster->options.has_order_clients)
         order_history_on_step(&sim_cluster->order_history, &sim_cluster->history,
                               node - NODE_SQL_FIRST, message, effects);
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
@@ -133,8 +133,11 @@ static void assign_hosts(struct sim_cluster *sim_cluster) {
                  i % sim_cluster->options.host_count);
     struct sim_cluster_node *node = &sim_cluster->metas[0];
     uint32_t count = sim_cluster_process_count(sim_cluster) - sim_cluster->options.standby_count;
+    uint32_t stream_first = sim_cluster_process_of_stream(sim_cluster, NODE_STREAM_FIRST);
     for (uint32_t process = 0; process < count; process++) {
-        if (process > sim_cluster->options.store_count)
+        if (process >= stream_first)
+            node = &sim_cluster->streams[process - stream_first];
+        else if (process > sim_cluster->options.store_count)
             node = &sim_cluster->sql_nodes[process - 1 - sim_cluster->options.store_count];
         else if (process > 0)
             node = &sim_cluster->stores[process - 1];
@@ -203,6 +206,14 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
         sim_add_node(sim_cluster->sim, sim_cluster->sql_nodes[i].node,
                      sim_cluster_process_of_sql_node(sim_cluster, i), &sim_sql_node_machine,
                      &sim_cluster->sql_nodes[i]);
+    }
+    for (uint32_t i = 0; i < options->stream_count; i++) {
+        struct sim_cluster_node *stream = &sim_cluster->streams[i];
+        node_name(stream, sim_cluster, "stream", i);
+        stream->node = (uint16_t)(NODE_STREAM_FIRST + i);
+        sim_add_node(sim_cluster->sim, stream->node,
+                     sim_cluster_process_of_stream(sim_cluster, stream->node), &sim_stream_machine,
+                     stream);
     }
     assign_hosts(sim_cluster);
     return sim_cluster;
@@ -290,7 +301,8 @@ const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *
 }
 uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster) {
     const struct sim_cluster_options *options = &sim_cluster->options;
-    return 1u + options->store_count + options->sql_node_count + options->standby_count;
+    return 1u + options->store_count + options->sql_node_count + options->stream_count +
+           options->standby_count;
 }
 uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store) {
     (void)sim_cluster;
@@ -300,9 +312,15 @@ uint32_t sim_cluster_process_of_sql_node(const struct sim_cluster *sim_cluster, 
     return 1u + sim_cluster->options.store_count + sql_node;
 }
 
+uint32_t sim_cluster_process_of_stream(const struct sim_cluster *sim_cluster, uint16_t node) {
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    return 1u + options->store_count + options->sql_node_count + node - NODE_STREAM_FIRST;
+}
+
 uint32_t sim_cluster_process_of_controller(const struct sim_cluster *sim_cluster, uint16_t node) {
     if (node == NODE_META_FIRST) return 0;
-    return sim_cluster->options.store_count + sim_cluster->options.sql_node_count + node - 1u;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    return options->store_count + options->sql_node_count + options->stream_count + node - 1u;
 }
 
 uint16_t sim_cluster_leader(const struct sim_cluster *sim_cluster) {
@@ -337,7 +355,9 @@ uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t pro
     const struct sim_cluster_options *options = &sim_cluster->options;
     uint32_t sql_last = (uint32_t)options->store_count + options->sql_node_count;
     if (process == 0) return 0;
-    if (process > sql_last) return (process - sql_last) % options->host_count;
+    if (process > sql_last + options->stream_count)
+        return (process - sql_last - options->stream_count) % options->host_count;
+    if (process > sql_last) return process - sql_last - 1;
     if (process > options->store_count)
         return (process - 1 - options->store_count) % options->host_count;
     if (options->founder_count != 0) return options->store_hosts[process - 1];

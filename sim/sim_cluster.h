@@ -1,7 +1,6 @@
 /* sim/sim_cluster.h: a simulated Tessera cluster, with its clients and checkers.
  *
- * Process 0 is the first controller. The storage nodes follow it, then the SQL daemons, and then
- * any further controllers. The clients run on fibers inside the SQL daemons. Their requests and the
+ * Process 0 is the first controller. The storage nodes follow it, then the SQL daemons, the stream nodes, and any further controllers. The clients run on fibers inside the SQL daemons. Their requests and the
  * replies are recorded in the history (sim/history.h), which lies outside all simulated processes
  * and therefore survives every crash.
  */
@@ -28,6 +27,7 @@
 #include "sim/oltp_client.h"
 #include "sim/order_client.h"
 #include "sim/rebuild_client.h"
+#include "sim/shop_client.h"
 #include "sim/sim.h"
 #include "sim/xa_client.h"
 #include "storage/inspect.h"
@@ -35,6 +35,7 @@
 
 #define SIM_CLUSTER_STORES_MAX    144
 #define SIM_CLUSTER_SQL_NODES_MAX 144
+#define SIM_CLUSTER_STREAMS_MAX   12
 #define SIM_CLUSTER_CLIENTS_MAX   8 /* The most clients of one workload in each SQL daemon. */
 
 /* Whether buckets move during a seed, and what goes wrong meanwhile (sim/buckets.h). */
@@ -78,6 +79,9 @@ struct sim_cluster_options {
     bool has_bucket_clients;
     bool is_elastic;  /* The controller forms and dissolves node groups (sim/elastic.h). */
     bool loses_power; /* Acknowledged commits may be lost (sim/power.h). */
+    /* The stream nodes, which are on the first hosts (sim/binlog.h), and two of their options. */
+    uint16_t stream_count;
+    uint64_t stream_window_bytes, stream_checkpoint_us;
     enum durability durability;
     enum planted_fault fault;
     bool has_cycle_clients; /* Only together with has_ddl_clients. */
@@ -148,6 +152,7 @@ void sim_cluster_start(struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store);
 uint32_t sim_cluster_process_of_sql_node(const struct sim_cluster *sim_cluster, uint32_t sql_node);
+uint32_t sim_cluster_process_of_stream(const struct sim_cluster *sim_cluster, uint16_t node);
 uint32_t sim_cluster_process_of_controller(const struct sim_cluster *sim_cluster, uint16_t node);
 /* These return the running controller with the highest epoch, or else the first controller. */
 uint16_t sim_cluster_leader(const struct sim_cluster *sim_cluster);

@@ -35,6 +35,7 @@ struct sim_cluster {
     struct rebuild_history rebuild_history;
     struct nearest_history nearest_history;
     struct bucket_history bucket_history;
+    struct binlog_history binlog_history;
     struct checker checker;
     struct bucket_checker bucket_checker;
     struct dictionary_checker dictionary_checker;
@@ -42,13 +43,13 @@ struct sim_cluster {
     struct election_checker election_checker;
     struct level_checker levels;
     struct sim_cluster_node metas[META_NODES_MAX], stores[SIM_CLUSTER_STORES_MAX],
-        sql_nodes[SIM_CLUSTER_SQL_NODES_MAX];
+        sql_nodes[SIM_CLUSTER_SQL_NODES_MAX], streams[SIM_CLUSTER_STREAMS_MAX];
     enum workload_phase phases[SIM_CLUSTER_SQL_NODES_MAX];
     bool is_audited;
     struct {
         sim_observer *observe;
         void *context;
-    } observers[3]; /* Those of sim_cluster_observe_too. */
+    } observers[4]; /* Those of sim_cluster_observe_too. */
     uint32_t observer_count;
     uint64_t revision; /* The newest configuration revision that the controller has sent. */
     struct cluster_configuration *configuration; /* That configuration, or NULL. */
@@ -61,7 +62,8 @@ struct sim_cluster {
 };
 
 /* The context of each of these machines is a struct sim_cluster_node. */
-extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_sql_node_machine;
+extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_sql_node_machine,
+    sim_stream_machine;
 
 /* Notes the start of a node, and returns a seed for it. */
 uint64_t sim_cluster_start_seed(struct sim_cluster_node *node);

@@ -1,6 +1,7 @@
 /* sim/sim_inspect.c: reads the state of the simulated nodes, for scripted faults and checks. */
 #include <stdio.h>
 
+#include "binlog/stream/stream_node.h"
 #include "row/json/json_build.h"
 #include "sim/sim_cluster_private.h"
 
@@ -15,6 +16,8 @@ static void describe_node(const struct sim_cluster *sim_cluster,
     else if (node >= sim_cluster->sql_nodes &&
              node < sim_cluster->sql_nodes + SIM_CLUSTER_SQL_NODES_MAX)
         cluster_describe(sim_cluster_cluster(sim_cluster, node->index), &json);
+    else if (node_is_stream(node->node))
+        stream_node_describe(machine, &json);
     else
         store_describe(machine, &json);
     buffer_printf(text, "%s: ", node->name);
@@ -182,6 +185,8 @@ void sim_cluster_print(const struct sim_cluster *sim_cluster) {
         describe_node(sim_cluster, &sim_cluster->stores[i], &text);
     for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++)
         describe_node(sim_cluster, &sim_cluster->sql_nodes[i], &text);
+    for (uint32_t i = 0; i < sim_cluster->options.stream_count; i++)
+        describe_node(sim_cluster, &sim_cluster->streams[i], &text);
     fwrite(text.data, 1, text.size, stderr);
     arena_close(&arena);
 }

@@ -1,4 +1,5 @@
-/* sim/sim_nodes.c: runs the controllers and the storage nodes in the simulator. */
+/* sim/sim_nodes.c: runs the controllers, storage nodes and stream nodes in the simulator. */
+#include "binlog/stream/stream_node.h"
 #include "sim/sim_cluster_private.h"
 
 static enum controller_fault controller_fault_of(enum planted_fault fault) {
@@ -113,7 +114,8 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .step_rows = sim_cluster->step_rows,
         .seed = sim_cluster->seed + node->node,
         .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node),
-        .fault = sim_cluster->fault};
+        /* Only with equal floors can two transactions with one timestamp depend on each other. */
+        .fault = sim_cluster->fault == FAULT_TIES_BY_ID ? FAULT_EQUAL_FLOORS : sim_cluster->fault};
     return store_open(&options, now_us, out);
 }
 
@@ -126,9 +128,42 @@ static void store_machine_step(void *machine, const struct event *event, struct 
     struct event told = *event;
     if (event->kind == EVENT_MESSAGE)
         told.busy_percent = (event->now_us / HOT_US + event->message->header.to_node) % 3 ? 0 : 100;
+    /* The wall clocks of the nodes differ by seconds. */
+    if (event->kind == EVENT_MESSAGE && store_wants_wall_offset(machine, event->now_us))
+        store_set_wall_offset(machine, event->now_us, event->message->header.to_node * 1000000ull);
     store_step(machine, &told, out);
 }
 
+static void *stream_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
+                                 struct effects *out) {
+    static const enum merger_fault faults[FAULT_COUNT] = {
+        [FAULT_CLOSE_PAST_PREPARE] = MERGER_CLOSES_PAST_PREPARE,
+        [FAULT_TIES_BY_ID] = MERGER_BREAKS_TIES_BY_ID};
+    struct sim_cluster_node *node = context;
+    const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
+    /* The nodes read ahead and checkpoint differently, which must not show in their files. */
+    const struct stream_node_options options = {
+        .files = {.node = node->node,
+                  .node_name = slice_of_text(node->name),
+                  .node_address = slice_of_text(node->name),
+                  .node_host = slice_of_text(node->host),
+                  .registration_nonce = sim_cluster_start_seed(node),
+                  .source = source,
+                  .piece_bytes = sim_cluster->part_bytes * 16,
+                  .fault = sim_cluster->fault == FAULT_UNSYNCED_BINLOG ? BINLOG_FILES_SKIP_SYNC
+                                                                       : BINLOG_FILES_SOUND},
+        .window_bytes = sim_cluster->stream_window_bytes << 3 * (node->index % 2),
+        .checkpoint_us = sim_cluster->stream_checkpoint_us << node->index % 2,
+        .fault = faults[sim_cluster->fault]};
+    return stream_node_open(&options, now_us, out);
+}
+
+static void stream_machine_step(void *machine, const struct event *event, struct effects *out) {
+    stream_node_step(machine, event, out);
+}
+
+const struct sim_machine sim_stream_machine = {.open = stream_machine_open,
+                                               .step = stream_machine_step};
 const struct sim_machine sim_controller_machine = {.open = controller_machine_open,
                                                    .step = controller_machine_step};
 const struct sim_machine sim_store_machine = {.open = store_machine_open,

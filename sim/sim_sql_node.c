@@ -41,8 +41,9 @@ struct sql_node_machine {
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     struct applier_client applier_client;
+    struct shop_client shop_clients[SHOP_ROLE_COUNT];
     /* Points to the SQL clients of all workloads above. */
-    struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
+    struct sql_client *sql_clients[4 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
     bool is_open; /* True once the accounts are loaded, so that sessions can start. */
 };
@@ -166,6 +167,18 @@ static void sql_node_open_applier_client(struct sql_node_machine *sql_node,
     sql_node->sql_client_count += APPLIER_TASK_COUNT;
 }
 
+/* The first SQL daemon has all roles, and any other has one writer. */
+static void sql_node_open_shop_clients(struct sql_node_machine *sql_node,
+                                       const struct workload_options *common) {
+    for (uint32_t i = 0; i < (sql_node->node->index == 0 ? SHOP_ROLE_COUNT : 1); i++) {
+        struct shop_client *client = &sql_node->shop_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        shop_client_open(client, &sql_client, &sql_node->node->sim_cluster->binlog_history,
+                         (enum shop_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
 static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
     static const enum nearest_fault faults[FAULT_COUNT] = {
         [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
@@ -175,7 +188,7 @@ static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
 }
 
 static bool has_sql_clients(const struct sim_cluster_options *options) {
-    return options->oltp_client_count + options->bulk_client_count > 0 ||
+    return options->oltp_client_count + options->bulk_client_count + options->stream_count > 0 ||
            options->has_applier_clients || options->has_ddl_clients || options->has_xa_clients ||
            options->has_lock_clients || options->has_order_clients || options->has_column_clients ||
            options->has_migration_clients || options->has_rebuild_clients ||
@@ -252,6 +265,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
     if (options->has_applier_clients) sql_node_open_applier_client(sql_node, common);
+    if (options->stream_count > 0) sql_node_open_shop_clients(sql_node, common);
 }
 
 static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
