@@ -18,7 +18,7 @@ binlog_format_sources = files(
 
 binlog_sources = files(
     'stream/changes.c',
-    'stream/feed.c',
+    'stream/fetcher.c',
     'stream/merger.c',
     'stream/merger_checkpoint.c',
     'stream/stream_node.c',

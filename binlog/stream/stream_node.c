@@ -17,7 +17,7 @@
 
 #include "base/machine.h"
 #include "binlog/stream/changes.h"
-#include "binlog/stream/feed.h"
+#include "binlog/stream/fetcher.h"
 #include "row/json/json_build.h"
 #include "wire/pack.h"
 
@@ -43,7 +43,7 @@ static const struct machine_state txn_stages[] = {
 struct stream {
     struct merger *merger; /* It is NULL while the node follows no stream. */
     struct stream_schema *schema;
-    struct feed *feed;
+    struct fetcher *fetcher;
     uint64_t begin_timestamp;
     uint64_t resumed_timestamp; /* The closed timestamp of the checkpoint that was loaded. */
     uint64_t written_timestamp;
@@ -190,7 +190,7 @@ static void stream_save(struct stream_node *node) {
     stream_schema_save(stream->schema, &bytes);
     stream->schema_bytes = bytes.size - schema_at;
     store_le64(bytes.data + schema_at - sizeof(uint64_t), stream->schema_bytes);
-    feed_on_saved(stream->feed);
+    fetcher_on_saved(stream->fetcher);
     merger_save(stream->merger, &bytes);
     binlog_files_checkpoint(node->files, buffer_slice(&bytes));
     arena_close(&checkpoint_arena);
@@ -217,7 +217,7 @@ static enum status stream_load(struct stream *stream, struct slice bytes) {
 static uint64_t stream_save_due_us(const struct stream_node *node) {
     const struct stream *stream = &node->stream;
     if (!is_writing(node) || stream->is_saving) return UINT64_MAX;
-    const struct feed_unsaved unsaved = feed_unsaved(stream->feed);
+    const struct fetcher_unsaved unsaved = fetcher_unsaved(stream->fetcher);
     if (unsaved.has_finished_shard) return 0;
     if (unsaved.bytes == 0 && stream->saved_count == binlog_files_count(node->files))
         return UINT64_MAX;
@@ -235,7 +235,7 @@ static void stream_close(struct stream_node *node) {
     struct stream *stream = &node->stream;
     if (stream->merger == NULL) return;
     if (stream->txn != NULL) txn_end(node);
-    feed_close(stream->feed);
+    fetcher_close(stream->fetcher);
     stream_schema_close(stream->schema);
     merger_close(stream->merger);
     *stream = (struct stream){0};
@@ -249,8 +249,8 @@ static void stream_open(struct stream_node *node) {
                               .schema = stream_schema_open(source, generation),
                               .saved_us = node->now_us};
     machine_open(&stream->stage, txn_stages, TXN_IDLE);
-    stream->feed = feed_open(
-        &(struct feed_options){source, node->files, stream->merger, node->options.window_bytes});
+    stream->fetcher = fetcher_open(
+        &(struct fetcher_options){source, node->files, stream->merger, node->options.window_bytes});
     if (binlog_files_phase(node->files) != BINLOG_FILES_RECOVERED) return;
     if (stream_load(stream, binlog_files_recovered(node->files)) != STATUS_OK) {
         stream->failure = (struct stream_failure){"the checkpoint cannot be read", true};
@@ -258,8 +258,8 @@ static void stream_open(struct stream_node *node) {
     }
     binlog_files_resume(node->files);
     stream->saved_count = binlog_files_count(node->files);
-    feed_on_saved(stream->feed);
-    feed_on_durable(stream->feed);
+    fetcher_on_saved(stream->fetcher);
+    fetcher_on_durable(stream->fetcher);
 }
 
 /* Does what is due between two transactions: the beginning of the stream, and checkpoints. */
@@ -267,7 +267,7 @@ static void stream_pause(struct stream_node *node) {
     struct stream *stream = &node->stream;
     const struct merger_progress progress = merger_progress(stream->merger);
     if (!progress.is_between_timestamps) return;
-    const uint64_t fresh = feed_fresh_snapshot(stream->feed);
+    const uint64_t fresh = fetcher_fresh_snapshot(stream->fetcher);
     if (!is_writing(node) && progress.may_begin && fresh != 0 && progress.passed >= fresh &&
         stream_schema_is_complete(stream->schema)) {
         stream->begin_timestamp = progress.passed;
@@ -316,12 +316,12 @@ static void stream_step(struct stream_node *node, const struct event *event, str
     struct stream *stream = &node->stream;
     if (stream->is_saving && !binlog_files_is_checkpointing(node->files)) {
         stream->is_saving = false;
-        feed_on_durable(stream->feed);
+        fetcher_on_durable(stream->fetcher);
     }
-    if (event->kind == EVENT_DEADLINE) feed_advance(stream->feed);
+    if (event->kind == EVENT_DEADLINE) fetcher_advance(stream->fetcher);
     stream_write(node, out);
     if (stream->failure.reason != NULL) return;
-    feed_drive(stream->feed, stream_wanted_timestamp(node), node->now_us, out);
+    fetcher_drive(stream->fetcher, stream_wanted_timestamp(node), node->now_us, out);
     /* A checkpoint that is overdue waits for the end of a transaction, which has its own event. */
     const uint64_t save_us = stream_save_due_us(node);
     if (save_us > node->now_us) effects_deadline(out, save_us);
@@ -331,7 +331,7 @@ static void stream_step(struct stream_node *node, const struct event *event, str
 }
 
 static struct stream_failure stream_failure(const struct stream *stream) {
-    return stream->failure.reason != NULL ? stream->failure : feed_failure(stream->feed);
+    return stream->failure.reason != NULL ? stream->failure : fetcher_failure(stream->fetcher);
 }
 
 /* Gives up the node's files after a failure (STREAM-NODE-3). */
@@ -353,7 +353,7 @@ void stream_node_step(struct stream_node *node, const struct event *event, struc
         stream_open(node);
     if (stream->merger != NULL) {
         if (is_for_writer && event->kind == EVENT_MESSAGE)
-            feed_on_message(stream->feed, event->message, node->now_us);
+            fetcher_on_message(stream->fetcher, event->message, node->now_us);
         if (stream_failure(stream).reason == NULL) stream_step(node, event, out);
         if (stream_failure(stream).reason != NULL) stream_lose(node, out);
     }

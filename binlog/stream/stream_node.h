@@ -1,6 +1,6 @@
 /* stream_node.h: the state machine of a stream node, which writes the cluster's binlog (S6).
  *
- *     shards --> feed --> merger --> changes --> renderer --> files --> SQL daemons
+ *     shards --> fetcher --> merger --> changes --> renderer --> files --> SQL daemons
  *
  * Like a store, it turns events into effects (wire/step.h). README.md has the design.
  */
@@ -18,7 +18,7 @@ struct stream_node_options {
     /* The most bytes of log that the node holds. It needs a whole transaction at once, so it gives
      * up its copy of the stream at a transaction whose rows and before-images are larger. */
     uint64_t memory_bytes;
-    /* Tests set these. The node reads ahead by window_bytes (FEED-3), and takes a checkpoint at
+    /* Tests set these. The node reads ahead by window_bytes (FETCHER-3), and takes a checkpoint at
      * most every checkpoint_us. */
     uint64_t window_bytes, checkpoint_us;
     enum merger_fault fault;
