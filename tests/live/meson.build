@@ -3,6 +3,8 @@
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 live_tests = {
     'clients/binlog_source': [],
+    'binlog/stream_hosts': ['extended', 'alone'],
+    'binlog/stream_nodes': [],
     'clients/drivers': ['extended'],
     'clients/frameworks': ['extended'],
     'clients/migration': ['extended'],

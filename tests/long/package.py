@@ -171,7 +171,7 @@ def documents_and_completes_every_command(system):
     for command in commands:
         page, options = system.run(f"zcat /usr/share/man/man1/tessera-{command}.1.gz").replace("\\-", "-"), completions(command, "--")
         expect(options and all(option in page for option in options), f"the page or the completion of {command} lacks an option")
-    for page in ("1/tessera.1", "8/tessera-metad.8", "8/tessera-sqld.8", "8/tessera-stored.8"):
+    for page in ("1/tessera.1", "8/tessera-metad.8", "8/tessera-sqld.8", "8/tessera-stored.8", "8/tessera-streamd.8"):
         system.run(f"zcat /usr/share/man/man{page}.gz", saying=r"\\-\\-(version|help)")
 
 

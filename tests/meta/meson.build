@@ -1,6 +1,7 @@
 # The file test_<name>.c tests meta/<name>.c. Schema changes need real shards and SQL daemons, so
 # their tests are in tests/cluster/dictionary/test_ddl.c.
 meta_tests = [
+    'binlog',
     'bucket_map',
     'claim',
     'decision',

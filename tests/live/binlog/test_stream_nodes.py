@@ -1,0 +1,165 @@
+"""Turns the binlog on and off, and restarts, loses and fills the stream daemons of one machine."""
+import contextlib
+import json
+import os
+import shutil
+
+import pymysql
+import pytest
+
+import ledger
+from binlog_dump import Consumer
+from binlog_follower import Follower, files_of
+from live import EMBEDDED, Cluster, wait_until
+from small_disk import SmallDisk
+
+POSITION_IS_GONE = 1236
+
+
+def binlog_of(cluster):
+    return json.loads(cluster.tool("status", "--json"))["binlog"]
+
+
+def await_healthy(cluster):
+    assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["health"] == "healthy", 60), cluster.tool("status")
+
+
+def cursor_of(cluster):
+    return ledger.connect(cluster.port).cursor()
+
+
+@contextlib.contextmanager
+def followed_load(cluster, check):
+    """Runs two clients and a consumer, and compares the stream with the table at the end."""
+    ledger.create(cluster.port)
+    follower, clients = Follower(cluster.port), [ledger.Client(cluster.port, number, pause=0.002) for number in (1, 2)]
+    for client in clients:
+        client.start()
+    assert follower.has_advanced(), follower.error
+    yield follower
+    assert follower.has_advanced(), follower.error
+    ledger.verify(cluster.port, clients, check)
+    follower.expect_table(cursor_of(cluster))
+
+
+def expect_equal_files(cluster, one, other):
+    assert wait_until(lambda: files_of(f"{cluster.data}/{one}") == files_of(f"{cluster.data}/{other}") != {})
+
+
+def test_a_consumer_goes_on_while_stream_daemons_are_killed_and_lose_their_files(check):
+    with Cluster("--hosts", "2") as cluster:
+        assert "binlog: off" in cluster.tool("binlog", "status")
+        cluster.tool("binlog", "on", "--file-size", "16K")
+        await_healthy(cluster)
+        uuid = binlog_of(cluster)["uuid"]
+        with followed_load(cluster, check) as follower:
+            cluster.tool("kill", "stream1")
+            assert follower.has_advanced(), follower.error
+            assert "stream1 is down" in cluster.tool("status")
+            cluster.tool("start")
+            await_healthy(cluster)
+            cluster.tool("kill", "stream2")
+            shutil.rmtree(f"{cluster.data}/stream2")
+            assert wait_until(lambda: files_of(f"{cluster.data}/stream2"))
+            await_healthy(cluster)
+        expect_equal_files(cluster, "stream1", "stream2")
+        assert binlog_of(cluster)["uuid"] == uuid
+
+        cluster.mysql("PURGE BINARY LOGS TO 'binlog.000002'")
+        assert wait_until(lambda: not any("binlog.000001" in files_of(f"{cluster.data}/stream{n}") for n in (1, 2)))
+
+        cluster.tool("binlog", "off")
+        assert wait_until(lambda: follower.error) and follower.error.args[0] == POSITION_IS_GONE
+        assert wait_until(lambda: not any(name.startswith("stream") for name in os.listdir(cluster.data)))
+        await_healthy(cluster)
+
+
+def test_an_embedded_server_keeps_its_binlog_across_a_crash():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (a INT PRIMARY KEY); INSERT INTO d.t VALUES (1); SHOW BINARY LOG STATUS")
+        before = list(Consumer(cluster.port).from_gtids(""))
+        cluster.restart()
+        cluster.mysql("INSERT INTO d.t VALUES (2); SHOW BINARY LOG STATUS")
+        assert list(Consumer(cluster.port).from_gtids(""))[:len(before)] == before
+        assert "after transaction 4" in cluster.tool("binlog", "status")
+
+
+@pytest.mark.slow
+def test_the_binlog_survives_failovers_restarts_and_scaling(check):
+    with Cluster("--storage", "4", "--hosts", "2", "--binlog") as cluster:
+        await_healthy(cluster)
+        uuid = binlog_of(cluster)["uuid"]
+        with followed_load(cluster, check) as follower:
+            for node in ("store1", "store4", "meta1", "store2", "stream2"):
+                cluster.tool("kill", node)
+                assert follower.has_advanced(), (node, follower.error)
+                cluster.tool("start")
+                await_healthy(cluster)
+            cluster.tool("pause", "stream1")
+            assert follower.has_advanced(), follower.error
+            cluster.tool("resume", "stream1")
+            for count in ("6", "2"):
+                cluster.tool("scale", "--storage", count)
+                assert follower.has_advanced(), follower.error
+        for restart in (lambda: cluster.tool("restart", "--rolling"), lambda: cluster.tool("restart"), cluster.restart):
+            restart()
+            await_healthy(cluster)
+            Follower(cluster.port).expect_table(cursor_of(cluster))
+        expect_equal_files(cluster, "stream1", "stream2")
+        assert binlog_of(cluster)["uuid"] == uuid
+
+
+@pytest.mark.slow
+def test_the_loss_of_the_only_stream_node_begins_a_new_stream():
+    with Cluster("--binlog") as cluster:
+        ledger.create(cluster.port)
+        follower, before = Follower(cluster.port), binlog_of(cluster)
+        cluster.tool("kill", "stream1")
+        shutil.rmtree(f"{cluster.data}/stream1")
+        assert wait_until(lambda: follower.error) and follower.error.args[0] == POSITION_IS_GONE
+        await_healthy(cluster)
+        assert binlog_of(cluster)["uuid"] != before["uuid"]
+        for dump in (lambda consumer: consumer.from_position("binlog.000001", 4), lambda consumer: consumer.from_gtids(f"{before['uuid']}:1")):
+            with pytest.raises(pymysql.err.MySQLError, match=str(POSITION_IS_GONE)):
+                list(dump(Consumer(cluster.port)))
+
+
+@pytest.mark.slow
+def test_an_embedded_server_keeps_its_binlog_when_it_becomes_a_cluster():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        ledger.create(cluster.port)
+        uuid = binlog_of(cluster)["uuid"]
+        cluster.tool("scale", "--storage", "2")
+        await_healthy(cluster)
+        cluster.mysql("INSERT INTO ledger.pair VALUES (0, 0), (1, 0)")
+        Follower(cluster.port).expect_table(cursor_of(cluster))
+        assert binlog_of(cluster)["uuid"] == uuid
+
+
+@pytest.mark.slow
+def test_files_are_purged_by_size_and_by_age(check):
+    with Cluster() as cluster:
+        cluster.tool("binlog", "on", "--file-size", "16K", "--keep-size", "1M")
+        with followed_load(cluster, check):
+            assert wait_until(lambda: binlog_of(cluster)["first_file"] > 1, 120)
+        assert wait_until(lambda: 900_000 < sum(map(len, files_of(f"{cluster.data}/stream1").values())) <= 1 << 20)
+        cluster.tool("binlog", "on", "--keep", "1s")
+        assert wait_until(lambda: len(files_of(f"{cluster.data}/stream1")) == 1)
+
+
+@pytest.mark.slow
+def test_a_full_disk_stops_neither_the_commits_nor_the_stream(check):
+    with SmallDisk("tmpfs", 128) as disk, Cluster() as cluster:
+        cluster.tool("binlog", "on", "--file-size", "1M")
+        cluster.tool("stop", "stream1")
+        disk.take(f"{cluster.data}/stream1")
+        cluster.tool("start")
+        with followed_load(cluster, check) as follower:
+            disk.fill()
+            assert wait_until(lambda: "nearly full" in cluster.tool("binlog", "status", check=False))
+            assert follower.has_advanced(), follower.error
+            disk.empty()
+            await_healthy(cluster)
+        cluster.restart()
+        await_healthy(cluster)
+        Follower(cluster.port).expect_table(cursor_of(cluster))

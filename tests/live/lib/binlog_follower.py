@@ -1,0 +1,76 @@
+"""A consumer that follows the binlog while daemons fail, and that measures its pauses."""
+import glob
+import os
+import threading
+import time
+
+import pymysql
+
+from binlog_dump import GTID, WRITE_ROWS, XID, Consumer, number_of
+from live import Stopwatch, wait_until
+
+BLOCKS = 0
+
+
+def files_of(directory):
+    """Returns {name: bytes} of the binlog files that a stream node has on its disk."""
+    paths = glob.glob(os.path.join(directory, "binlog*.[0-9]*[0-9]"))
+    return {os.path.basename(path): open(path, "rb").read() for path in paths}
+
+
+class Follower(threading.Thread):
+    """Reads one dump from the start, without ever reconnecting. It notes when each transaction has arrived whole, and
+    collects the pairs that the clients of ledger.py have inserted."""
+
+    def __init__(self, port):
+        super().__init__(daemon=True)
+        self.consumer = Consumer(port).from_gtids("", BLOCKS)
+        self.count, self.pairs, self.error = 0, [], None
+        self.longest_pause, self.arrived = 0, threading.Condition()
+        self.start()
+
+    def run(self):
+        keys, watch = [], Stopwatch()
+        try:
+            for event in self.consumer:
+                if event.type == GTID:
+                    assert number_of(event) == self.count + 1 and not keys
+                    number = self.count = self.count + 1
+                if event.type == WRITE_ROWS:  # A row is a byte for NULLs and two BIGINTs, after 12 bytes of header.
+                    keys += [int.from_bytes(event.body[at + 1:at + 9], "little") for at in range(12, len(event.body), 17)]
+                if event.type == XID:
+                    assert sorted(keys) == [min(keys), min(keys) + 1], f"transaction {number} has the rows {keys}"
+                    with self.arrived:
+                        self.pairs.append(min(keys))
+                        self.longest_pause, keys, watch = max(self.longest_pause, watch.seconds()), [], Stopwatch()
+                        self.arrived.notify_all()
+        except (AssertionError, pymysql.err.MySQLError, OSError) as error:
+            self.error = error
+
+    def has_advanced(self):
+        count = len(self.pairs)
+        return wait_until(lambda: len(self.pairs) > count + 10 or self.error, 60) and not self.error
+
+    def take_longest_pause(self):
+        with self.arrived:
+            pause, self.longest_pause = self.longest_pause, 0
+        return pause
+
+    def latencies(self, cursor, count, idle_seconds):
+        """Commits lone pairs, and returns the sorted seconds from the start of each commit until its arrival."""
+        found = []
+        for first in range(0, 2 * count, 2):
+            time.sleep(idle_seconds)
+            watch = Stopwatch()
+            cursor.execute("INSERT INTO ledger.pair VALUES (%s, %s), (%s, %s)", (first, first, first + 1, first))
+            with self.arrived:
+                assert self.arrived.wait_for(lambda: self.pairs[-1:] == [first], 30), self.error
+            found.append(watch.seconds())
+        return sorted(found)
+
+    def expect_table(self, cursor):
+        """Checks that the stream has exactly the pairs of the table, each once."""
+        cursor.execute("SELECT DISTINCT first FROM ledger.pair ORDER BY 1")
+        pairs = [first for first, in cursor.fetchall()]
+        assert wait_until(lambda: len(self.pairs) >= len(pairs) or self.error, 60)
+        assert self.error is None and sorted(self.pairs) == pairs
