@@ -1,5 +1,7 @@
 # The tests of binlog/ are one program, because linking takes longer than they do.
 binlog_tests = files(
+    'file/files_world.c',
+    'file/test_files.c',
     'format/test_events.c',
     'format/test_gtid.c',
     'render/test_render.c',
