@@ -191,7 +191,7 @@ static void on_listed(struct binlog_files *files, const struct disk_done *done) 
                                 .size = checkpoints->durable_size});
 }
 
-/* Returns whether the directory has all bytes that the checkpoint covers and that are not purged. */
+/* Returns whether the directory has all unpurged bytes that the checkpoint covers. */
 static bool listed_are_complete(const struct binlog_files *files) {
     const uint32_t first_file = files_binlog(files)->first_file;
     uint64_t lacking = 0;

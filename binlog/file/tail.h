@@ -37,7 +37,7 @@ void tail_append(struct tail *tail, struct slice bytes);
 struct slice tail_find(const struct tail *tail, uint64_t number, uint64_t offset,
                        uint64_t *size_io);
 
-/* Returns false if no write is due. Otherwise the caller must start it, and call tail_on_written. */
+/* Returns false if no write is due. Otherwise the caller starts it, and calls tail_on_written. */
 bool tail_next_write(struct tail *tail, struct disk_op *op_out);
 /* A write that has failed becomes due again. */
 void tail_on_written(struct tail *tail, enum status status);

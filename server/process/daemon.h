@@ -26,7 +26,7 @@
  * configuration, a space, and the list of host_controllers. */
 #define CONTROLLERS_FILE "controllers"
 
-/* While the controller wants stream nodes on a host, each of its storage daemons lists their numbers
+/* While the controller wants stream nodes on a host, its storage daemons list their numbers
  * in this file (server/tool/stream_nodes.h). */
 #define STREAMS_FILE       "streams"
 #define STREAMS_FILE_BYTES 32
