@@ -6,12 +6,12 @@
  *
  *     | u8 enum logged_state | the field `logged` of the request (wire/meta.h) |
  *
- *   (META-STREAM-1) A statement is published once. The waiting pair is written even while the binlog
- *       is off, because it may be turned on before a job ends.
- *   (META-STREAM-2) After a binlog is turned on, the controller repeats all table definitions in the
- *       pair stream/tables, in the order of their ids. It begins only when the system shard keeps
- *       its log for that binlog, so every change in between is in the log too. The pair records the
- *       progress, and a new controller goes on from there.
+ *   (META-STREAM-1) A statement is published once. The waiting pair is written even while the
+ *       binlog is off, because it may be turned on before a job ends.
+ *   (META-STREAM-2) After a binlog is turned on, the controller repeats all table definitions in
+ *       the pair stream/tables, in the order of their ids. It begins only when the system shard
+ *       keeps its log for that binlog, so every change in between is in the log too. The pair
+ *       records the progress, and a new controller goes on from there.
  */
 #include <stdlib.h>
 

@@ -15,6 +15,7 @@
 #include "sql/common/quote.h"
 #include "sql/ddl/alter.h"
 #include "sql/parse/ast_make.h"
+#include "sql/parse/parse.h"
 #include "sql/query/transaction.h"
 #include "sql/session/stage.h"
 
@@ -128,43 +129,50 @@ static const uint8_t *new_keys(const struct ddl_alter *alter, enum parent_kind k
     return is_marked;
 }
 
-/* Appends the condition for the rows to which the ALTER gives arbitrary values, such as UUIDs or
- * AUTO_INCREMENT numbers. Returns false if there can be none. */
-static bool arbitrary_rows_describe(const struct ddl_alter *alter, struct buffer *out) {
+/* Returns the condition for the rows to which the ALTER gives arbitrary values, such as UUIDs or
+ * AUTO_INCREMENT numbers. It is empty if there can be none. */
+static struct slice arbitrary_rows_of(const struct ddl_alter *alter) {
     const struct ddl_table *table = &alter->table;
     int32_t numbered = -1;
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (alter->sources[i] < 0 && alter_column_is_arbitrary(&table->columns[i], table->arena))
-            return true;
+            return SLICE_LITERAL("TRUE");
         if (table->columns[i].options & COLUMN_AUTO_INCREMENT) numbered = alter->sources[i];
     }
-    if (numbered < 0 || numbered == table_auto_increment_column(alter->old)) return false;
+    if (numbered < 0 || numbered == table_auto_increment_column(alter->old)) return SLICE_EMPTY;
     bool keeps_zero = table_auto_increment_column(alter->old) >= 0 ||
                       (table->session->settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0;
-    buffer_printf(out, " WHERE (");
-    quote_name(out, alter->old->columns[numbered].name);
-    buffer_printf(out, keeps_zero ? ") IS NULL" : " <> 0) IS NOT TRUE");
-    return true;
+    struct buffer out = buffer_of(table->arena);
+    quote_name(&out, alter->old->columns[numbered].name);
+    buffer_printf(&out, keeps_zero ? " IS NULL" : " IS NOT TRUE");
+    return buffer_slice(&out);
+}
+
+static struct ast_expr *expression_of(struct slice text, struct arena *arena) {
+    struct parse_result result;
+    enum status status = parse_expression(arena, &(struct parse_input){.text = text}, &result);
+    return status == STATUS_OK ? result.expr : NULL;
 }
 
 /* A consumer of the binlog runs the ALTER itself, and would compute other values (S5). The table
  * has no writers at this point, so the ALTER is allowed if no row is concerned. */
 static enum status check_repeatable(const struct ddl_alter *alter) {
     struct session *session = alter->table.session;
+    struct arena *arena = alter->table.arena;
     if (cluster_binlog(session_cluster(session)) == NULL || ddl_is_temporary(alter->old) ||
         session->origin_server_id == TXN_ORIGIN_UNLOGGED)
         return STATUS_OK;
-    struct buffer query = buffer_of(alter->table.arena);
-    buffer_printf(&query, "SELECT 1 FROM ");
-    quote_name(&query, alter->old->database);
-    buffer_append_byte(&query, '.');
-    quote_name(&query, alter->old->name);
-    if (!arbitrary_rows_describe(alter, &query)) return STATUS_OK;
-    buffer_printf(&query, " LIMIT 1");
+    const struct slice condition = arbitrary_rows_of(alter);
+    if (condition.size == 0) return STATUS_OK;
+    const struct ast_name from = catalog_name_of(alter->old, arena);
+    struct ast_query *query =
+        ast_make_select(arena, &(struct ast_exprs){0}, &from, expression_of(condition, arena));
+    query->limit.count = expression_of(SLICE_LITERAL("1"), arena);
     struct recorder rows;
-    recorder_open(&rows, alter->table.arena, 1);
+    recorder_open(&rows, arena, 1);
     (void)frame_push_system(session);
-    enum status status = query_record(session, buffer_slice(&query), &rows);
+    enum status status =
+        query_record_query(session, &(struct query){.ast = ast_make_query(arena, query)}, &rows);
     frame_pop(session);
     transaction_roll_back(session);
     if (status != STATUS_OK || rows.row_count == 0) return status;

@@ -64,7 +64,8 @@ static struct binlog_query query_of(struct session *session, enum ast_kind kind)
 
 /* ---- texts ---- */
 
-/* Reverses statement_in_utf8, because a literal with an introducer stands for the client's bytes. */
+/* Reverses statement_in_utf8, because a literal with an introducer stands for the client's
+ * bytes. */
 static void put_copied(struct session *session, const struct ast_statement *statement,
                        struct binlog_query *query) {
     uint8_t client = session->settings->client_charset;

@@ -202,5 +202,6 @@ struct slice logged_text_copy(struct session *session, const struct ast_statemen
         copy_up_to_object(&copier);
     while (kind >= AST_CREATE_USER && !is_at_end(&copier)) copy_account_token(&copier);
     while (!is_at_end(&copier)) copy_token(&copier);
-    return buffer_slice(&copier.out);
+    /* A prepared statement may have been parsed in another SQL mode than it runs in. */
+    return copier.token.kind == TOKEN_ILLEGAL ? statement->source : buffer_slice(&copier.out);
 }

@@ -13,6 +13,7 @@ foreach script : [
     'intruders.sh',
     'isolation.sh',
     'large.py',
+    'logged_statements.py',
     'many_tables.py',
     'mariadb.py',
     'mediawiki.py',

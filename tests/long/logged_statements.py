@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""logged_statements.py: a MySQL 8.4 replica runs the DDL and account statements of Tessera's binlog (S5).
+
+It ends with the same tables, rows, programs and passwords. The last line is "N passed, M failed".
+"""
+import os
+import sys
+
+import pymysql
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live", "lib"))
+from live import Cases, Cluster, expect, import_from, wait_until  # noqa: E402
+from logged_statements import cases  # noqa: E402
+from queries import error_of, run  # noqa: E402
+
+launch, = import_from("isolation", "launch")
+COMPARED = (
+    "SELECT table_name, column_name, column_type, is_nullable, collation_name FROM information_schema.columns"
+    " WHERE table_schema = 'd' AND table_name <> 'v'",
+    "SELECT table_name, index_name, column_name, non_unique FROM information_schema.statistics WHERE table_schema = 'd'",
+    "SELECT trigger_name, definer, action_statement FROM information_schema.triggers WHERE trigger_schema = 'd'",
+    "SELECT routine_name, definer, sql_mode FROM information_schema.routines WHERE routine_schema = 'd'",
+    "SELECT table_name, definer, security_type FROM information_schema.views WHERE table_schema = 'd'",
+    "SELECT user, HEX(authentication_string), ssl_type, max_user_connections FROM mysql.user WHERE user IN ('ann', 'bob', 'reader')",
+    "SHOW GRANTS FOR reader",
+    "SELECT * FROM d.t", "SELECT * FROM d.p", "SELECT * FROM d.other", "SELECT * FROM d.latin",
+)
+
+
+def connect(port, charset="utf8mb4"):
+    return pymysql.connect(host="127.0.0.1", port=port, user="root", autocommit=True, charset=charset)
+
+
+def await_replica(source, replica):
+    def has_all():
+        errors = run(replica, "SELECT last_error_message FROM performance_schema.replication_applier_status_by_worker WHERE last_error_number")
+        expect(not errors, errors)
+        return run(replica, f"SELECT GTID_SUBSET('{executed}', @@GLOBAL.gtid_executed)")[0][0]
+
+    executed = run(source, "SELECT @@GLOBAL.gtid_executed")[0][0]
+    expect(wait_until(has_all, 60), run(replica, "SHOW REPLICA STATUS"))
+
+
+def run_statements(source):
+    for sql, error, _ in cases():
+        expect(error_of(source, sql) == error, sql)
+    latin = connect(source.port, "latin1")
+    run(latin, "CREATE TABLE d.latin (a INT PRIMARY KEY)")
+    run(latin, "INSERT INTO d.latin VALUES (1)")
+    run(latin, "SET time_zone = '+03:00', sql_mode = 'ANSI_QUOTES'")
+    run(latin, """ALTER TABLE d.latin ADD "é" CHAR(1) DEFAULT 'é', ADD b BINARY(1) DEFAULT _binary'é', ADD c TIMESTAMP DEFAULT '2020-01-01 00:00:00'""")
+
+
+def compare(source, replica, query):
+    ours, theirs = sorted(run(source, query)), sorted(run(replica, query))
+    expect(ours and ours == theirs, f"{ours}\n{theirs}")
+
+
+def main():
+    results = Cases()
+    with Cluster("--binlog") as cluster, launch.private_mysql() as port:
+        source, replica = connect(cluster.port), connect(port)
+        for sql in ("SET GLOBAL enforce_gtid_consistency = ON", *(f"SET GLOBAL gtid_mode = {mode}" for mode in ("OFF_PERMISSIVE", "ON_PERMISSIVE", "ON")),
+                    f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {cluster.port}, SOURCE_USER = 'root', SOURCE_AUTO_POSITION = 1",
+                    "START REPLICA", "SET time_zone = '+00:00'"):
+            run(replica, sql)
+        results.run("Tessera runs the statements", run_statements, source)
+        results.run("MySQL runs the binlog", await_replica, source, replica)
+        for query in COMPARED:
+            results.run(query[:70], compare, source, replica, query)
+    results.end()
+
+
+main()
