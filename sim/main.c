@@ -143,6 +143,8 @@ static const struct {
     [FAULT_EQUAL_FLOORS] = {"equal-floors", FOUND_BINLOG, SCENARIO_BINLOG},
     [FAULT_CLOSE_PAST_PREPARE] = {"close-past-a-prepare", FOUND_BINLOG, SCENARIO_BINLOG},
     [FAULT_UNSYNCED_BINLOG] = {"unsynced-binlog", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_SKIP_DEFINITIONS] = {"skip-definitions", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_EARLY_STATEMENT] = {"early-statement", FOUND_BINLOG, SCENARIO_BINLOG},
     [FAULT_TIES_BY_ID] = {"ties-by-id", FOUND_BINLOG, SCENARIO_BINLOG},
 };
 
