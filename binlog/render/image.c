@@ -105,7 +105,8 @@ enum status change_classify(const struct render_change *change, struct arena *sc
                             enum change_kind *kind_out) {
     const struct row_layout *layout = change->table->layout;
     const bool has_before = change->before.size > 0, has_after = change->after.size > 0;
-    if (has_before && stub_verify(layout, change->before) != STATUS_OK) return STATUS_CORRUPT;
+    if (has_before && stub_verify_stored(layout, change->before) != STATUS_OK)
+        return STATUS_CORRUPT;
     if (has_after && stub_verify(layout, change->after) != STATUS_OK) return STATUS_CORRUPT;
     if (has_before) {
         *kind_out = has_after ? kind_of_update(change, scratch) : CHANGE_DELETE;

@@ -165,15 +165,15 @@ static bool cuts_legal(const struct row_layout *layout, const struct stub *stub)
         if (cut.slot >= layout->slot_count || cut.size <= STUB_KEPT_BYTES) return false;
         if (i > 0 && cut.slot <= cut_at(stub, i - 1).slot) return false;
         uint32_t column = cut_column(layout, stub, i);
-        if (column == ROW_NO_COLUMN || !row_read_is_variable(layout->columns[column].read))
-            return false;
-        if (row_value(layout, stub->row, column, NULL).size != STUB_KEPT_BYTES) return false;
         part_count += (cut.size - 1) / stub->part_bytes + 1;
+        if (column == ROW_NO_COLUMN) continue; /* STUB-4 */
+        if (!row_read_is_variable(layout->columns[column].read)) return false;
+        if (row_value(layout, stub->row, column, NULL).size != STUB_KEPT_BYTES) return false;
     }
     return part_count > 0 && part_count <= STUB_PARTS_MAX;
 }
 
-enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
+enum status stub_verify_stored(const struct row_layout *layout, struct slice bytes) {
     if (!row_is_stub(bytes)) return row_verify(layout, bytes);
     if (bytes.size < trailer_bytes(bytes)) return STATUS_CORRUPT;
     const struct stub stub = stub_open(bytes);
@@ -181,6 +181,15 @@ enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
                     row_verify_marked(layout, stub.row, ROW_STUB) == STATUS_OK &&
                     cuts_legal(layout, &stub);
     return is_legal ? STATUS_OK : STATUS_CORRUPT;
+}
+
+enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
+    enum status status = stub_verify_stored(layout, bytes);
+    if (status != STATUS_OK || !row_is_stub(bytes)) return status;
+    const struct stub stub = stub_open(bytes);
+    for (uint32_t i = 0; i < cut_count(&stub); i++)
+        if (cut_column(layout, &stub, i) == ROW_NO_COLUMN) return STATUS_CORRUPT;
+    return STATUS_OK;
 }
 
 bool stub_lacks_used_value(struct slice bytes, const struct program *program,

@@ -89,6 +89,8 @@ struct slice stub_renew(const struct row_layout *layout, struct slice stored, st
 
 /* Works like row_verify, but also accepts a stub, which is a row with its long values truncated. */
 MUST_USE enum status stub_verify(const struct row_layout *layout, struct slice bytes);
+/* Also accepts a stub that was stored before one of its truncated columns was dropped (STUB-4). */
+MUST_USE enum status stub_verify_stored(const struct row_layout *layout, struct slice bytes);
 /* Splits the bytes of a stub (the stored form of a long row) into the row with its truncated values
  * and the fields of the trailer that describes them. */
 struct stub stub_open(struct slice bytes);
