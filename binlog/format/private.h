@@ -111,10 +111,6 @@ static inline bool column_is_string(const struct binlog_column *column) {
 static inline bool column_has_members(const struct binlog_column *column) {
     return column->type == MYSQL_TYPE_ENUM || column->type == MYSQL_TYPE_SET;
 }
-static inline bool decimal_shape_is_valid(uint32_t precision, uint32_t scale) {
-    return precision >= MAX(scale, 1u) && precision <= DECIMAL_PRECISION_MAX &&
-           scale <= DECIMAL_SCALE_MAX;
-}
 
 /* ---- event_decode.c ---- */
 

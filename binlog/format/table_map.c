@@ -226,7 +226,8 @@ static enum status read_parameters(struct reader *reader, struct binlog_column *
     case MYSQL_TYPE_NEWDECIMAL:
         column->precision = reader_u8(reader);
         column->scale = reader_u8(reader);
-        is_valid = decimal_shape_is_valid(column->precision, column->scale);
+        is_valid = column->precision >= MAX(column->scale, 1) &&
+                   column->precision <= DECIMAL_PRECISION_MAX && column->scale <= DECIMAL_SCALE_MAX;
         break;
     case MYSQL_TYPE_BIT: {
         const uint32_t odd_bits = reader_u8(reader), bits = odd_bits + 8u * reader_u8(reader);

@@ -29,6 +29,9 @@
 
 /* ---- DECIMAL ---- */
 
+/* A computed number in a JSON document keeps its leading zeros, up to MySQL's nine groups. */
+#define COMPUTED_DIGITS_MAX (9 * GROUP_DIGITS)
+
 static const uint8_t group_bytes[GROUP_DIGITS + 1] = {0, 1, 1, 2, 2, 3, 3, 4, 4, 4};
 
 /* Returns the digits of the group that begins after `at` digits. */
@@ -55,12 +58,12 @@ void decimal_binary_encode(const struct decimal *decimal, uint32_t precision, st
 
 struct decimal decimal_binary_decode(struct reader *reader, uint32_t precision, uint32_t scale) {
     struct decimal decimal = {0};
-    if (!decimal_shape_is_valid(precision, scale) || reader_left(reader) == 0) {
+    if (precision > COMPUTED_DIGITS_MAX || scale > precision || reader_left(reader) == 0) {
         reader_fail(reader);
         return decimal;
     }
     const bool is_negative = *reader->at < 0x80;
-    uint8_t text[DECIMAL_TEXT_BYTES_MAX] = {is_negative ? '-' : '+'};
+    uint8_t text[COMPUTED_DIGITS_MAX + 2] = {is_negative ? '-' : '+'};
     size_t size = 1;
     for (uint32_t at = 0; at < precision;) {
         const uint32_t count = group_digits(at, precision, scale), bits = 8u * group_bytes[count];
@@ -74,7 +77,8 @@ struct decimal decimal_binary_decode(struct reader *reader, uint32_t precision, 
         size += count;
         at += count;
     }
-    if (decimal_from_text(slice_of(text, size), &decimal) != STATUS_OK) reader_fail(reader);
+    const enum status status = decimal_from_text(slice_of(text, size), &decimal);
+    if (status != STATUS_OK && status != STATUS_TRUNCATED) reader_fail(reader);
     return decimal;
 }
 
