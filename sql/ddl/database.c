@@ -28,7 +28,6 @@ enum status ddl_database_collation(struct session *session, const struct ast_opt
                                    uint16_t *collation_io) {
     enum status status = STATUS_OK;
     const struct ast_option *charset = NULL, *collate = NULL;
-    if (*collation_io == 0) *collation_io = database_collation(session, session_database(session));
     for (uint32_t i = 0; i < options->count; i++) {
         if (options->items[i].kind == AST_OPTION_CHARSET) charset = &options->items[i];
         if (options->items[i].kind == AST_OPTION_COLLATE) collate = &options->items[i];

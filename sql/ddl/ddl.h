@@ -371,8 +371,7 @@ MUST_USE enum status ddl_change_locked(struct session *session, enum ddl_lock_ki
  * such as information_schema is refused. */
 MUST_USE enum status ddl_name(struct session *session, const struct ast_name *name,
                               uint64_t privileges, struct slice *database_out);
-/* Applies the CHARSET and COLLATE options of a list to *collation_io. An initial 0 stands for the
- * collation of the current database. */
+/* Applies the CHARSET and COLLATE options of a list to *collation_io. */
 MUST_USE enum status ddl_database_collation(struct session *session,
                                             const struct ast_options *options,
                                             uint16_t *collation_io);

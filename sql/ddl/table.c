@@ -372,9 +372,8 @@ static enum status add_elements(struct ddl_table *table, const struct ast_create
 
 static enum status create_definition(struct ddl_table *table,
                                      const struct ast_create_table *create) {
-    const struct ast_options none = {0};
-    enum status status =
-        ddl_database_collation(table->session, &none, &table->definition.collation);
+    enum status status = STATUS_OK;
+    table->definition.collation = database_collation(table->session, table->definition.database);
     for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
         status = ddl_table_option(table, &create->options.items[i]);
     if (status == STATUS_OK) status = ddl_invisible_key_add(table, create);
