@@ -38,6 +38,9 @@
  *       only locks its primary key, by an insert and a delete, and writes its row last.
  *   (WRITE-12) If a group is refused because buckets have moved, all groups are undone and built
  *       again by the newest map (E3a). WRITE-3 and WRITE-7 then apply to the new groups.
+ *   (WRITE-13) A locking read makes no leader check (T10), so a deposed primary may return a row
+ *       whose index entries are gone from the other shards. A write that finds no row therefore
+ *       checks the transaction's primaries, and reports an abort if one has been replaced.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -611,9 +614,37 @@ static enum status batch_meet_move(struct write_batch *batch, const struct write
     return status == STATUS_OK ? again : batch_fail(batch, group, status);
 }
 
+/* Reads no row from each of the transaction's shards, which makes their primaries check that they
+ * still lead (WRITE-13). Returns OK, ABORTED or CANCELLED. */
+static enum status batch_check_primaries(const struct write_batch *batch, uint32_t table_id) {
+    struct txn *txn = batch->txn;
+    for (uint32_t i = 0; i < txn->shard_count; i++) {
+        const uint16_t shard = txn->shards[i].shard;
+        struct rpc rpc = {.waiter = txn->waiter};
+        struct message *message = rpc_to_shard(txn->cluster, &rpc, MESSAGE_READ, shard);
+        message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
+        message->header.map_version = route_map_version(batch->map, shard);
+        message->read.incarnation = txn->incarnation;
+        message->read.table_id = table_id;
+        message->read.position_kind = POSITION_POINTS;
+        enum status status = rpc_wait(txn->cluster, &rpc);
+        if (status == STATUS_CANCELLED) return status;
+        if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+        if (status == STATUS_OK && refusal_of(rpc_status(&rpc)) != REFUSAL_REROUTE &&
+            rpc.term == txn->shards[i].term)
+            continue;
+        txn_abandon(txn);
+        return STATUS_ABORTED;
+    }
+    return STATUS_OK;
+}
+
 /* Handles a refusal that concerns only the statement. Returns END to try again (WRITE-9). */
 static enum status batch_meet_refusal(struct write_batch *batch, const struct write_group *group) {
     const struct table *table = batch->spec->table;
+    if (group->status == STATUS_NOT_FOUND &&
+        batch_check_primaries(batch, group->target->table_id) == STATUS_ABORTED)
+        return STATUS_ABORTED;
     if (group->status != STATUS_DUPLICATE ||
         !index_is_uncommitted(&table->definition->indexes[group->target->index]))
         return batch_fail(batch, group, group->status);
