@@ -221,8 +221,17 @@ static bool group_revive(struct decision *decision, const struct move_facts *fac
 
 /* ---- the wanted map (SHAPE-2) ---- */
 
+static bool placement_has_draining(const struct placement *placement) {
+    for (uint32_t i = 0; i < placement->shard_count; i++)
+        if (placement->shards[i].is_draining) return true;
+    return false;
+}
+
 static void buckets_plan(struct decision *decision, const struct move_facts *facts) {
     struct placement *proposed = &decision->proposed;
+    /* No later plan would give such a group its shards. A draining group cannot wait for that. */
+    if (!placement_has_draining(proposed) && shape_plan_defers_shards(facts, decision->arena))
+        return;
     const uint8_t *counts = shape_plan_shards(facts, decision->arena);
     uint32_t group_count = move_group_count(proposed);
     for (uint32_t i = 0; i < group_count; i++)
@@ -244,12 +253,6 @@ static void buckets_replan(struct controller *controller, struct decision *decis
     if (memcmp(wanted, proposed->wanted, BUCKET_COUNT * sizeof *wanted) == 0) return;
     proposed->wanted = wanted;
     decision_put_wanted(decision);
-}
-
-static bool placement_has_draining(const struct placement *placement) {
-    for (uint32_t i = 0; i < placement->shard_count; i++)
-        if (placement->shards[i].is_draining) return true;
-    return false;
 }
 
 /* The facts are stale once the list of shards has changed, so each decision takes one step. */

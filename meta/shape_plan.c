@@ -143,6 +143,18 @@ uint8_t *shape_plan_shards(const struct move_facts *facts, struct arena *arena) 
     return counts;
 }
 
+bool shape_plan_defers_shards(const struct move_facts *facts, struct arena *arena) {
+    const struct planner planner = planner_open(facts, arena);
+    if (planner_count_kept(&planner) == 1) return false;
+    for (uint32_t i = 0; i < planner.group_count; i++) {
+        const struct group *group = &planner.groups[i];
+        if (group_is_kept(group) && group->shard_count < facts->placement->replicas_wanted &&
+            !group_is_settled(&planner, group))
+            return true;
+    }
+    return false;
+}
+
 /* ---- shrinking (SHAPE-PLAN-2) ---- */
 
 /* Returns the group whose end spares the most copying, or NULL if only that of the system shard is

@@ -53,6 +53,8 @@ struct shrink_plan shape_plan_shrink(const struct move_facts *facts, struct aren
 uint16_t shape_plan_revival(const struct move_facts *facts, struct arena *arena);
 /* Returns, for each group number from 1 on, how many shards it should gain (SHAPE-PLAN-4). */
 uint8_t *shape_plan_shards(const struct move_facts *facts, struct arena *arena);
+/* Returns whether a group lacks shards that it can gain only after its members are in sync. */
+bool shape_plan_defers_shards(const struct move_facts *facts, struct arena *arena);
 
 /* Returns the wanted bucket map, which differs from the present one as little as SHAPE-PLAN-3
  * allows (bucket_plan.c). */
