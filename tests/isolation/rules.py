@@ -301,8 +301,12 @@ def unwritten_row(divergence):
 
 def rejected_key_rows(divergence):
     """Under READ COMMITTED, InnoDB keeps the lock of a row that the WHERE clause rejects if a SELECT or a join has
-    found the row by a whole unique key. Tessera releases that lock."""
+    found the row by a whole unique key, or if a search for a unique key has waited for it. Tessera releases that lock."""
+    waiters = [divergence.case.steps[wait.step] for event in divergence.mysql.events[:divergence.at] for wait in event.waits]
+
     def may_keep(step):
+        if step in waiters and re.search(r"WHERE (\w\.)?u (= \d+|IN \(\d+\)) AND (\w\.)?v ", step.statement):
+            return True
         if " AND t.v " in step.statement and "JOIN t " in step.statement:
             return True
         is_by_key = re.search(r"WHERE (\w\.)?(id|u) (= \d+|IN \(\d+\)) AND (\w\.)?v ", step.statement)
