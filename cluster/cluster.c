@@ -56,6 +56,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     snapshots_open(&cluster->snapshots, options->source);
     table_copies_open(&cluster->table_copies, options->source);
     nearest_open(&cluster->nearest, options->source);
+    kept_leases_open(&cluster->kept);
     low_watermark_open(&cluster->low_watermark, options->source);
     name_requests_open(&cluster->name_requests, options->source);
     struct list *lists[] = {
@@ -170,8 +171,11 @@ void cluster_report_schema(struct cluster *cluster) {
     if (version == schemas->reported_version) return;
     if (cluster->incarnation == 0 || !cluster_has_controller(cluster)) return;
     struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->leader.node);
-    message->learned = (struct learned){cluster->options.node, version,
-                                        schemas_list_outdated(schemas, cluster->out->arena)};
+    message->learned =
+        (struct learned){.node = cluster->options.node,
+                         .version = version,
+                         .outdated = schemas_list_outdated(schemas, cluster->out->arena)};
+    kept_leases_report(cluster, &message->learned);
     schemas->reported_version = version;
 }
 
@@ -317,6 +321,7 @@ static void cluster_reregister(struct cluster *cluster) {
     cluster->nonce = random_u64(&cluster->random);
     recalls_forget(cluster);
     nearest_forget(cluster);
+    kept_leases_forget(cluster);
     uint32_t cursor = 0;
     const struct cluster_configuration *configuration = cluster->route.configuration;
     uint32_t node_count = configuration == NULL ? 0 : configuration->node_count;
@@ -498,6 +503,7 @@ static void on_deadline(struct cluster *cluster) {
     if (reach_due_us(&cluster->reach) <= cluster->now_us) reach_on_deadline(cluster);
     if (!list_is_empty(&cluster->recalls.open)) recalls_on_deadline(cluster);
     if (cluster->nearest.due_us != UINT64_MAX) nearest_on_step(cluster);
+    if (cluster->kept.due_us <= cluster->now_us) kept_leases_on_deadline(cluster);
     snapshot_on_deadline(cluster);
     low_watermark_on_deadline(cluster);
 }
@@ -506,6 +512,7 @@ static void cluster_set_deadline(struct cluster *cluster) {
     uint64_t at_us = MIN(cluster->register_at_us, cluster->retry_at_us);
     at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->low_watermark.report_at_us));
     at_us = MIN(at_us, MIN(reach_due_us(&cluster->reach), cluster->nearest.due_us));
+    at_us = MIN(at_us, cluster->kept.due_us);
     if (!list_is_empty(&cluster->recalls.open))
         at_us = MIN(at_us, recalls_deadline(&cluster->recalls));
     effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.review_at_us));

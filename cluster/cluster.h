@@ -27,6 +27,7 @@
 #include "cluster/binlog/client.h"
 #include "cluster/dictionary/ddl.h"
 #include "cluster/fault.h"
+#include "cluster/kept/kept.h"
 #include "row/format/row.h"
 #include "row/program/program.h"
 #include "row/table/partition.h"
@@ -99,6 +100,7 @@ struct cluster_options {
      * name their own buckets, and read all that their shards have (E3). */
     uint8_t forgets_buckets;
     enum nearest_fault nearest_fault;
+    enum kept_fault kept_fault;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,

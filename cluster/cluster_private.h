@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary/schema.h"
+#include "cluster/kept/lease.h"
 #include "cluster/replicated/table_copy.h"
 #include "cluster/rpc/backup_read.h"
 #include "cluster/rpc/leader_check.h"
@@ -55,6 +56,7 @@ struct cluster {
     struct snapshots snapshots;
     struct table_copies table_copies;
     struct nearest nearest;
+    struct kept_leases kept;
     struct watermark_tracker low_watermark;
     struct name_requests name_requests;
     struct sequences sequences;

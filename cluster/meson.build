@@ -5,6 +5,8 @@ cluster_sources = files(
     'txn/branch.c',
     'txn/change.c',
     'cluster.c',
+    'kept/bucket_scan.c',
+    'kept/lease.c',
     'dictionary/backfill.c',
     'dictionary/ddl.c',
     'dictionary/index_check.c',

@@ -65,6 +65,9 @@ struct member {
     /* The set of table ids of which its statements still use a definition from before that version.
      */
     struct map outdated;
+    /* A backup reads the tables with ids below kept_table_id_end as they were in this dictionary
+     * version (B1). Both are 0 if the daemon keeps no snapshot. */
+    uint32_t kept_version, kept_table_id_end;
     struct member_directory directory; /* Only for a storage node. */
     struct transfer transfer;
     struct member_reach reach;
@@ -108,6 +111,8 @@ bool members_have_learned(struct controller *controller, uint32_t version);
  * tables that the dictionary version `version` no longer has (V3). */
 bool members_have_left(struct controller *controller, uint32_t version, const uint32_t *table_ids,
                        uint32_t count);
+/* Returns whether a backup may still read the rows or columns that a drop would free (B1). */
+bool members_keep(struct controller *controller, const struct meta_drop *drop);
 /* Records a SQL daemon's report of its dictionary version and its outdated definitions. */
 void member_on_learned(struct controller *controller, struct member *member,
                        const struct learned *learned);

@@ -15,7 +15,8 @@
  *       slots. One account thus gets at most half of the slots.
  *   (DICTIONARY-4) The shards delete a dropped table's rows once no statement uses the table. The
  *       reply to the DROP does not wait for that. A drop that a shard cannot make yet is put off,
- *       because an open transaction could otherwise keep all dropped tables in memory.
+ *       because an open transaction could otherwise keep all dropped tables in memory. So is a
+ *       drop of rows or columns that a backup reads (B1).
  *   (DICTIONARY-5) A request is removed from the queue when it is cancelled or times out.
  *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
  *       the request arrives later. An overtaken request starts nothing, because its sender may
@@ -420,7 +421,8 @@ static void drop_begin_next(struct controller *controller) {
          (drop = map_next(drops, &changes->drop_cursor, NULL)) != NULL;) {
         if (members_have_left(controller, drop->version, &drop->table_id, 1) &&
             members_have_left(controller, drop->version, drop->index_tables,
-                              drop->index_table_count)) {
+                              drop->index_table_count) &&
+            !members_keep(controller, drop)) {
             drop_begin(controller, drop);
             return;
         }

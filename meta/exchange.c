@@ -143,8 +143,8 @@ void exchange_begin_shards(struct controller *controller, struct running_job *ru
                                        .make = SCHEMA_CREATE};
     const struct stored_change kept = {.definition = old, .before = old, .alter = alter};
     if (job->step == REBUILD_COPY && !exchange_is_swap(job, arena))
-        stored_enter(&running->run, &made);
-    stored_enter(&running->run, &kept);
+        stored_enter(controller, &running->run, &made);
+    stored_enter(controller, &running->run, &kept);
 }
 
 void exchange_publish(struct decision *decision, const struct job *job) {

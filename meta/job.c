@@ -150,7 +150,7 @@ static void job_begin_shards(struct controller *controller, struct running_job *
      */
     if (are_kept) change.alter = 0;
     run_begin(controller, &running->run, job_scope_of(definition));
-    stored_enter(&running->run, &change);
+    stored_enter(controller, &running->run, &change);
     if (running->run.item_count == 0) controller->is_decision_wanted = true;
 }
 

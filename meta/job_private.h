@@ -300,7 +300,8 @@ struct stored_change {
     const struct table_definition *definition, *before;
     uint8_t make, alter; /* enum schema_change */
 };
-void stored_enter(struct schema_run *run, const struct stored_change *change);
+void stored_enter(struct controller *controller, struct schema_run *run,
+                  const struct stored_change *change);
 /* Returns the definition as the shards get it. For them, an index that is built is public. */
 struct table_definition stored_for_shards(const struct table_definition *definition,
                                           struct arena *arena);

@@ -399,6 +399,10 @@ uint64_t members_deadline(const struct controller *controller) {
 
 void member_on_learned(struct controller *controller, struct member *member,
                        const struct learned *learned) {
+    if (learned->version >= member->learned_version) {
+        member->kept_version = learned->kept_version;
+        member->kept_table_id_end = learned->kept_table_id_end;
+    }
     struct reader reader = reader_of(learned->outdated);
     struct map outdated;
     map_open(&outdated, controller->options.source);
@@ -431,6 +435,21 @@ bool members_have_left(struct controller *controller, uint32_t version, const ui
             if (map_find(&member->outdated, table_ids[j]) != NULL) return false;
     }
     return true;
+}
+
+bool members_keep(struct controller *controller, const struct meta_drop *drop) {
+    const struct placement *placement = &controller->state.placement;
+    if (placement->format_level < FORMAT_LEVEL_BINLOG) return false;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->role != ROLE_SQL || !node->is_live) continue;
+        const struct member *member = member_of(controller, node->node);
+        /* A daemon that has not reported to this controller may keep anything. */
+        if (member == NULL || member->learned_version == 0) return true;
+        if (drop->version > member->kept_version && drop->table_id < member->kept_table_id_end)
+            return true;
+    }
+    return false;
 }
 
 bool members_have_learned(struct controller *controller, uint32_t version) {

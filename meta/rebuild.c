@@ -92,16 +92,16 @@ void rebuild_begin_shards(struct controller *controller, struct running_job *run
     run_begin(controller, &running->run, job_scope_of(target));
     const struct stored_change made = {.definition = target, .make = SCHEMA_CREATE};
     if (job->step == REBUILD_DELETE_ONLY) {
-        stored_enter(&running->run, &made);
+        stored_enter(controller, &running->run, &made);
         return;
     }
     const struct stored_change kept = {.definition = old,
                                        .before = old,
                                        .alter = job->step == REBUILD_THAW ? SCHEMA_REVERT
                                                                           : SCHEMA_ALTER};
-    if (step_has_copy(job, arena)) stored_enter(&running->run, &made);
+    if (step_has_copy(job, arena)) stored_enter(controller, &running->run, &made);
     if (job_is_exchange(job)) exchange_begin_shards(controller, running, kept.alter);
-    stored_enter(&running->run, &kept);
+    stored_enter(controller, &running->run, &kept);
 }
 
 /* ---- steps ---- */

@@ -69,8 +69,9 @@ static void pass_begin(struct shard_load *load, const struct meta_dictionary *di
     load->pass_version = dictionary->version;
 }
 
-static void table_enter(struct shard_load *load, const struct meta_dictionary *dictionary,
-                        uint32_t id) {
+static void table_enter(struct controller *controller, uint32_t id) {
+    const struct meta_dictionary *dictionary = &controller->state.dictionary;
+    struct shard_load *load = &controller->changes.load;
     struct arena *arena = &load->run.run_arena;
     const struct meta_table *table = map_find(&dictionary->tables, id);
     if (table == NULL) return;
@@ -78,7 +79,7 @@ static void table_enter(struct shard_load *load, const struct meta_dictionary *d
         stored_for_shards(meta_table_definition(table, arena), arena);
     if (job_scope_of(&definition) == RUN_TO_SYSTEM) return;
     definition.successor = NULL; /* Only the SQL daemons know of an online rebuild. */
-    stored_enter(&load->run,
+    stored_enter(controller, &load->run,
                  &(struct stored_change){.definition = &definition, .make = SCHEMA_CREATE});
     load->run_ids = array_grow(arena, load->run_ids, load->run_id_count, &load->run_id_capacity,
                                sizeof *load->run_ids);
@@ -106,9 +107,9 @@ static void run_next(struct controller *controller) {
         if (!running->run.is_active || !running->run.has_met_missing) continue;
         running->run.has_met_missing = false;
         for (uint32_t i = 0; i < running->drained_count; i++)
-            table_enter(load, dictionary, running->drained_ids[i]);
+            table_enter(controller, running->drained_ids[i]);
     }
-    table_enter(load, dictionary, load->pass_ids[load->pass_id_count - 1]);
+    table_enter(controller, load->pass_ids[load->pass_id_count - 1]);
 }
 
 /* A table that was dropped meanwhile must not be created after its SCHEMA_DROP. */

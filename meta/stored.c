@@ -14,6 +14,8 @@
  *   (STORED-4) The shards get a definition before it is published, and a rollback needs the values
  *       of the columns that it drops. So they get it marked as provisional, and the decision that
  *       publishes it schedules the SCHEMA_RECLAIM that removes the mark (V8).
+ *   (STORED-5) A backup defers that SCHEMA_RECLAIM (B1). The table's later definitions are then
+ *       provisional too, and each of them schedules it again when it is published.
  */
 #include <stdlib.h>
 
@@ -246,6 +248,22 @@ static bool begins_row_version(const struct table_definition *before,
     return before != NULL && after != NULL && table_row_version(after) > table_row_version(before);
 }
 
+/* Returns the pending record that frees the dropped columns of a physical table, or NULL. */
+static const struct meta_drop *reclaim_find(const struct meta_state *state, uint64_t table_id) {
+    const struct meta_drop *drop = map_find(&state->dictionary.drops, table_id);
+    return drop != NULL && drop->is_of_columns ? drop : NULL;
+}
+
+static bool keeps_dropped_columns(struct controller *controller,
+                                  const struct table_definition *definition) {
+    struct stored_table stored = {0};
+    while (definition->slots != NULL && table_next_stored(definition, &stored)) {
+        const struct meta_drop *drop = reclaim_find(&controller->state, stored.id);
+        if (drop != NULL && members_keep(controller, drop)) return true;
+    }
+    return false;
+}
+
 /* Returns whether a unique index's internal table needs a new definition, because one of its
  * columns accepts more values than before. */
 static bool index_table_widens(const struct stored_change *change, uint32_t index,
@@ -266,11 +284,13 @@ static bool index_table_widens(const struct stored_change *change, uint32_t inde
 /* Adds the SCHEMA messages for a changed table definition to the list `run`. New physical tables
  * come before altered ones, so that a shard that runs out of memory has altered nothing (STORED-2).
  */
-void stored_enter(struct schema_run *run, const struct stored_change *change) {
+void stored_enter(struct controller *controller, struct schema_run *run,
+                  const struct stored_change *change) {
     const struct stored_ids before = ids_of(change->before, &run->run_arena);
     struct table_definition altered = stored_for_shards(change->definition, &run->run_arena);
     struct table_slots provisional;
-    if (begins_row_version(change->before, &altered)) { /* STORED-4 */
+    if (begins_row_version(change->before, &altered) ||
+        keeps_dropped_columns(controller, &altered)) { /* STORED-4, STORED-5 */
         provisional = *altered.slots;
         provisional.is_provisional = 1;
         altered.slots = &provisional;
@@ -306,7 +326,8 @@ void stored_drop(struct decision *decision, const struct table_definition *befor
         bool is_gone = !ids_have(&kept, stored.id);
         if (stored.index == 0) {
             if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
-            if (!is_gone && loses_columns) decision_put_reclaim(decision, (uint32_t)stored.id);
+            bool is_due = loses_columns || reclaim_find(decision->state, stored.id) != NULL;
+            if (!is_gone && is_due) decision_put_reclaim(decision, (uint32_t)stored.id);
             rows_id = is_gone ? (uint32_t)stored.id : 0;
             count = 0;
         } else if (is_gone && rows_id != 0) {

@@ -191,7 +191,8 @@ enum schema_change {
  *
  * LEARNED: SQL daemon -> controller. The daemon plans with `version` from now on. `outdated` lists
  * the u32 ids of the tables, with their partitions and index tables, of which a running statement
- * still uses an earlier definition (V3).
+ * still uses an earlier definition (V3). While the daemon keeps snapshots for backups (B1), it also
+ * names their oldest dictionary version and a table id above those of all their tables.
  */
 enum dictionary_entry {
     DICTIONARY_DATABASE = 1,
@@ -205,7 +206,9 @@ enum dictionary_entry {
     F(u32, from_version)                                                                           \
     F(u32, version) F(u32, part) F(u8, has_more) F(u32, entry_count) F(bytes, entries)
 #define DICTIONARY_NEXT_FIELDS(F) F(u32, part)
-#define LEARNED_FIELDS(F)         F(u16, node) F(u32, version) F(bytes, outdated)
+#define LEARNED_FIELDS(F)                                                                          \
+    F(u16, node)                                                                                   \
+    F(u32, version) F(bytes, outdated) F(u32, kept_version, 4) F(u32, kept_table_id_end, 4)
 
 /* STATUS_REQUEST: command-line tool -> any node. STATUS_REPLY holds the node's state as JSON. */
 #define STATUS_REQUEST_FIELDS(F) F(u64, nonce)

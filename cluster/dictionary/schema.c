@@ -51,34 +51,47 @@ static void index_table_open(struct schema_table *entry, uint32_t index, struct 
 }
 
 /* Decodes a table definition and derives its row and key layouts. Returns NULL if it is invalid. */
-static struct schema_table *table_open(const struct schema *schema, struct slice bytes) {
-    struct arena arena;
-    arena_open(&arena, schema->schemas->source, 0);
+static struct schema_table *table_derive(const struct schema *schema, struct slice bytes,
+                                         struct arena *arena) {
     struct table_definition *definition;
-    if (table_decode(bytes, &arena, &definition) != STATUS_OK) {
-        arena_close(&arena);
-        return NULL;
-    }
-    struct schema_table *entry = arena_new(&arena, struct schema_table);
-    struct row_layout *layout = row_layout_of_table(definition, &arena);
+    if (table_decode(bytes, arena, &definition) != STATUS_OK) return NULL;
+    struct schema_table *entry = arena_new(arena, struct schema_table);
+    struct row_layout *layout = row_layout_of_table(definition, arena);
     const struct key_layout **keys =
-        arena_array(&arena, const struct key_layout *, definition->index_count);
-    entry->index_tables = arena_array(&arena, struct index_table, definition->index_count);
+        arena_array(arena, const struct key_layout *, definition->index_count);
+    entry->index_tables = arena_array(arena, struct index_table, definition->index_count);
     memset(entry->index_tables, 0, definition->index_count * sizeof *entry->index_tables);
     entry->table = (struct table){
         .definition = definition,
         .layout = layout,
         .index_keys = keys,
-        .partition_key = key_layout_of_partition(definition, layout, &arena),
+        .partition_key = key_layout_of_partition(definition, layout, arena),
         .map_number = table_is_in_system_shard(definition) ? MAP_SYSTEM : MAP_DEFAULT,
     };
     entry->table.child_key_count = schema_child_keys(schema, definition->database, definition->name,
-                                                     &arena, &entry->table.child_keys);
+                                                     arena, &entry->table.child_keys);
     for (uint32_t i = 0; i < definition->index_count; i++) {
-        keys[i] = key_layout_of_index(definition, i, layout, KEY_INDEX_PARTS, &arena);
-        if (index_has_table(&definition->indexes[i])) index_table_open(entry, i, &arena);
+        keys[i] = key_layout_of_index(definition, i, layout, KEY_INDEX_PARTS, arena);
+        if (index_has_table(&definition->indexes[i])) index_table_open(entry, i, arena);
     }
-    entry->table.partitions = partition_rule_of(definition, layout, &arena);
+    entry->table.partitions = partition_rule_of(definition, layout, arena);
+    return entry;
+}
+
+const struct table *schema_table_decode(const struct schema *schema, struct slice bytes,
+                                        struct arena *arena) {
+    struct schema_table *entry = table_derive(schema, bytes, arena);
+    return entry == NULL ? NULL : &entry->table;
+}
+
+static struct schema_table *table_open(const struct schema *schema, struct slice bytes) {
+    struct arena arena;
+    arena_open(&arena, schema->schemas->source, 0);
+    struct schema_table *entry = table_derive(schema, bytes, &arena);
+    if (entry == NULL) {
+        arena_close(&arena);
+        return NULL;
+    }
     entry->counts = &schema->schemas->counts;
     entry->counts->opened++;
     entry->table_arena = arena;
@@ -566,6 +579,12 @@ bool schema_next_table(const struct schema *schema, struct slice database,
         entry = next_inside(&schema->tables, database, cursor);
     if (entry != NULL) *name_out = entry->name;
     return entry != NULL;
+}
+
+const struct table *schema_table_after(const struct schema *schema, uint64_t table_id) {
+    const struct schema_entry key = {.table_id = table_id + 1};
+    struct cow_map_place place = cow_map_seek(&schema->ids, &key);
+    return entry_table(schema, cow_map_next(&schema->ids, &place));
 }
 
 struct schema_cursor schema_seek_object(const struct schema *schema, struct slice database,

@@ -55,6 +55,10 @@ struct schema_table {
     struct arena table_arena;
 };
 void schema_table_close(struct schema_table *table);
+/* Decodes a table that need not be in `schema` into `arena`, or returns NULL if the bytes are
+ * invalid. The table can be scanned, but not pinned. */
+const struct table *schema_table_decode(const struct schema *schema, struct slice bytes,
+                                        struct arena *arena);
 
 struct schema {
     struct list_link link; /* In schemas->versions, which is sorted by version. */

@@ -52,7 +52,7 @@ static enum part_source part_request(const struct overflow *overflow, struct sli
         is_at_backup ? rpc_to_backup(txn->cluster, rpc, MESSAGE_READ, &backup)
                      : rpc_to_shard(txn->cluster, rpc, MESSAGE_READ, map->shards[place]);
     message->header.map_version = map->versions[place];
-    message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
+    message->header.schema_version = scan_schema_version(part->scan);
     message->header.fence = txn->fence;
     message->read = (struct read){
         .incarnation = txn->incarnation,

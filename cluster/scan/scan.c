@@ -198,7 +198,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     const struct txn *txn = scan->txn;
     struct arena *arena = txn->cluster->out->arena;
     struct read *read = &message->read;
-    message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
+    message->header.schema_version = scan_schema_version(scan);
     message->header.fence = txn->fence;
     read->incarnation = txn->incarnation;
     read->txn_number = entry == NULL ? 0 : txn->watermark_entry.number;
@@ -401,7 +401,7 @@ static void scan_choose_locks(struct scan *scan) {
  * truncated or rebuilt after that snapshot, which would wrongly see it as empty. */
 static enum status scan_need_snapshot(const struct scan *scan) {
     enum status status = txn_need_snapshot(scan->txn);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK || scan->txn->is_kept) return status;
     bool is_older = scan->txn->snapshot_schema < scan->spec.table->definition->creation_version;
     return is_older ? STATUS_OLD_SNAPSHOT : STATUS_OK;
 }
@@ -765,6 +765,8 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
     const struct scan_spec *spec = &scan->spec;
     scan->unfinished = NULL;
     uint32_t count = scan_merge_rows(scan);
+    if (scan->txn->is_kept && !scan_rows_fit(scan, count))
+        return scan_fail(scan, STATUS_OLD_SCHEMA);
     if (scan->unfinished != NULL) {
         enum status status = overflow_finish(scan->unfinished, &scan->rows[0]);
         if (status == STATUS_END) scan_reject(scan, &scan->rows[0]);

@@ -215,6 +215,11 @@ enum scan_merge scan_merge_of(const struct scan *scan);
 /* Sends UNLOCK for the row locks that scan_reject has collected. */
 void scan_unlock_rejected(struct scan *scan);
 
+/* ---- cluster/kept/bucket_scan.c ---- */
+
+/* Returns whether the scan's table definition describes the first `count` of scan->rows (LEASE-3). */
+bool scan_rows_fit(const struct scan *scan, uint32_t count);
+
 /* ---- scan_divide.c ---- */
 
 /* Replaces a part whose request was refused as OLD_MAP by one part for each shard that has some of
@@ -261,6 +266,12 @@ MUST_USE enum status scan_program_open(struct scan *scan);
 /* Returns the id by which requests name an index. The primary key has the id 0. */
 static inline uint16_t scan_index_id(const struct table *table, uint32_t index) {
     return index == 0 ? 0 : (uint16_t)table->definition->indexes[index].id;
+}
+
+/* Returns the schema version that the scan's requests name. A kept snapshot names none, so that the
+ * shards return the rows as they are stored, however often the table has been altered since. */
+static inline uint32_t scan_schema_version(const struct scan *scan) {
+    return scan->txn->is_kept ? 0 : (uint32_t)scan->spec.table->definition->schema_version;
 }
 
 /* Returns the table id under which shards store a partition. `partition` counts from 1, and is 0

@@ -111,6 +111,21 @@ void snapshot_share(struct txn *txn, struct txn *from) {
     list_insert_after(&from->live_link, &txn->live_link); /* The list stays sorted. */
 }
 
+void snapshot_go_back(struct txn *txn, uint64_t snapshot) {
+    CHECK(snapshot != 0 && snapshot <= txn->snapshot);
+    struct snapshots *snapshots = &txn->cluster->snapshots;
+    snapshot_drop(txn->cluster, txn);
+    txn->snapshot = snapshot;
+    snapshots->reported_below = 0; /* The list has changed, although it may have the same size. */
+    struct list_link *before = NULL;
+    LIST_EACH(link, &snapshots->live)
+    if (CONTAINER_OF(link, struct txn, live_link)->snapshot <= snapshot) before = link;
+    if (before != NULL)
+        list_insert_after(before, &txn->live_link);
+    else
+        list_push_first(&snapshots->live, &txn->live_link);
+}
+
 void snapshot_on_answer(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
     const struct rpc *rpc = &snapshots->rpc;

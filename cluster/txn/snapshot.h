@@ -70,6 +70,8 @@ void snapshot_cancel(struct pending_snapshot *pending_snapshot);
 void snapshot_on_answer(struct cluster *cluster);
 /* Gives a transaction without a snapshot that of `from`. */
 void snapshot_share(struct txn *txn, struct txn *from);
+/* Replaces the transaction's snapshot by an older one that another daemon keeps (LEASE-2). */
+void snapshot_go_back(struct txn *txn, uint64_t snapshot);
 /* Releases the transaction's snapshot, if it has one. */
 void snapshot_drop(struct cluster *cluster, struct txn *txn);
 /* Begins a new iteration of the event loop. The last SNAPSHOT request has been sent by now, so no

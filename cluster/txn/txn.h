@@ -76,6 +76,8 @@ struct txn {
     uint64_t snapshot, fence;
     /* The newest dictionary version at the time when the snapshot was requested. */
     uint32_t snapshot_schema;
+    /* The transaction reads each table by its definition at the snapshot (cluster/kept/kept.h). */
+    bool is_kept;
     uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
     /* The serial number of the MAP_DEFAULT that was the newest at the first write, or 0 before that
      * (INDEX-LOOKUP-7). */
