@@ -25,7 +25,6 @@
 
 #define ACCOUNT_FORMAT 1
 /* An account's dictionary object is named by this prefix, the user name, '@' and the host. */
-#define ACCOUNT_PREFIX SLICE_LITERAL("account/")
 
 struct account_list {
     struct arena arena; /* It is reset whenever the list is rebuilt (ACCOUNT-2). */

@@ -12,6 +12,8 @@
 #include "base/status.h"
 #include "cluster/cluster.h"
 
+#define ACCOUNT_PREFIX SLICE_LITERAL("account/")
+
 enum account_tls { ACCOUNT_TLS_NONE, ACCOUNT_TLS_ANY, ACCOUNT_TLS_X509 };
 
 struct account_database {

@@ -268,14 +268,18 @@ enum status catalog_base_table(struct session *session, const struct ast_name *n
                              "BASE TABLE");
 }
 
-uint64_t catalog_counter(struct session *session, const struct table *table) {
-    int32_t column = table_auto_increment_column(table->definition);
-    uint64_t next;
+uint64_t catalog_limit_counter(const struct table_definition *definition, uint64_t next) {
+    int32_t column = table_auto_increment_column(definition);
     CHECK(column >= 0);
+    const struct column_type *type = &definition->columns[column].type;
+    return column_kind_is_integer(type->kind) ? MIN(next, column_type_int_max(type)) : next;
+}
+
+uint64_t catalog_counter(struct session *session, const struct table *table) {
+    uint64_t next;
     /* If the cluster does not answer, the definition's start value is shown. */
     enum status status =
         cluster_sequence_peek(session_cluster(session), session->waiter, table, &next);
     if (status != STATUS_OK) next = MAX(table->definition->auto_increment, (uint64_t)1);
-    const struct column_type *type = &table->definition->columns[column].type;
-    return column_kind_is_integer(type->kind) ? MIN(next, column_type_int_max(type)) : next;
+    return catalog_limit_counter(table->definition, next);
 }

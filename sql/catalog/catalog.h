@@ -34,6 +34,9 @@ void view_definer(const struct view *view, struct arena *arena, struct slice *us
                   struct slice *host_out);
 /* Converts a view to the form that the binder uses. */
 struct bind_view view_as_found(struct session *session, const struct view *view);
+/* These append the parts of CREATE VIEW before and after the view's name. */
+void view_put_head(const struct view *view, struct buffer *out);
+void view_put_tail(const struct view *view, struct buffer *out);
 struct slice view_show_create(struct session *session, const struct view *view, struct slice name);
 /* Returns a table definition with the view's columns, in the frame's arena. It has no columns if
  * the view's query is no longer valid. */
@@ -64,6 +67,8 @@ const struct table *catalog_find(const struct session *session, struct slice dat
 /* Returns the next value of the table's AUTO_INCREMENT counter, limited to the column's maximum.
  * May suspend the fiber. */
 uint64_t catalog_counter(struct session *session, const struct table *table);
+/* Limits a value of the counter to the maximum of the table's AUTO_INCREMENT column. */
+uint64_t catalog_limit_counter(const struct table_definition *definition, uint64_t next);
 /* Returns whether the database is information_schema or performance_schema. */
 bool catalog_is_virtual(struct slice database);
 /* The database and the id of the virtual table that exists for one statement (frame.table). The

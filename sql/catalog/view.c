@@ -102,22 +102,30 @@ static void append_columns(struct buffer *out, const struct ast_identifiers *col
     if (columns->count > 0) buffer_append_byte(out, ')');
 }
 
+void view_put_head(const struct view *view, struct buffer *out) {
+    buffer_append(out, SLICE_LITERAL("CREATE ALGORITHM="));
+    buffer_append(out, view->algorithm.size > 0 ? view->algorithm : SLICE_LITERAL("UNDEFINED"));
+    buffer_append(out, SLICE_LITERAL(" DEFINER="));
+    buffer_append(out, view->definer);
+    buffer_append(out, view->is_invoker ? SLICE_LITERAL(" SQL SECURITY INVOKER VIEW ")
+                                        : SLICE_LITERAL(" SQL SECURITY DEFINER VIEW "));
+}
+
+void view_put_tail(const struct view *view, struct buffer *out) {
+    append_columns(out, &view->columns);
+    buffer_append(out, SLICE_LITERAL(" AS "));
+    buffer_append(out, view->text);
+    if (view->check == VIEW_CHECK_LOCAL)
+        buffer_append(out, SLICE_LITERAL(" WITH LOCAL CHECK OPTION"));
+    if (view->check == VIEW_CHECK_CASCADED)
+        buffer_append(out, SLICE_LITERAL(" WITH CASCADED CHECK OPTION"));
+}
+
 struct slice view_show_create(struct session *session, const struct view *view, struct slice name) {
     struct buffer text = buffer_of(session->frame->arena);
-    buffer_append(&text, SLICE_LITERAL("CREATE ALGORITHM="));
-    buffer_append(&text, view->algorithm.size > 0 ? view->algorithm : SLICE_LITERAL("UNDEFINED"));
-    buffer_append(&text, SLICE_LITERAL(" DEFINER="));
-    buffer_append(&text, view->definer);
-    buffer_append(&text, view->is_invoker ? SLICE_LITERAL(" SQL SECURITY INVOKER VIEW ")
-                                          : SLICE_LITERAL(" SQL SECURITY DEFINER VIEW "));
+    view_put_head(view, &text);
     quote_name(&text, name);
-    append_columns(&text, &view->columns);
-    buffer_append(&text, SLICE_LITERAL(" AS "));
-    buffer_append(&text, view->text);
-    if (view->check == VIEW_CHECK_LOCAL)
-        buffer_append(&text, SLICE_LITERAL(" WITH LOCAL CHECK OPTION"));
-    if (view->check == VIEW_CHECK_CASCADED)
-        buffer_append(&text, SLICE_LITERAL(" WITH CASCADED CHECK OPTION"));
+    view_put_tail(view, &text);
     return buffer_slice(&text);
 }
 

@@ -405,6 +405,11 @@ MUST_USE enum status ddl_check_definer(struct session *session, const struct ast
 
 /* Runs SHOW GRANTS. */
 MUST_USE enum status grant_show(struct session *session, const struct ast_show *show);
+struct account;
+/* Sends the result of SHOW GRANTS without the lines for roles. */
+MUST_USE enum status grant_send_privileges(struct session *session, const struct account *account);
+/* Returns the statement that SHOW CREATE USER prints, in the frame's arena. */
+struct slice grant_create_user_text(struct session *session, const struct account *account);
 MUST_USE enum status grant_show_create_user(struct session *session, const struct ast_show *show);
 
 /* ---- virtual.c: VIRTUAL columns that rows do not store ---- */

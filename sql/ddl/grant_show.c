@@ -174,6 +174,18 @@ static void send_header(struct session *session, const char *text, const struct 
     answer_columns(session, &column, 1);
 }
 
+enum status grant_send_privileges(struct session *session, const struct account *account) {
+    send_header(session, "Grants for", account);
+    enum status status = send_global(session, account);
+    for (uint32_t i = 0; i < account->database_count && status == STATUS_OK; i++)
+        status = send_database(session, account, &account->databases[i]);
+    for (uint32_t i = 0; i < account->table_count && status == STATUS_OK; i++)
+        status = send_table(session, account, &account->tables[i]);
+    for (uint32_t i = 0; i < account->routine_count && status == STATUS_OK; i++)
+        status = send_routine(session, account, &account->routines[i]);
+    return status;
+}
+
 enum status grant_show(struct session *session, const struct ast_show *show) {
     const struct account *found;
     struct role_shown shown;
@@ -181,14 +193,7 @@ enum status grant_show(struct session *session, const struct ast_show *show) {
     if (status == STATUS_OK) status = role_show(session, show, found, &shown);
     if (status != STATUS_OK) return status;
     const struct account *account = shown.account;
-    send_header(session, "Grants for", account);
-    status = send_global(session, account);
-    for (uint32_t i = 0; i < account->database_count && status == STATUS_OK; i++)
-        status = send_database(session, account, &account->databases[i]);
-    for (uint32_t i = 0; i < account->table_count && status == STATUS_OK; i++)
-        status = send_table(session, account, &account->tables[i]);
-    for (uint32_t i = 0; i < account->routine_count && status == STATUS_OK; i++)
-        status = send_routine(session, account, &account->routines[i]);
+    status = grant_send_privileges(session, account);
     if (status == STATUS_OK) status = send_roles(session, account, &shown.plain, "");
     if (status == STATUS_OK)
         status = send_roles(session, account, &shown.given, " WITH ADMIN OPTION");
@@ -270,11 +275,7 @@ static void put_policies(struct buffer *out, const struct account *account) {
     put_text(out, account->attribute);
 }
 
-enum status grant_show_create_user(struct session *session, const struct ast_show *show) {
-    const struct account *found;
-    enum status status = find_shown(session, show, &found);
-    if (status != STATUS_OK) return status;
-    const struct account *account = account_copy(found, session->frame->arena);
+struct slice grant_create_user_text(struct session *session, const struct account *account) {
     struct buffer out = buffer_of(session->frame->arena);
     buffer_append(&out, SLICE_LITERAL("CREATE USER "));
     role_put_name(&out, account->user, account->host);
@@ -293,7 +294,16 @@ enum status grant_show_create_user(struct session *session, const struct ast_sho
     buffer_printf(&out, " REQUIRE %s", account->tls == ACCOUNT_TLS_ANY ? "SSL" : "NONE");
     put_limits(&out, account);
     put_policies(&out, account);
+    return buffer_slice(&out);
+}
+
+enum status grant_show_create_user(struct session *session, const struct ast_show *show) {
+    const struct account *found;
+    enum status status = find_shown(session, show, &found);
+    if (status != STATUS_OK) return status;
+    const struct account *account = account_copy(found, session->frame->arena);
+    const struct slice text = grant_create_user_text(session, account);
     send_header(session, "CREATE USER for", account);
-    struct value row = value_of_string(buffer_slice(&out), COLLATION_UTF8MB3_GENERAL_CI);
+    struct value row = value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
     return answer_row(session, &row, 1);
 }

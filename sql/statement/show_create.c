@@ -205,7 +205,7 @@ static void put_checks(struct session *session, struct buffer *out,
         table_checks_by_name(definition, session->frame->arena);
     for (uint32_t i = 0; i < definition->check_count; i++) {
         append(out, ",\n  CONSTRAINT ");
-        session_quote_name(session, out, checks[i]->name);
+        if (checks[i]->name.size > 0) session_quote_name(session, out, checks[i]->name);
         append(out, " CHECK (");
         buffer_append(out, checks[i]->text);
         append(out, ")");
@@ -240,6 +240,13 @@ static void put_options(struct buffer *out, const struct table_definition *defin
 
 struct slice show_create_table(struct session *session, const struct table_definition *definition,
                                const struct table *base) {
+    bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0;
+    return show_create_table_at(session, definition,
+                                has_counter ? catalog_counter(session, base) : 0);
+}
+
+struct slice show_create_table_at(struct session *session,
+                                  const struct table_definition *definition, uint64_t next) {
     struct buffer out = buffer_of(session->frame->arena);
     append(&out,
            definition->options & TABLE_TEMPORARY ? "CREATE TEMPORARY TABLE " : "CREATE TABLE ");
@@ -257,8 +264,7 @@ struct slice show_create_table(struct session *session, const struct table_defin
     const struct table_definition shown = table_without_pending(definition, session->frame->arena);
     put_foreign_keys(&out, &shown);
     put_checks(session, &out, &shown);
-    bool has_counter = base != NULL && table_auto_increment_column(definition) >= 0;
-    put_options(&out, definition, has_counter ? catalog_counter(session, base) : 0);
+    put_options(&out, definition, next);
     if (definition->partitioning != NULL) partition_print_clause(&out, definition);
     return buffer_slice(&out);
 }

@@ -30,6 +30,7 @@
 #include "sql/statement/authorize.h"
 #include "sql/statement/logged.h"
 #include "sql/statement/replica/replica.h"
+#include "sql/statement/backup.h"
 
 #define DIAGNOSTICS_BYTES_MAX MIB
 
@@ -134,7 +135,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_DROP_FUNCTION] = {routine_define_run, needs_for_change_routine,
                            RULE_DDL | RULE_UNPREPARED},
     [AST_DROP_TRIGGER] = {routine_define_run, needs_for_drop_trigger, RULE_DDL | RULE_UNPREPARED},
-    [AST_CALL] = {routine_call_run, needs_for_call, 0},
+    [AST_CALL] = {backup_run_call, backup_authorize_call, 0},
     [AST_SIGNAL] = {routine_standalone_run, needs_nothing, RULE_UNPREPARED},
     [AST_RESIGNAL] = {routine_standalone_run, needs_nothing, RULE_UNPREPARED},
     [AST_GET_DIAGNOSTICS] = {routine_standalone_run, needs_nothing, RULE_UNPREPARED},

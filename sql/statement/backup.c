@@ -1,0 +1,205 @@
+/* backup.c: recognizes the calls of the built-in procedures for backups, and checks their arguments
+ * and privileges.
+ *
+ * They are procedures and not statements, because only the `tessera` tool uses them. No state lies
+ * in the session, so the tool can repeat any call on a new connection to any SQL daemon.
+ */
+#include "sql/statement/backup.h"
+
+#include "base/format_level.h"
+#include "row/text/collation.h"
+#include "row/type/convert.h"
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/privilege.h"
+#include "sql/statement/authorize.h"
+
+#define ARGUMENTS_MAX 6
+#define LEASE_S_MAX   86400
+/* A snapshot and the dictionary disagree only if a schema change commits within about one round
+ * trip of it. So even under constant DDL, few attempts are needed. */
+#define TAKE_ATTEMPTS_MAX 1000
+#define TAKE_PAUSE_US     20000
+
+struct argument {
+    uint64_t number;
+    struct slice bytes;
+};
+
+enum status backup_refuse(struct session *session, enum status status) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    switch ((int)status) {
+    case STATUS_BUSY:
+        return diagnostics_error_text(diagnostics, ER_UNKNOWN_ERROR,
+                                      "This SQL daemon keeps the snapshots of %u backups already",
+                                      (unsigned)KEPT_SNAPSHOTS_MAX);
+    case STATUS_OLD_SCHEMA:
+    case STATUS_SNAPSHOT_ENDED:
+        return diagnostics_error_text(diagnostics, ER_TABLE_DEF_CHANGED,
+                                      "The snapshot of the backup has ended");
+    }
+    return diagnostics_status(diagnostics, status);
+}
+
+void backup_answer_columns(struct session *session, const char *const *names, uint32_t count) {
+    struct result_column *columns = arena_array(session->frame->arena, struct result_column, count);
+    for (uint32_t i = 0; i < count; i++)
+        columns[i] = (struct result_column){.name = slice_of_text(names[i]),
+                                            .type = column_type_varchar(65535, COLLATION_BINARY)};
+    answer_columns(session, columns, count);
+}
+
+/* ---- the procedures ---- */
+
+static uint32_t lease_ms_of(const struct argument *seconds) {
+    return (uint32_t)MIN(seconds->number, (uint64_t)LEASE_S_MAX) * 1000;
+}
+
+static struct kept_name name_of(const struct argument *arguments) {
+    return (struct kept_name){arguments[0].number, arguments[1].number};
+}
+
+/* Takes a snapshot, and makes its dictionary the session's. */
+static enum status snapshot_take(struct session *session, uint32_t lease_ms,
+                                 struct kept_name *name_out) {
+    struct cluster *cluster = session_cluster(session);
+    for (uint32_t attempt = 0; attempt < TAKE_ATTEMPTS_MAX; attempt++) {
+        session_renew_schema(session);
+        enum status status =
+            kept_take(cluster, session->waiter, session->schema, lease_ms, name_out);
+        if (status != STATUS_OLD_SCHEMA) return status;
+        const struct schema *newest = schema_current(cluster);
+        if (newest != NULL && schema_version(newest) != schema_version(session->schema)) continue;
+        status =
+            cluster_wait_change(cluster, session->waiter, session->waiter->now_us + TAKE_PAUSE_US);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_UNAVAILABLE;
+}
+
+static enum status run_begin(struct session *session, const struct argument *arguments) {
+    const uint32_t lease_ms = lease_ms_of(&arguments[0]);
+    struct kept_name name;
+    enum status status = snapshot_take(session, lease_ms, &name);
+    if (status != STATUS_OK) return backup_refuse(session, status);
+    status = backup_list(session, &name, lease_ms);
+    if (status != STATUS_OK) kept_release(session_cluster(session), &name);
+    return status;
+}
+
+static enum status run_renew(struct session *session, const struct argument *arguments) {
+    const struct kept_name name = name_of(arguments);
+    enum status status =
+        kept_renew(session_cluster(session), session->waiter, &name, lease_ms_of(&arguments[2]));
+    return status == STATUS_OK ? STATUS_OK : backup_refuse(session, status);
+}
+
+static enum status run_rows(struct session *session, const struct argument *arguments) {
+    const struct backup_read read = {.name = name_of(arguments),
+                                     .table_id =
+                                         (uint32_t)MIN(arguments[2].number, (uint64_t)UINT32_MAX),
+                                     .buckets = arguments[3].bytes,
+                                     .cursor = arguments[4].bytes,
+                                     .bytes_max = arguments[5].number};
+    return backup_send_rows(session, &read);
+}
+
+static enum status run_end(struct session *session, const struct argument *arguments) {
+    const struct kept_name name = name_of(arguments);
+    kept_release(session_cluster(session), &name);
+    return STATUS_OK;
+}
+
+/* Finds the table that the first two arguments name. The privileges are checked first, so that the
+ * error does not tell whether the table exists. */
+static enum status table_find(struct session *session, const struct argument *arguments,
+                              uint64_t needed, const struct table **table_out) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    const struct ast_name name = {.schema = arguments[0].bytes, .object = arguments[1].bytes};
+    if (name.schema.size > IDENTIFIER_BYTES_MAX || name.object.size > IDENTIFIER_BYTES_MAX)
+        return diagnostics_error(diagnostics, ER_WRONG_ARGUMENTS, "CALL");
+    enum status status = privilege_check_table(session, needed, name.schema, name.object);
+    if (status != STATUS_OK) return status;
+    *table_out = schema_table(session->schema, name.schema, name.object);
+    if (*table_out != NULL) return STATUS_OK;
+    return diagnostics_error(diagnostics, ER_NO_SUCH_TABLE,
+                             arena_text(session->frame->arena, name.schema),
+                             arena_text(session->frame->arena, name.object));
+}
+
+static enum status run_restore(struct session *session, const struct argument *arguments) {
+    const struct table *table = NULL;
+    enum status status = table_find(session, arguments, PRIVILEGE(INSERT), &table);
+    return status == STATUS_OK ? restore_rows(session, table) : status;
+}
+
+static enum status run_checksum(struct session *session, const struct argument *arguments) {
+    const struct table *table = NULL;
+    enum status status = table_find(session, arguments, PRIVILEGE(SELECT), &table);
+    return status == STATUS_OK ? backup_send_checksum(session, table) : status;
+}
+
+static const struct procedure {
+    const char *name;
+    const char *parameters; /* One letter for each: n for a number, and b for bytes. */
+    bool reads_everything;
+    enum status (*run)(struct session *session, const struct argument *arguments);
+} procedures[] = {
+    {"tessera_backup_begin", "n", true, run_begin},
+    {"tessera_backup_renew", "nnn", true, run_renew},
+    {"tessera_backup_rows", "nnnbbn", true, run_rows},
+    {"tessera_backup_end", "nn", true, run_end},
+    {"tessera_restore_rows", "bb", false, run_restore},
+    {"tessera_restore_checksum", "bb", false, run_checksum},
+};
+
+/* ---- CALL ---- */
+
+/* A stored program cannot call them, because they exchange bytes with the client. */
+static const struct procedure *procedure_find(const struct session *session,
+                                              const struct ast_name *name) {
+    if (session->run != NULL || !slice_equal(name->schema, SYSTEM_DATABASE)) return NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(procedures); i++)
+        if (slice_equal_nocase(name->object, slice_of_text(procedures[i].name)))
+            return &procedures[i];
+    return NULL;
+}
+
+enum status backup_authorize_call(struct session *session, const struct ast_statement *statement) {
+    const struct procedure *procedure = procedure_find(session, &statement->call->name);
+    if (procedure == NULL) return needs_for_call(session, statement);
+    if (!procedure->reads_everything) return STATUS_OK; /* table_find checks the privileges. */
+    enum status status = privilege_check_global(session, PRIVILEGE(BACKUP_ADMIN));
+    return status == STATUS_OK ? privilege_check_global(session, PRIVILEGE(SELECT)) : status;
+}
+
+static enum status arguments_read(struct session *session, const struct procedure *procedure,
+                                  const struct ast_exprs *given, struct argument *arguments) {
+    bool fits = given->count == strlen(procedure->parameters);
+    for (uint32_t i = 0; fits && i < given->count; i++) {
+        struct value value;
+        enum status status = query_eval(session, given->items[i], &value);
+        if (status != STATUS_OK) return status;
+        if (procedure->parameters[i] == 'b') {
+            fits = value.kind == VALUE_STRING;
+            if (fits) arguments[i].bytes = arena_copy(session->frame->arena, value_slice(&value));
+        } else {
+            fits = value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i >= 0);
+            arguments[i].number = value.u;
+        }
+    }
+    if (fits) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_WRONG_ARGUMENTS, procedure->name);
+}
+
+enum status backup_run_call(struct session *session, const struct ast_statement *statement) {
+    const struct procedure *procedure = procedure_find(session, &statement->call->name);
+    if (procedure == NULL) return routine_call_run(session, statement);
+    if (procedure->reads_everything &&
+        cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_BINLOG)
+        return diagnostics_error_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
+                                      "A backup needs format level %u. Finish the upgrade first",
+                                      (unsigned)FORMAT_LEVEL_BINLOG);
+    struct argument arguments[ARGUMENTS_MAX] = {0};
+    enum status status = arguments_read(session, procedure, &statement->call->args, arguments);
+    return status == STATUS_OK ? procedure->run(session, arguments) : status;
+}

@@ -1,0 +1,63 @@
+/* backup.h: the built-in procedures on which `tessera backup` and `tessera restore` rest (B1, B2).
+ *
+ *     mysql.tessera_backup_begin(lease_s)                     takes a snapshot, lists definitions
+ *     mysql.tessera_backup_renew(cluster, snapshot, lease_s)  keeps it on this SQL daemon too
+ *     mysql.tessera_backup_rows(cluster, snapshot, table_id, buckets, cursor, bytes_max)
+ *     mysql.tessera_backup_end(cluster, snapshot)
+ *     mysql.tessera_restore_rows(database, table)             inserts rows that the client sends
+ *     mysql.tessera_restore_checksum(database, table)
+ *
+ * The first four need BACKUP_ADMIN and SELECT on everything. The last two need INSERT and SELECT on
+ * their table. docs/internals/formats.md describes the results.
+ */
+#ifndef SQL_STATEMENT_BACKUP_H
+#define SQL_STATEMENT_BACKUP_H
+
+#include "row/text/collation.h"
+#include "sql/statement/statement.h"
+
+/* ---- backup.c ---- */
+
+/* These two handle CALL. They pass the call of a stored procedure on to sql/routine/. */
+statement_handler backup_authorize_call, backup_run_call;
+
+static inline struct value value_of_binary(struct slice bytes) {
+    return value_of_string(bytes, COLLATION_BINARY);
+}
+/* Reports why a kept snapshot cannot be taken, renewed or read. */
+MUST_USE enum status backup_refuse(struct session *session, enum status status);
+/* Describes a result whose columns are binary strings, so that no character set applies. */
+void backup_answer_columns(struct session *session, const char *const *names, uint32_t count);
+
+/* ---- backup_list.c ---- */
+
+/* Sends the snapshot's name and all definitions of session->schema, which must be the snapshot's
+ * dictionary. It renews the lease meanwhile. */
+MUST_USE enum status backup_list(struct session *session, const struct kept_name *name,
+                                 uint32_t lease_ms);
+
+/* ---- backup_rows.c ---- */
+
+/* The form of a table's rows in a backup. It has the declared columns that are not generated, in
+ * the row format of a new table with only those. It thus follows from CREATE TABLE alone. */
+struct backup_form {
+    const uint16_t *columns; /* The positions in the table. */
+    const struct row_layout *layout;
+};
+struct backup_form backup_form_of(const struct table_definition *definition,
+                                  const struct row_layout *layout, struct arena *arena);
+
+struct backup_read {
+    struct kept_name name;
+    uint32_t table_id;
+    struct slice buckets, cursor;
+    uint64_t bytes_max;
+};
+MUST_USE enum status backup_send_rows(struct session *session, const struct backup_read *read);
+MUST_USE enum status backup_send_checksum(struct session *session, const struct table *table);
+
+/* ---- restore_rows.c ---- */
+
+MUST_USE enum status restore_rows(struct session *session, const struct table *table);
+
+#endif
