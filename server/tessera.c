@@ -22,6 +22,8 @@ static const char usage[] =
     "  zone         Put a host into a zone, or choose the zone of the primaries.\n"
     "  binlog       Turn the cluster's MySQL binlog on or off, or show its state.\n"
     "  switchover   Make a standby cluster the primary, and let the old primary follow it.\n"
+    "  backup       Write a consistent backup to a directory or S3, or list or verify backups.\n"
+    "  restore      Load a backup, or one database or table of it, into the cluster.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
@@ -73,6 +75,8 @@ static const struct {
     {"binlog", tool_binlog},
     {"switchover", tool_switchover},
     {"upgrade", tool_upgrade},
+    {"backup", tool_backup},
+    {"restore", tool_restore},
 };
 
 static int refuse_command(const char *name) {

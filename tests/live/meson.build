@@ -41,6 +41,7 @@ live_tests = {
     'cluster/upgrade_hosts': ['extended'],
     'cluster/zones': ['extended'],
     'docs/user_pages': [],
+    'failures/backup': [],
     'failures/directories': [],
     'failures/durability': ['extended'],
     'failures/failover': ['extended', 'alone'],

@@ -2,6 +2,7 @@
 # argument, which `meson test --suite long --test-args SECONDS` passes.
 foreach script : [
     'binlog_consumers.py',
+    'backup_faults.py',
     'catchup.py',
     'differential.sh',
     'elastic.py',

@@ -1,0 +1,195 @@
+"""`tessera backup` and `tessera restore` (B1, B2). tests/long/backup_faults.py adds load and dying daemons."""
+import contextlib
+import os
+import pathlib
+import shutil
+import socket
+import struct
+import subprocess
+import threading
+
+import pymysql
+import pytest
+
+from database_contents import Server, expect_same
+from live import BUILD, EMBEDDED, Cluster, wait_until
+
+TESSERA = os.path.join(BUILD, "server", "tessera")
+SHOP = r"""
+CREATE DATABASE shop CHARACTER SET latin1; USE shop; SET NAMES utf8mb4, sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO';
+CREATE TABLE kinds (id INT AUTO_INCREMENT PRIMARY KEY, u BIGINT UNSIGNED, d DECIMAL(40, 5), f FLOAT, g DOUBLE, b BIT(9),
+    y YEAR, dt DATE, t TIME(3), w DATETIME(6), s TIMESTAMP(2) NULL DEFAULT '2001-02-03 04:05:06', e ENUM('', '2', '1'),
+    m SET('a', 'b'), c CHAR(5), x BINARY(3) DEFAULT 0x00ff27, v VARCHAR(20) CHARACTER SET utf16, l LONGBLOB, j JSON, p POINT,
+    h INT INVISIBLE, twice BIGINT AS (id * 2) STORED, words TEXT, FULLTEXT (words), KEY ((id + 1)));
+INSERT INTO kinds (id, u, d, f, g, b, y, dt, t, w, s, e, m, c, v, l, j, p, h, words) VALUES
+    (0, ~0, -1e30, 1.1, -0e0, 511, 0, '2001-02-31', '-838:59:59', 0, 0, 0, 3, 'é ', '😀', REPEAT(0x00ff, 150000),
+     JSON_ARRAY(1.50, 1e0, NOW(), CAST(1 AS UNSIGNED), x'00', JSON_OBJECT('k', NULL)), POINT(1, 2), 7, 'quick brown fox'),
+    (5, 0, 0, 0, 0, 0, 2155, 0, 0, '9999-12-31', '2038-01-19', 1, 0, '', '', '', 'null', NULL, NULL, NULL),
+    (6, 0, 0, 0, 0, 0, 1901, 0, 0, 0, NULL, 2, 2, '', '', '', '"a"', NULL, NULL, '');
+INSERT INTO kinds (id) VALUES (7), (900); DELETE FROM kinds WHERE id = 900;
+CREATE TABLE parent (id INT PRIMARY KEY, gone INT, name VARCHAR(9) UNIQUE); INSERT INTO parent VALUES (1, 1, 'a'), (2, 2, 'b');
+ALTER TABLE parent DROP gone, ADD late INT NOT NULL DEFAULT 4 FIRST;
+CREATE TABLE `a child.` (n INT, CONSTRAINT positive CHECK (n > 0), CONSTRAINT up FOREIGN KEY (n) REFERENCES parent (id));
+INSERT INTO `a child.` VALUES (1), (1), (2);
+CREATE TABLE big (id INT, k INT, pad VARCHAR(300), PRIMARY KEY (id DESC), KEY (k)) PARTITION BY HASH (id) PARTITIONS 3;
+SET cte_max_recursion_depth = 9000;
+INSERT INTO big WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 8000) SELECT i, i % 7, REPEAT(MD5(i), 8) FROM n;
+CREATE TABLE nothing (a INT); CREATE TABLE computed (a INT AS (1)); INSERT INTO computed VALUES (), ();
+CREATE TRIGGER counts BEFORE INSERT ON parent FOR EACH ROW SET NEW.late = NEW.late + 1;
+CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM nothing;
+CREATE FUNCTION half(n INT) RETURNS INT DETERMINISTIC RETURN n DIV 2;
+CREATE VIEW z_inner AS SELECT half(id) AS h FROM parent; CREATE VIEW a_outer AS SELECT * FROM z_inner;
+SET sql_mode = 'ANSI_QUOTES'; CREATE PROCEDURE names() SELECT "name" FROM parent;
+CREATE ROLE readers; GRANT SELECT ON shop.* TO readers; CREATE USER ann IDENTIFIED BY 'it''s' DEFAULT ROLE readers;
+GRANT UPDATE (name) ON shop.parent TO ann; GRANT EXECUTE ON PROCEDURE shop.names TO ann
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--sql", "2") as source:
+        source.mysql(SHOP, "--default-character-set=utf8mb4")
+        yield source
+
+
+@pytest.fixture(scope="module")
+def store(cluster):
+    """A store with one backup, in which the table `big` has many files."""
+    path = os.path.join(cluster.directory, "store")
+    assert "8012 rows" in succeed("backup", path, "--file-size", "64K", "--data", cluster.data)
+    return path
+
+
+def run(*arguments):
+    return subprocess.run([TESSERA, *map(str, arguments)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=200, check=False)
+
+
+def succeed(*arguments):
+    done = run(*arguments)
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+def fail(*arguments):
+    done = run(*arguments)
+    assert done.returncode == 1, done.stdout
+    return done.stdout
+
+
+def query(port, statement, **options):
+    with pymysql.connect(host="127.0.0.1", port=port, **{"user": "root", "autocommit": True, **options}) as connection:
+        cursor = connection.cursor()
+        cursor.execute(statement)
+        return cursor.fetchall()
+
+
+@contextlib.contextmanager
+def stalled(port, *arguments):
+    """Runs a command through a proxy in which each connection stalls after 500 kB, and kills it at the end."""
+    def forward(source, sink):
+        with contextlib.suppress(OSError):
+            passed = 0
+            while data := source.recv(65536):
+                if (passed := passed + len(data)) < 500_000:
+                    sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                ends = listener.accept()[0], socket.create_connection(("127.0.0.1", port))
+                for pair in ends, ends[::-1]:
+                    threading.Thread(target=forward, args=pair, daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, daemon=True).start()
+        host = f"127.0.0.1:{listener.getsockname()[1]}"
+        with subprocess.Popen([TESSERA, *map(str, arguments), "--jobs", "1", "--quiet", "--host", host]) as process:
+            try:
+                yield
+            finally:
+                process.kill()
+                listener.shutdown(socket.SHUT_RDWR)
+
+
+def test_a_backup_is_restored_into_another_shape(cluster, store):
+    assert "is intact" in succeed("backup", "verify", store)
+    with Cluster(*EMBEDDED) as target:
+        assert "8012 rows" in succeed("restore", store, "--data", target.data)
+        expect_same(Server(cluster.port).contents("shop"), Server(target.port).contents("shop"))
+        for statement in ("SHOW CREATE TABLE shop.kinds", "SHOW CREATE TABLE shop.`a child.`", "SHOW CREATE TABLE shop.big",
+                          "SHOW CREATE DATABASE shop", "SHOW CREATE USER ann", "SHOW GRANTS FOR ann", "SHOW TABLES FROM mysql",
+                          "SHOW GRANTS FOR readers", "CALL shop.names()", "SELECT h, e + 0, JSON_TYPE(j->'$[2]') FROM shop.kinds",
+                          "SELECT id FROM shop.kinds WHERE MATCH (words) AGAINST ('brown')"):
+            assert target.mysql(statement, "--binary-as-hex", "--default-character-set=latin1") == \
+                cluster.mysql(statement, "--binary-as-hex", "--default-character-set=latin1")
+        assert query(target.port, "SELECT COUNT(*) FROM shop.big", user="ann", password="it's") == ((8000,),)
+
+
+def test_a_table_or_database_is_restored_beside_the_live_one(cluster, store):
+    data = "--data", cluster.data
+    assert "exists already" in fail("restore", store, "--table", "shop.parent", *data)
+    assert "has no table" in fail("restore", store, "--table", "shop.absent", *data)
+    succeed("restore", store, "--database", "shop", "--table", "a child.", "--as", "child_then", *data)
+    created = cluster.mysql("SHOW CREATE TABLE shop.child_then; SELECT SUM(n) FROM shop.child_then; DROP TABLE shop.child_then", "-N")
+    assert "CHECK" in created and "FOREIGN" not in created and created.endswith("\n4\n")
+    succeed("restore", store, "--database", "shop", "--as", "shop_then", *data)
+    assert cluster.mysql("INSERT INTO shop_then.parent VALUES (0, 8, 'c'); SELECT MAX(h) FROM shop_then.a_outer;"
+                         "SELECT status FROM information_schema.events WHERE event_schema = 'shop_then';"
+                         "DROP DATABASE shop_then", "-N") == "4\nDISABLED\n"
+
+
+def test_both_commands_are_resumed_and_the_snapshot_outlives_its_tables(cluster, store, tmp_path):
+    del store  # The shared backup must not see this test's database.
+    changes = {"dropped": "DROP TABLE {}", "truncated": "TRUNCATE {}", "rebuilt": "ALTER TABLE {} MODIFY k BIGINT",
+               "narrowed": "ALTER TABLE {0} DROP pad; ALTER TABLE {0} ADD KEY (k); ALTER TABLE {0} DROP k"}
+    cluster.mysql("CREATE DATABASE live; USE live;" + "".join(
+        f"CREATE TABLE {name} (PRIMARY KEY (id)) SELECT * FROM shop.big WHERE id <= 700;" for name in changes))
+    before = Server(cluster.port).contents("live")
+    with stalled(cluster.port, "backup", tmp_path, "--file-size", "64K"):
+        assert wait_until(lambda: any(line.split()[1:2] == ["unfinished"] and line.split()[5:6] > ["0"]
+                                      for line in succeed("backup", "list", tmp_path).splitlines()))
+    assert "no finished backup" in fail("restore", tmp_path, "--data", cluster.data)
+    cluster.mysql("USE live;" + ";".join(change.format(name) for name, change in changes.items()) + "; DELETE FROM rebuilt")
+    assert "continues after" in succeed("backup", tmp_path, "--data", cluster.data)
+    restore = "restore", tmp_path, "--database", "live", "--as", "live_then"
+    with stalled(cluster.port, *restore):
+        assert wait_until(lambda: cluster.mysql("SELECT COUNT(*) > 0 FROM live_then.truncated", "-N", check=False) == "1\n")
+    assert "continues" in succeed(*restore, "--data", cluster.data)
+    expect_same(before, Server(cluster.port).contents("live_then"))
+    cluster.mysql("DROP DATABASE live; DROP DATABASE live_then")
+
+
+def test_damaged_missing_and_exchanged_files_are_found(cluster, store, tmp_path):
+    copy = pathlib.Path(shutil.copytree(store, tmp_path / "copy"))
+    flipped, missing, replaced, other = sorted(copy.glob("backups/*/rows/*"), key=lambda path: -path.stat().st_size)[:4]
+    data = bytearray(flipped.read_bytes())
+    data[len(data) // 2] ^= 1
+    flipped.write_bytes(data)
+    missing.unlink()
+    shutil.copy(other, replaced)
+    said = fail("backup", "verify", copy)
+    assert "3 of its" in said and all(path.name in said for path in (flipped, missing, replaced))
+    said = fail("restore", copy, "--table", "shop.big", "--as", "shop.damaged", "--data", cluster.data)
+    cluster.mysql(f"DROP TABLE shop.damaged, {said.split('drop the table ')[1].split()[0]}")
+
+
+def test_the_procedures_check_privileges_and_bytes(cluster, tmp_path, monkeypatch):
+    cluster.mysql("CREATE USER bob; GRANT SELECT ON *.* TO bob; CREATE DATABASE bytes; CREATE TABLE bytes.t (j JSON)")
+    try:
+        assert "BACKUP_ADMIN" in fail("backup", tmp_path, "--user", "bob", "--host", f"127.0.0.1:{cluster.port}")
+        with pytest.raises(pymysql.MySQLError, match="INSERT command denied"):
+            query(cluster.port, "CALL mysql.tessera_restore_rows('bytes', 't')", user="bob", local_infile=True)
+        with pytest.raises(pymysql.MySQLError, match="has ended"):
+            query(cluster.port, f"CALL mysql.tessera_backup_renew(1, {2**55}, 5)")
+        monkeypatch.chdir(tmp_path)
+        good, not_json = (struct.pack("<IHBH", 8, 1, 0, 3) + text for text in (b"[1]", b"[1,"))
+        for bad in not_json, good[:-1], good[:2], b"\xff" * 9, struct.pack("<IH", 2, 9):
+            (tmp_path / "rows").write_bytes(good + bad)
+            with pytest.raises(pymysql.MySQLError, match="Row 2 is damaged"):
+                query(cluster.port, "CALL mysql.tessera_restore_rows('bytes', 't')", local_infile=True)
+        assert query(cluster.port, "SELECT COUNT(*) FROM bytes.t") == ((0,),)
+    finally:
+        cluster.mysql("DROP USER bob; DROP DATABASE bytes")
