@@ -281,7 +281,7 @@ void buckets_calm_begin(struct buckets *buckets) {
     history->interruptions = 0;
     /* The schema changes of these clients delay the probes' own on purpose. */
     history->probes.is_on = !options->has_ddl_clients && !options->has_migration_clients &&
-                            !options->has_rebuild_clients;
+                            !options->has_rebuild_clients && !options->has_backup_clients;
     history->probes.hold_until_us =
         sim_now(buckets->sim) + random_below(&buckets->random, CALM_BEGIN_US);
 }

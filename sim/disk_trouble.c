@@ -57,7 +57,7 @@ static bool has_only_row_clients(const struct trouble *trouble) {
     return options->oltp_client_count == 0 && options->bulk_client_count == 0 &&
            !options->has_ddl_clients && !options->has_migration_clients &&
            !options->has_column_clients && !options->has_rebuild_clients &&
-           !options->has_lock_clients;
+           !options->has_lock_clients && !options->has_backup_clients;
 }
 
 /* Returns the number of acknowledged inserts of the key-value workload. */

@@ -70,6 +70,8 @@ static const struct {
     [FAULT_FORGET_BUCKETS] = {"forget-buckets", FOUND_ROUTING, SCENARIO_BUCKETS},
     [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY, SCENARIO_NARROW},
     [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
+    [FAULT_HIDE_KEPT] = {"hide-kept", FOUND_LOST, SCENARIO_BACKUPS},
+    [FAULT_TRUST_OWN_DICTIONARY] = {"trust-own-dictionary", FOUND_SNAPSHOT, SCENARIO_BACKUPS},
     [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, SCENARIO_REBUILD},
     [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, SCENARIO_REBUILD},
     [FAULT_ABANDON_JOB] = {"abandon-job", FOUND_JOB, SCENARIO_MIGRATIONS},
@@ -455,6 +457,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
     if (strcmp(name, "routing") == 0) return SCENARIO_ROUTING;
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
+    if (strcmp(name, "backups") == 0) return SCENARIO_BACKUPS;
     if (strcmp(name, "lookups") == 0) return SCENARIO_LOOKUPS;
     if (strcmp(name, "replicated") == 0) return SCENARIO_REPLICATED;
     if (strcmp(name, "applier") == 0) return SCENARIO_APPLIER;
@@ -496,6 +499,7 @@ static const char usage[] =
     "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
     "                  routing: like lock-order, on a table with short runs of ids.\n"
     "                  power: all replicas lose power with `replicated` durability.\n"
+    "                  backups: clients read kept snapshots while tables change and go.\n"
     "                  lookups: keys move between shards while clients look them up.\n"
     "                  replicated: clients read the copies of a fully replicated table.\n"
     "                  applier: the cluster follows a modelled MySQL.\n"

@@ -196,6 +196,14 @@ static void add_replicated_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->oltp_client_count = 0;
 }
 
+/* Adds the clients of SCENARIO_BACKUPS, in two SQL daemons that share their snapshots. */
+static void add_backup_clients(struct sim_cluster_options *sim_cluster) {
+    sim_cluster->has_backup_clients = true;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 /* Draws the hosts of SCENARIO_MEMBERS. The first storage nodes are on one host or on several. Each
  * later host has one node for each group. */
 static void draw_hosts(struct random *random, struct sim_cluster_options *sim_cluster) {
@@ -324,6 +332,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     if (scenario == SCENARIO_LOOKUPS) add_lookup_clients(&sim_cluster);
     if (scenario == SCENARIO_REPLICATED) add_replicated_clients(&sim_cluster);
     if (scenario == SCENARIO_APPLIER) add_applier_clients(&sim_cluster);
+    if (scenario == SCENARIO_BACKUPS) add_backup_clients(&sim_cluster);
     if (has_restarts) add_contention(&sim_cluster);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too

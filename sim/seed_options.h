@@ -21,6 +21,7 @@ enum scenario {
     SCENARIO_LOOKUPS,
     SCENARIO_REPLICATED,
     SCENARIO_APPLIER,
+    SCENARIO_BACKUPS,
     SCENARIO_PARTITIONS,  /* Every seed with several hosts runs a fault of sim/partition.h. */
     SCENARIO_CONTROLLERS, /* Like SCENARIO_NARROW, but every seed has three controllers. */
     SCENARIO_DISKS,       /* Like SCENARIO_NARROW, but every seed runs sim/disk_trouble.c. */

@@ -9,6 +9,7 @@
 
 #include "cluster/cluster.h"
 #include "meta/meta.h"
+#include "sim/backup_client.h"
 #include "sim/bucket_checker.h"
 #include "sim/bucket_client.h"
 #include "sim/bulk_client.h"
@@ -72,6 +73,7 @@ struct sim_cluster_options {
     uint32_t order_run_length; /* See struct order_client. */
     bool has_rebuild_clients, has_nearest_clients, has_lookup_clients, has_replicated_clients;
     bool has_applier_clients;
+    bool has_backup_clients;
     bool has_upgrades;          /* The nodes begin with old programs (sim/upgrade.h). */
     bool has_migration_clients; /* Also aims crashes at schema change jobs (sim/job_crash.h). */
     bool has_link_cuts;         /* Enables long cuts of single links (sim/link_cut.h). */

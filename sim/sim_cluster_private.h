@@ -33,6 +33,7 @@ struct sim_cluster {
     struct column_history column_history;
     struct migration_history migration_history;
     struct rebuild_history rebuild_history;
+    struct backup_history backup_history;
     struct nearest_history nearest_history;
     struct bucket_history bucket_history;
     struct binlog_history binlog_history;

@@ -36,6 +36,7 @@ struct sql_node_machine {
     struct column_client column_clients[COLUMN_CLIENT_COUNT];
     struct migration_client migration_clients[MIGRATION_CLIENTS];
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
+    struct backup_client backup_clients[BACKUP_ROLE_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
@@ -133,6 +134,17 @@ static void sql_node_open_replicated_clients(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_backup_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < BACKUP_ROLE_COUNT; i++) {
+        struct backup_client *client = &sql_node->backup_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        backup_client_open(client, &sql_client, &sql_node->node->sim_cluster->backup_history,
+                           (enum backup_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
 static void sql_node_open_nearest_clients(struct sql_node_machine *sql_node,
                                           const struct workload_options *common) {
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
@@ -187,13 +199,19 @@ static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
     return faults[fault];
 }
 
+static enum kept_fault kept_fault_of(enum planted_fault fault) {
+    if (fault == FAULT_TRUST_OWN_DICTIONARY) return KEPT_TRUSTS_OWN_DICTIONARY;
+    return fault == FAULT_HIDE_KEPT ? KEPT_IS_UNREPORTED : KEPT_SOUND;
+}
+
 static bool has_sql_clients(const struct sim_cluster_options *options) {
     return options->oltp_client_count + options->bulk_client_count + options->stream_count > 0 ||
            options->has_applier_clients || options->has_ddl_clients || options->has_xa_clients ||
            options->has_lock_clients || options->has_order_clients || options->has_column_clients ||
            options->has_migration_clients || options->has_rebuild_clients ||
            options->has_lookup_clients || options->has_nearest_clients ||
-           options->has_replicated_clients || options->has_upgrades || options->has_bucket_clients;
+           options->has_backup_clients || options->has_replicated_clients ||
+           options->has_upgrades || options->has_bucket_clients;
 }
 
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
@@ -262,6 +280,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_nearest_clients) sql_node_open_nearest_clients(sql_node, common);
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
+    if (options->has_backup_clients) sql_node_open_backup_clients(sql_node, common);
     if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
     if (options->has_applier_clients) sql_node_open_applier_client(sql_node, common);
@@ -297,6 +316,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.trusts_old_entries = node->sim_cluster->options.fault == FAULT_TRUST_OLD_ENTRY;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
     options.nearest_fault = nearest_fault_of(node->sim_cluster->options.fault);
+    options.kept_fault = kept_fault_of(node->sim_cluster->options.fault);
     options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&sql_node->queue);

@@ -81,11 +81,13 @@ enum planted_fault {
     FAULT_FORGET_READY,    /* a target's new primary drops rows that it has promised (E5) */
     FAULT_DROP_RANGES,     /* range locks do not follow their buckets (E6) */
     FAULT_SKIP_LAST_RUN,   /* a range is not sent to the shard of its last run of ids (K1) */
-    FAULT_SKIP_MIRROR,     /* a pushed-down write is not mirrored in an online rebuild (V10) */
-    FAULT_SKIP_ROW_COUNTS, /* an online rebuild ends without comparing the row counts (V10) */
-    FAULT_ABANDON_JOB,     /* a statement leaves its job if the controller stays away (V11) */
-    FAULT_HIDE_VIOLATIONS, /* a write does not report that it violates a new constraint (V12) */
-    FAULT_OMIT_OWN_SHARDS, /* a lookup skips the shards with its transaction's rows (K3) */
+    FAULT_HIDE_KEPT,       /* a SQL daemon does not report the snapshots of backups (B1) */
+    FAULT_TRUST_OWN_DICTIONARY, /* a backup takes its daemon's definitions unchecked (B1) */
+    FAULT_SKIP_MIRROR,          /* a pushed-down write is not mirrored in an online rebuild (V10) */
+    FAULT_SKIP_ROW_COUNTS,      /* an online rebuild ends without comparing the row counts (V10) */
+    FAULT_ABANDON_JOB,          /* a statement leaves its job if the controller stays away (V11) */
+    FAULT_HIDE_VIOLATIONS,    /* a write does not report that it violates a new constraint (V12) */
+    FAULT_OMIT_OWN_SHARDS,    /* a lookup skips the shards with its transaction's rows (K3) */
     FAULT_TRUST_OLD_SNAPSHOT, /* a lookup reads an index table from before its backfill (K3) */
     FAULT_TRUST_OLD_ENTRY,    /* a lookup without a snapshot overlooks that its key moved (K3) */
     FAULT_IGNORE_UNDECIDED,   /* a copy of a table stays valid despite a prepared change (E9) */
