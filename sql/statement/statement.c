@@ -28,9 +28,9 @@
 #include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/authorize.h"
+#include "sql/statement/backup.h"
 #include "sql/statement/logged.h"
 #include "sql/statement/replica/replica.h"
-#include "sql/statement/backup.h"
 
 #define DIAGNOSTICS_BYTES_MAX MIB
 
