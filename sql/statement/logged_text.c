@@ -42,6 +42,9 @@ static void advance(struct copier *copier) {
     bool was_in_comment = lexer->in_executable;
     lexer->saw_executable = false;
     copier->token = lexer_next(lexer);
+    /* The lexer has no token for the colon after a label. */
+    if (slice_equal(slice_of(copier->token.data, copier->token.size), SLICE_LITERAL(":")))
+        copier->token.kind = TOKEN_IDENT;
     copier->gap = slice_of(end, (size_t)(copier->token.data - end));
     bool has_marks = lexer->saw_executable || was_in_comment != lexer->in_executable;
     if (has_marks) copier->gap = SLICE_LITERAL(" ");
