@@ -38,6 +38,7 @@ static const char usage[] =
     "  recover      Repair a cluster whose controller or a needed replica has lost its files.\n"
     "  supervise    Run one daemon, and restart it whenever it exits.\n"
     "  etcd-member  Run this host's member of the cluster's etcd. `up` starts it.\n"
+    "  archiver     Carry out this host's backup schedule. `backup schedule` starts it.\n"
     "  demo         Kill a node of a temporary cluster under load, and check that nothing is "
     "lost.\n"
     "\n"
@@ -68,6 +69,7 @@ static const struct {
     {"supervise", tool_supervise},
     {"demo", tool_demo},
     {"etcd-member", tool_etcd_member},
+    {"archiver", tool_archiver},
     {"replicas", tool_replicas},
     {"scale", tool_scale},
     {"leave", tool_leave},

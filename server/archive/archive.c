@@ -1,5 +1,6 @@
 /* archive.c: opens a backup store, checks names, and lists and removes objects. */
 #include <ctype.h>
+#include <limits.h>
 #include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -86,6 +87,18 @@ void archive_close(struct archive *archive) {
     heap_close(&archive->heap);
     OPENSSL_cleanse(archive->key, sizeof archive->key);
     free(archive);
+}
+
+enum status archive_export(struct archive *archive, struct arena *arena,
+                           struct archive_access *access_out) {
+    if (archive->s3 != NULL) {
+        *access_out = s3_client_export(archive, arena);
+        return STATUS_OK;
+    }
+    char *path = arena_alloc(arena, PATH_MAX);
+    *access_out = (struct archive_access){realpath(archive->location, path), NULL};
+    if (access_out->location != NULL) return STATUS_OK;
+    return archive_fail(archive, STATUS_NOT_FOUND, "cannot find %s.", archive->location);
 }
 
 /* ---- names ---- */

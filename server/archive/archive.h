@@ -13,8 +13,8 @@
  * All calls block. A `struct archive` and its streams belong to one thread, so each thread opens
  * its own. Several streams of one archive may be open at once.
  *
- * A name is a relative path of at most ARCHIVE_NAME_BYTES_MAX bytes. Its parts are separated by '/',
- * consist of letters, digits and ".-_", and do not begin with a dot.
+ * A name is a relative path of at most ARCHIVE_NAME_BYTES_MAX bytes. Its parts are separated by
+ * '/', consist of letters, digits and ".-_", and do not begin with a dot.
  *
  * After any status other than OK and END, archive_error has a sentence for the user. The statuses:
  *
@@ -63,6 +63,15 @@ void archive_close(struct archive *archive);
 /* Describes the last failure. The text contains no secret. */
 const char *archive_error(const struct archive *archive);
 bool archive_is_encrypted(const struct archive *archive);
+
+/* What another process needs to open the same store without this one's environment. */
+struct archive_access {
+    const char *location; /* An absolute path, or an s3:// location with its endpoint and region. */
+    const char *credentials; /* The contents of a credentials file, or NULL for a directory. */
+};
+/* A directory must exist. The texts are in `arena`. */
+MUST_USE enum status archive_export(struct archive *archive, struct arena *arena,
+                                    struct archive_access *access_out);
 
 /* Identifies the contents of an object. A manifest stores it, and compares it with a reader's. */
 struct archive_summary {

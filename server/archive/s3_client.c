@@ -1,7 +1,7 @@
 /* s3_client.c: performs one S3 request with libcurl, and repeats it after transient failures.
  *
- * libcurl is loaded with dlopen when the first s3:// location is opened. It needs about thirty other
- * libraries, which every daemon and supervisor would otherwise map and initialize.
+ * libcurl is loaded with dlopen when the first s3:// location is opened. It needs about thirty
+ * other libraries, which every daemon and supervisor would otherwise map and initialize.
  *
  * Requests are signed here, by Amazon's Signature Version 4. libcurl can sign too, but its versions
  * differ in how they canonicalize a query. The signature covers the SHA-256 of the body, so the
@@ -82,6 +82,21 @@ void s3_client_close(struct s3_client *client) {
     if (client->handle != NULL) client->curl.easy_cleanup(client->handle);
     OPENSSL_cleanse(client->settings.secret_key, sizeof client->settings.secret_key);
     arena_close(&client->attempt_arena);
+}
+
+struct archive_access s3_client_export(const struct archive *archive, struct arena *arena) {
+    const struct s3_settings *settings = &archive->s3->settings;
+    struct archive_access access = {
+        arena_printf(arena, "%s?region=%s", archive->location, settings->region),
+        arena_printf(arena, "aws_access_key_id = %s\naws_secret_access_key = %s\n",
+                     settings->access_key, settings->secret_key)};
+    if (settings->bucket_path[0] != '\0')
+        access.location = arena_printf(arena, "%s&endpoint=%s://%s", access.location,
+                                       settings->scheme, settings->host);
+    if (settings->session_token != NULL)
+        access.credentials = arena_printf(arena, "%saws_session_token = %s\n", access.credentials,
+                                          settings->session_token);
+    return access;
 }
 
 /* ---- texts ---- */

@@ -23,6 +23,7 @@ MUST_USE enum status s3_settings_load(struct archive *archive,
 /* Sets archive->s3. */
 MUST_USE enum status s3_client_open(struct archive *archive, const struct archive_options *options);
 void s3_client_close(struct s3_client *client);
+struct archive_access s3_client_export(const struct archive *archive, struct arena *arena);
 /* Returns the key of a name in the bucket. */
 const char *s3_key(const struct archive *archive, const char *name, struct arena *arena);
 

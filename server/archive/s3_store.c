@@ -1,7 +1,8 @@
 /* s3_store.c: a backup store whose objects are in an S3 bucket.
  *
- * An object of up to PART_BYTES is one PUT, and a larger one is a multipart upload. An object is read
- * in ranges of the same size. Every request thus has its whole body in memory, and can be repeated.
+ * An object of up to PART_BYTES is one PUT, and a larger one is a multipart upload. An object is
+ * read in ranges of the same size. Every request thus has its whole body in memory, and can be
+ * repeated.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,6 +6,7 @@
  *     DIR/meta1/                       meta.sqlite
  *     DIR/etcd1/                       data/, if the host has an address
  *     DIR/store1/                      redo/, checkpoint-*
+ *     DIR/archiver/                    schedule.json, while the host has a backup schedule
  *     DIR/stream1/                     binlog.*, checkpoint-*, while the host has a stream node
  *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite, store/, stream/)
  */
@@ -114,10 +115,19 @@ bool deployment_etcd_node(const struct deployment *deployment, struct deployment
     return true;
 }
 
+bool deployment_archiver_node(const struct deployment *deployment,
+                              struct deployment_node *node_out) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    *node_out = DEPLOYMENT_ARCHIVER;
+    deployment_path(deployment, node_out, DEPLOYMENT_SCHEDULE_FILE, path);
+    return file_exists(path);
+}
+
 uint32_t deployment_nodes_with_etcd(const struct deployment *deployment,
                                     struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]) {
     uint32_t count = deployment_nodes(deployment, nodes_out);
-    return count + deployment_etcd_node(deployment, &nodes_out[count]);
+    count += deployment_etcd_node(deployment, &nodes_out[count]);
+    return count + deployment_archiver_node(deployment, &nodes_out[count]);
 }
 
 bool deployment_find(const struct deployment *deployment, const char *name,

@@ -18,7 +18,7 @@
 /* A host has one stream node. A machine that simulates several hosts has a few at a time. */
 #define DEPLOYMENT_STREAMS_MAX 8
 #define DEPLOYMENT_NODES_MAX                                                                       \
-    (HOST_STORAGE_NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX + DEPLOYMENT_STREAMS_MAX)
+    (HOST_STORAGE_NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX + DEPLOYMENT_STREAMS_MAX + 1)
 
 /* The options that `tessera up` passes on to the SQL daemons. An empty text or 0 means the daemon's
  * default. */
@@ -86,6 +86,11 @@ void deployment_client_settings(struct client_options *clients,
 
 /* The role of a member of the cluster's own etcd, which is not a daemon of Tessera. */
 #define DEPLOYMENT_ROLE_ETCD UINT8_MAX
+/* The archiver carries a backup schedule out. It is a client of the cluster, and has no number. */
+#define DEPLOYMENT_ROLE_ARCHIVER (UINT8_MAX - 1)
+#define DEPLOYMENT_ARCHIVER                                                                        \
+    ((struct deployment_node){.name = "archiver", .role = DEPLOYMENT_ROLE_ARCHIVER})
+#define DEPLOYMENT_SCHEDULE_FILE "schedule.json"
 
 struct deployment_node {
     char name[16]; /* A name such as meta1, store1 or sql1. */
@@ -105,7 +110,10 @@ uint32_t deployment_nodes(const struct deployment *deployment,
 /* Gets the node etcdN, which has the number of the controller metaN. Returns false if this host has
  * no controller or no address, or if the cluster uses the operator's etcd. */
 bool deployment_etcd_node(const struct deployment *deployment, struct deployment_node *node_out);
-/* Works like deployment_nodes, but the list ends with the node etcdN if there is one. */
+/* Gets the archiver. Returns false if this host has no backup schedule. */
+bool deployment_archiver_node(const struct deployment *deployment,
+                              struct deployment_node *node_out);
+/* Works like deployment_nodes, but the list ends with etcdN and the archiver, if they exist. */
 uint32_t deployment_nodes_with_etcd(const struct deployment *deployment,
                                     struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]);
 /* Looks up a node by name, which may also be etcdN. Returns false if there is none. */

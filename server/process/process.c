@@ -260,12 +260,12 @@ static int child_start(const struct deployment *deployment, const struct deploym
     child_run(arguments, log_path, inherited);
 }
 
-static void arguments_of_etcd_member(const struct deployment *deployment,
-                                     struct arguments *arguments) {
+static void arguments_of_command(const struct deployment *deployment, const char *command,
+                                 struct arguments *arguments) {
     char program[PATH_MAX];
     program_path("tessera", program);
     argument_add(arguments, "%.500s", program);
-    argument_add(arguments, "etcd-member");
+    argument_add(arguments, "%s", command);
     argument_add(arguments, "--data=%s", deployment->directory);
 }
 
@@ -274,7 +274,9 @@ int process_start(const struct deployment *deployment, const struct deployment_n
     struct arguments *arguments = calloc(1, sizeof *arguments);
     if (arguments == NULL) die_no_memory("the arguments of a process");
     if (node->role == DEPLOYMENT_ROLE_ETCD)
-        arguments_of_etcd_member(deployment, arguments);
+        arguments_of_command(deployment, "etcd-member", arguments);
+    else if (node->role == DEPLOYMENT_ROLE_ARCHIVER)
+        arguments_of_command(deployment, "archiver", arguments);
     else
         arguments_of(deployment, node, arguments);
     arguments_of_ports(ports, arguments);

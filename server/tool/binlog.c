@@ -99,15 +99,17 @@ static int binlog_show(const struct deployment *deployment) {
     return binlog == NULL ? 1 : problem != NULL ? EXIT_DEGRADED : 0;
 }
 
-/* Parses a time such as 90s, 30m, 12h or 7d. */
-static bool duration_parse(const char *text, uint64_t *seconds_out) {
+bool duration_option(const char *name, const char *text, uint64_t otherwise_s,
+                     uint64_t *seconds_out) {
     static const char units[] = "smhd";
     static const uint64_t seconds[] = {1, 60, 3600, 86400};
+    *seconds_out = text == NULL ? otherwise_s : 0;
+    if (text == NULL) return true;
     const size_t digits = strspn(text, "0123456789");
     const char *unit = text[digits] == '\0' ? NULL : strchr(units, text[digits]);
     if (digits > 0 && digits <= 9 && unit != NULL && text[digits + 1] == '\0')
         *seconds_out = strtoul(text, NULL, 10) * seconds[unit - units];
-    if (*seconds_out == 0) log_error("--keep must be a time such as 90s, 30m, 12h or 7d");
+    if (*seconds_out == 0) log_error("--%s must be a time such as 90s, 30m, 12h or 7d", name);
     return *seconds_out != 0;
 }
 
@@ -155,7 +157,7 @@ int tool_binlog(int argument_count, char **arguments) {
                   "--help`.");
         return 1;
     }
-    if (keep != NULL && !duration_parse(keep, &limits.keep_s)) return 1;
+    if (!duration_option("keep", keep, 0, &limits.keep_s)) return 1;
     if (!tool_read_cluster(&call)) return call.exit_status;
     call.deployment.start_timeout_s = timeout_s;
     if (is_on) return binlog_turn_on(&call.deployment, &limits) ? 0 : 1;

@@ -164,7 +164,8 @@ static bool has_other_hosts(const struct deployment *deployment) {
 bool tool_end_all(const struct deployment *deployment) {
     enum supervisor_end way =
         has_other_hosts(deployment) ? SUPERVISOR_DRAIN_NODE : SUPERVISOR_END_NODE;
-    bool all_ended = end_role(deployment, ROLE_SQL, way);
+    bool all_ended = end_role(deployment, DEPLOYMENT_ROLE_ARCHIVER, way);
+    all_ended &= end_role(deployment, ROLE_SQL, way);
     if (way == SUPERVISOR_DRAIN_NODE) all_ended &= end_role(deployment, ROLE_STORAGE, way);
     all_ended &= end_role(deployment, ROLE_META, way);
     all_ended &= end_role(deployment, ROLE_STORAGE, way);

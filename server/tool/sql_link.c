@@ -172,6 +172,37 @@ enum status sql_link_send(struct sql_link *link, struct slice statement,
     return status;
 }
 
+/* ---- the binlog ---- */
+
+enum status sql_link_dump(struct sql_link *link, struct slice gtids) {
+    enum { COMMAND_DUMP_GTID = 30, DOES_NOT_BLOCK = 1, HEAD_BYTES = 22, FIRST_POSITION = 4 };
+    enum status status = sql_link_run(link, SLICE_LITERAL("SET @source_binlog_checksum = 'CRC32'"));
+    if (status != STATUS_OK) return status;
+    uint8_t *request = malloc(HEAD_BYTES + gtids.size);
+    if (request == NULL) die_no_memory("a request");
+    struct writer writer = writer_of(request, HEAD_BYTES + gtids.size);
+    writer_u16(&writer, DOES_NOT_BLOCK);
+    writer_u32(&writer, 0); /* The server id 0 displaces no other consumer. */
+    writer_u32(&writer, 0); /* The size of a file's name. */
+    writer_u64(&writer, FIRST_POSITION);
+    writer_u32(&writer, (uint32_t)gtids.size);
+    writer_bytes(&writer, gtids);
+    MYSQL *connection = link->connection;
+    int result =
+        connection->methods->db_command(connection, (enum enum_server_command)COMMAND_DUMP_GTID,
+                                        (const char *)request, HEAD_BYTES + gtids.size, 1, NULL);
+    free(request);
+    return result == 0 ? STATUS_OK : link_fail(link);
+}
+
+enum status sql_link_dump_next(struct sql_link *link, struct slice *event_out) {
+    MYSQL *connection = link->connection;
+    unsigned long size = mysql_net_read_packet(connection);
+    if (size == packet_error || size == 0) return link_fail(link);
+    *event_out = slice_of(connection->net.read_pos + 1, size - 1);
+    return connection->net.read_pos[0] == 0 ? STATUS_OK : STATUS_END;
+}
+
 void sql_put_name(struct buffer *out, struct slice name) {
     buffer_append_byte(out, '`');
     for (size_t i = 0; i < name.size; i++) {

@@ -92,6 +92,12 @@ struct sql_source {
 MUST_USE enum status sql_link_send(struct sql_link *link, struct slice statement,
                                    const struct sql_source *source);
 
+/* Asks for the binlog's transactions that are not in a GTID set, which is in its binary form. The
+ * link serves for nothing else afterwards. */
+MUST_USE enum status sql_link_dump(struct sql_link *link, struct slice gtids);
+/* Reads the next event, which is valid until the next call. Returns END at the binlog's end. */
+MUST_USE enum status sql_link_dump_next(struct sql_link *link, struct slice *event_out);
+
 /* These append a name in backticks, and a binary string that is valid in every sql_mode. */
 void sql_put_name(struct buffer *out, struct slice name);
 void sql_put_bytes(struct buffer *out, struct slice bytes);

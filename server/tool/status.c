@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "server/tool/backup/schedule.h"
 #include "server/tool/disk_note.h"
 #include "server/tool/etcd_member.h"
 #include "server/tool/etcd_note.h"
@@ -219,6 +220,7 @@ struct status_options {
 
 static int status_finish(struct status_report *report, const struct status_options *options) {
     report_interpret(report);
+    if (!report->is_remote) report->backups = backups_describe(&report->deployment, &report->arena);
     struct verdict verdict = status_verdict_of(report, options->data_option);
     if (options->wants_json)
         report_print_json(report, &verdict);

@@ -1,6 +1,7 @@
 /* tool/status_print.c: prints the report of `tessera status`, as tables or as JSON. */
 #include <stdio.h>
 
+#include "server/tool/backup/schedule.h"
 #include "server/tool/etcd_note.h"
 #include "server/tool/status_report.h"
 #include "server/tool/tool.h"
@@ -300,6 +301,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     etcd_print(report);
     const char *binlog = report_binlog_text(report);
     if (binlog[0] != '\0') printf("\n%s", binlog);
+    if (report->backups != NULL) printf("\n%s", backups_text(report->backups, &report->arena));
     if (report->deployment.port != 0) {
         deployment_listen_address(&report->deployment, report->deployment.port, address);
         printf("\nshared port of all SQL daemons: %s\n", address);
@@ -396,6 +398,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     json_add(&json, "skewed_tables", &skewed);
     if (report_zones(report) != NULL) json_add(&json, "zones", report_zones(report));
     if (report_binlog(report) != NULL) json_add(&json, "binlog", report_binlog(report));
+    if (report->backups != NULL) json_add(&json, "backups", report->backups);
     json_add(&json, "nodes", &nodes.value);
     struct slice text = json_build_text(&json);
     printf("%.*s\n", (int)text.size, (const char *)text.data);

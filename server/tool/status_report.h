@@ -42,7 +42,8 @@ struct status_report {
     uint32_t count;
     /* The reply with the newest configuration, and its shards. Both may be NULL. */
     const struct json *newest, *shards;
-    const char *etcd_problem; /* Why this host's member of etcd does not run, or NULL. */
+    const struct json *backups; /* This host's backup schedule, or NULL. */
+    const char *etcd_problem;   /* Why this host's member of etcd does not run, or NULL. */
     struct heap heap;
     struct arena arena;
 };

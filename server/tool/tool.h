@@ -32,6 +32,7 @@ int tool_upgrade(int argument_count, char **arguments);
 /* Runs stop, kill, pause, resume or pid, as named by arguments[0]. */
 int tool_node(int argument_count, char **arguments);
 int tool_etcd_member(int argument_count, char **arguments);
+int tool_archiver(int argument_count, char **arguments);
 int tool_supervise(int argument_count, char **arguments);
 
 /* Returns the definition of the option --data. */

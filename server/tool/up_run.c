@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "server/process/secret.h"
+#include "server/tool/backup/schedule.h"
 #include "server/tool/binlog.h"
 #include "server/tool/foreground.h"
 #include "server/tool/host.h"
@@ -156,10 +157,11 @@ static int up_finish(struct up *up) {
     if (!up->is_in_background && !foreground_claim(deployment))
         return up_fail(up, "the start was undone");
     bool has_zone = zone[0] == '\0' || host_label_zone(deployment, deployment->host.name, zone);
+    bool has_archiver = schedule_start_archiver(deployment);
     up_clients_print(deployment, up->given_directory);
     file_unlock(up->lock_fd);
     if (!up->is_in_background) return foreground_run(&up->deployment);
-    return has_zone && has_binlog ? 0 : 1;
+    return has_zone && has_binlog && has_archiver ? 0 : 1;
 }
 
 int up_run(struct up *up) {

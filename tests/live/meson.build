@@ -2,6 +2,7 @@
 #   extended  It is slow or needs etc/packages-test-all.txt, so only `./runtests --all` runs it.
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 live_tests = {
+    'binlog/schedule': ['extended'],
     'binlog/statements': [],
     'clients/binlog_source': [],
     'binlog/stream_hosts': ['extended', 'alone'],

@@ -3,6 +3,7 @@
 foreach script : [
     'binlog_consumers.py',
     'backup_faults.py',
+    'backup.py',
     'catchup.py',
     'differential.sh',
     'elastic.py',

@@ -1,5 +1,6 @@
 # The file <module>/test_<name>.c tests server/<module>/<name>.c.
 server_tests = {
+    'archive': ['archive'],
     'driver': ['config_store', 'disk_files', 'driver', 'peer_auth', 'peers'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
@@ -7,7 +8,7 @@ server_tests = {
 }
 
 # server/ is tested without the state machines that it runs.
-server_test_below = [io_dep, protocol_dep, wire_dep, row_dep, base_dep, criterion_dep]
+server_test_below = [io_dep, binlog_format_dep, protocol_dep, wire_dep, row_dep, base_dep, criterion_dep]
 # The fakes for sql/ and cluster/ are linked before those archives, so that they replace them.
 server_fakes = {'front': files('fake_cluster.c', 'fake_sql.c')}
 

@@ -6,12 +6,15 @@
 #include <time.h>
 
 #include "server/tool/backup/job.h"
+#include "server/tool/backup/schedule.h"
+#include "server/tool/backup/until.h"
 #include "server/tool/tool.h"
 
 static const char take_usage[] =
     "tessera backup STORE [options]\n"
     "tessera backup list STORE\n"
-    "tessera backup verify STORE [--backup ID]\n\n"
+    "tessera backup verify STORE [--backup ID]\n"
+    "tessera backup schedule STORE [options]\n\n"
     "Writes a consistent backup of the whole cluster, while writes and schema changes go on.\n"
     "STORE is a directory or s3://BUCKET/PREFIX. After an interruption, the same command\n"
     "continues the backup.";
@@ -152,6 +155,7 @@ static int run_verify(int argument_count, char **arguments) {
 
 static int run_take(int argument_count, char **arguments) {
     uint64_t hold_s = BACKUP_HOLD_S_DEFAULT, file_bytes = BACKUP_FILE_BYTES_DEFAULT;
+    bool is_scheduled = false;
     struct backup_call call = {
         .name = "tessera backup",
         .usage = take_usage,
@@ -171,11 +175,13 @@ static int run_take(int argument_count, char **arguments) {
              .greatest = 64 * MIB,
              .what = "SIZE",
              .help =
-                 "The rows in one file, and in one transaction of a restore. The default is 8M."}}};
+                 "The rows in one file, and in one transaction of a restore. The default is 8M."},
+            tool_flag_setting("scheduled", &is_scheduled,
+                              "Let a schedule remove the backup when it has expired.")}};
     if (!backup_call_read(&call, argument_count, arguments)) return call.exit_status;
     char id[BACKUP_ID_BYTES];
-    return backup_take(&call.access, &(struct take_options){(uint32_t)hold_s, file_bytes, false},
-                       id)
+    return backup_take(&call.access,
+                       &(struct take_options){(uint32_t)hold_s, file_bytes, is_scheduled}, id)
                ? 0
                : 1;
 }
@@ -184,6 +190,7 @@ int tool_backup(int argument_count, char **arguments) {
     const char *word = argument_count > 1 ? arguments[1] : "";
     if (strcmp(word, "list") == 0) return run_list(argument_count - 1, arguments + 1);
     if (strcmp(word, "verify") == 0) return run_verify(argument_count - 1, arguments + 1);
+    if (strcmp(word, "schedule") == 0) return schedule_command(argument_count - 1, arguments + 1);
     return run_take(argument_count, arguments);
 }
 
@@ -217,7 +224,7 @@ static bool restore_choose(char *database, char *table, char *as, struct restore
 }
 
 int tool_restore(int argument_count, char **arguments) {
-    char *id = NULL, *database = NULL, *table = NULL, *as = NULL;
+    char *id = NULL, *database = NULL, *table = NULL, *as = NULL, *until = NULL;
     struct restore_options options = {0};
     struct backup_call call = {
         .name = "tessera restore",
@@ -229,10 +236,13 @@ int tool_restore(int argument_count, char **arguments) {
                 text_setting(
                     "as", &as, "NAME",
                     "Give the database or the table this name. A table's may be DATABASE.TABLE."),
+                text_setting("until", &until, "TIME|GTID|latest",
+                             "Apply the uploaded binlog up to this moment. A time is in UTC."),
                 tool_flag_setting("disable-events", &options.disables_events,
                                   "Restore scheduled events as disabled. --as implies this.")}};
     if (!backup_call_read(&call, argument_count, arguments)) return call.exit_status;
     options.id = id;
-    return restore_choose(database, table, as, &options) && restore_run(&call.access, &options) ? 0
-                                                                                                : 1;
+    if (!restore_choose(database, table, as, &options)) return 1;
+    if (until != NULL) return restore_until(&call.access, &options, until) ? 0 : 1;
+    return restore_run(&call.access, &options) ? 0 : 1;
 }

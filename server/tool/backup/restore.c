@@ -84,7 +84,8 @@ const char *target_action(struct job *job, const char *verb, struct target targe
 static bool restore_check_choice(const struct restore *restore) {
     const struct restore_options *options = restore->options;
     const struct definitions *definitions = &restore->backup.definitions;
-    if (options->database == NULL) return true;
+    /* The binlog may create what the backup lacks. */
+    if (options->database == NULL || options->progress_table_out != NULL) return true;
     for (uint32_t i = 0; i < definitions->item_count; i++) {
         const struct item *item = &definitions->items[i];
         if (restore_wants(restore, item) && (options->table == NULL || item_is_table(item)))
@@ -223,6 +224,41 @@ static bool names_check(struct restore *restore) {
     return true;
 }
 
+void restore_put_choice(struct buffer *out, const struct restore_options *options) {
+    sql_put_name(out, slice_of_text(options->new_database != NULL ? options->new_database
+                                                                  : options->database));
+    if (options->table == NULL) return;
+    buffer_append_byte(out, '.');
+    sql_put_name(out,
+                 slice_of_text(options->new_table != NULL ? options->new_table : options->table));
+}
+
+enum status restore_find_choice(struct job *job, const struct restore_options *options) {
+    struct buffer probe = buffer_of(&job->arena);
+    buffer_printf(&probe, "SHOW CREATE %s ", options->table == NULL ? "DATABASE" : "TABLE");
+    restore_put_choice(&probe, options);
+    const enum status status = job_run_statement(job, buffer_slice(&probe));
+    const uint32_t error = status == STATUS_ABORTED ? job->link.error_number : 0;
+    if (error == ER_NO_SUCH_TABLE || error == ER_BAD_DB_ERROR) return STATUS_NOT_FOUND;
+    return job_report(job, status, "look for the name") ? STATUS_OK : STATUS_INVALID;
+}
+
+/* The binlog may change anything under the chosen name, even if the backup has nothing there. */
+static bool choice_is_new(struct restore *restore) {
+    const struct restore_options *options = restore->options;
+    struct job *job = &restore->main;
+    if (options->progress_table_out == NULL || options->database == NULL ||
+        restore->has_progress_table)
+        return true;
+    const enum status status = restore_find_choice(job, options);
+    if (status == STATUS_OK)
+        log_error(
+            "the %s exists already, and a restore replaces nothing. Drop it, or restore under "
+            "another name with --as.",
+            options->table == NULL ? "database" : "table");
+    return status == STATUS_NOT_FOUND;
+}
+
 /* ---- the steps ---- */
 
 static bool restore_begin(struct restore *restore) {
@@ -237,7 +273,7 @@ static bool restore_begin(struct restore *restore) {
     progress_name(restore);
     if (!job_report(job, job_run(job, progress_read, restore), "begin the restore")) return false;
     if (restore->stage == RESTORE_DONE) return true;
-    if (!names_check(restore)) return false;
+    if (!choice_is_new(restore) || !names_check(restore)) return false;
     job_print(restore->access, "The restore of backup %s %s.\n", backup->id,
               restore->has_progress_table ? "continues" : "begins");
     return progress_create(restore);

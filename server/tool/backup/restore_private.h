@@ -16,6 +16,10 @@
 
 #define ITEM_LOADED UINT32_MAX
 #define ITEM_DONE   (UINT32_MAX - 1)
+/* These two rows of until.c have a hash of the target, and a random number that names the
+ * replay. */
+#define ITEM_TARGET (UINT32_MAX - 2)
+#define ITEM_REPLAY (UINT32_MAX - 3)
 
 struct restore {
     const struct backup_access *access;
@@ -46,6 +50,10 @@ bool restore_renames(const struct restore *restore);
 struct slice restore_database_of(const struct restore *restore, struct slice database);
 struct target restore_target_of(const struct restore *restore, const struct item *item);
 void target_put(struct buffer *out, struct target target);
+/* Appends the name that the chosen database or table gets. */
+void restore_put_choice(struct buffer *out, const struct restore_options *options);
+/* Returns OK if that name exists, NOT_FOUND, or INVALID after a message. */
+MUST_USE enum status restore_find_choice(struct job *job, const struct restore_options *options);
 /* Returns a phrase such as "create the table shop.orders", for job_report. */
 const char *target_action(struct job *job, const char *verb, struct target target);
 /* Returns the statement that records the step (item, file). */

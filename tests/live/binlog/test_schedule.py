@@ -1,0 +1,125 @@
+"""Tests `tessera backup schedule` and `tessera restore --until` with a directory as the store (B3).
+
+tests/long/backup.py does the same under load, and with S3.
+"""
+import glob
+import json
+import os
+import shutil
+
+import pymysql
+import pytest
+
+from live import EMBEDDED, Cluster, free_port, wait_until
+from queries import run
+
+
+def connect(cluster):
+    return pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True)
+
+
+def backups_of(cluster):
+    return json.loads(cluster.tool("status", "--json"))["backups"]
+
+
+def mark(connection):
+    """Returns a time between the earlier and the later commits, whose times are exact to 10 ms."""
+    moment = run(connection, "SELECT NOW(6)")[0][0]
+    run(connection, "DO SLEEP(0.05)")
+    return moment.isoformat(" ", "microseconds")
+
+
+def await_span(cluster):
+    now = mark(connect(cluster))
+    assert wait_until(lambda: backups_of(cluster).get("latest", "") > now, 90), cluster.tool("status")
+
+
+def scheduled(cluster, *options):
+    store, connection = f"{cluster.directory}/store", connect(cluster)
+    for sql in ("CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, v INT)", "INSERT INTO d.t VALUES (1, 1)"):
+        run(connection, sql)
+    cluster.tool("backup", "schedule", store, "--upload-every", "1s", *options)
+    await_span(cluster)
+    return store, connection
+
+
+def test_a_table_comes_back_beside_the_live_one_and_a_gap_is_refused():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        store, connection = scheduled(cluster)
+        for sql in ("DROP DATABASE d", "CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, v INT)",
+                    "INSERT INTO d.t VALUES (1, 1), (2, 2)", "ALTER TABLE d.t ADD w INT DEFAULT 7", "CREATE TABLE d.later SELECT 5 n"):
+            run(connection, sql)
+        moment = mark(connection)
+        run(connection, "DELETE FROM d.t")
+        for table, rows in (("t", ((1, 1, 7), (2, 2, 7))), ("later", ((5,),))):
+            cluster.tool("restore", store, "--until", moment, "--table", f"d.{table}", "--as", f"old_{table}")
+            assert run(connection, f"SELECT * FROM d.old_{table}") == rows
+        assert run(connection, "SELECT * FROM d.t") == ()
+        assert "did not exist" in cluster.tool("restore", store, "--until", moment, "--table", "d.typo", check=False)
+        assert "exists already" in cluster.tool("restore", store, "--until", moment, "--table", "d.later", check=False)
+        assert "no backup" in cluster.tool("restore", store, "--until", "2001-01-01 00:00:00+01:00", check=False)
+        await_span(cluster)
+        os.remove(min(glob.glob(f"{store}/binlog/*/*/*-*")))
+        assert "are missing" in cluster.tool("restore", store, "--until", "latest", "--database", "d", "--as", "e", check=False)
+        assert run(connection, "SHOW DATABASES LIKE 'e'") == ()
+
+
+def test_an_interrupted_replay_continues():
+    with Cluster(*EMBEDDED, "--binlog") as cluster, Cluster(*EMBEDDED) as target:
+        store, connection = scheduled(cluster)
+        for sql in ("RENAME TABLE d.t TO d.u", "UPDATE d.u SET v = v + 1", "CREATE DATABASE taken", "INSERT INTO d.u VALUES (2, 2)"):
+            run(connection, sql)
+        await_span(cluster)
+        run(connect(target), "CREATE DATABASE taken")
+        assert "unfinished" in target.tool("restore", store, "--until", "latest", check=False)
+        run(connect(target), "DROP DATABASE taken")
+        target.tool("restore", store, "--until", "latest")
+        assert run(connect(target), "SHOW TABLES FROM d") == (("u",),)
+        assert run(connect(target), "SELECT * FROM d.u") == ((1, 2), (2, 2))
+
+
+@pytest.mark.slow
+def test_the_schedule_outlives_restarts_and_a_new_stream_and_expires_only_its_own():
+    with Cluster("--binlog") as cluster:
+        cluster.tool("backup", f"{cluster.directory}/store")
+        store, connection = scheduled(cluster, "--every", "2s", "--keep", "3s")
+        manual, first = sorted(glob.glob(f"{store}/backups/*"))[:2]
+        stream, = glob.glob(f"{store}/binlog/*")
+        cluster.tool("down")
+        assert "archiver is not running" in cluster.tool("status")
+        cluster.up()
+        cluster.tool("binlog", "off")
+        cluster.tool("binlog", "on")
+        run(connect(cluster), "INSERT INTO d.t VALUES (2, 2)")
+        assert wait_until(lambda: not os.path.exists(first) and not os.path.exists(stream), 90), cluster.tool("logs", "archiver")
+        assert os.path.exists(f"{manual}/manifest")
+        await_span(cluster)
+        cluster.tool("backup", "schedule", "--off")
+        assert "backups" not in json.loads(cluster.tool("status", "--json"))
+        cluster.tool("restore", store, "--until", "latest", "--database", "d", "--as", "e")
+        assert run(connect(cluster), "SELECT * FROM e.t") == ((1, 1), (2, 2))
+
+
+@pytest.mark.slow
+def test_another_host_takes_the_schedule_over():
+    def host(name):
+        return "--address", "127.0.0.1", "--cluster-port", str(free_port()), "--name", name, "--memory", "256M"
+
+    second = Cluster()
+    with Cluster("--binlog", *host("first")) as first:
+        try:
+            second.tool("join", *first.tool("invite").split()[2:5], *host("second"), "--port", str(second.port), "--storage", "1")
+            store, connection = f"{first.directory}/store", connect(first)
+            second.tool("backup", "schedule", store, "--upload-every", "1s")
+            await_span(second)
+            scheduled(first)
+            assert [backups_of(one)["archiver"] for one in (first, second)] == ["standing by", "active"]
+            for node in reversed(second.nodes()):
+                second.tool("kill", node, check=False)
+            assert wait_until(lambda: first.mysql("REPLACE INTO d.t VALUES (2, 2)", check=False) == "", 60)
+            await_span(first)
+            first.tool("restore", store, "--until", "latest", "--database", "d", "--as", "e")
+            assert run(connection, "SELECT * FROM e.t") == ((1, 1), (2, 2))
+        finally:
+            second.tool("down", check=False)
+            shutil.rmtree(second.directory)
