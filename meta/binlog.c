@@ -52,7 +52,7 @@ void binlog_decide_on(struct controller *controller, struct decision *decision,
     const struct binlog_limits limits = limits_merge(&given, &binlog->limits);
     if (decision->proposed.format_level < FORMAT_LEVEL_BINLOG) {
         admin_refuse(pending_request, STATUS_UNSUPPORTED,
-                     "the binlog needs format level %u. Run `tessera upgrade` first.",
+                     "the binlog needs format level %u. Run `tessera upgrade --finish` first.",
                      FORMAT_LEVEL_BINLOG);
     } else if (reader.failed || reader_left(&reader) > 0 ||
                limits.file_bytes < BINLOG_FILE_BYTES_MIN ||

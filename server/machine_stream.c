@@ -22,6 +22,8 @@ struct stream_node *machines_open_stream(struct daemon *daemon, const char *dire
                                                      .disk_directory = directory,
                                                  });
     const struct stream_node_options options = {
+        /* In an embedded server, --memory is for the rows. */
+        .memory_bytes = daemon->options.node == node ? daemon->options.memory_bytes : 0,
         .files = {
             .node = node,
             .node_name = slice_of_text(node_name),

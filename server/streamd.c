@@ -13,6 +13,7 @@ static const char usage[] =
     "tessera-streamd --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
     "\n"
     "Runs a stream daemon. It follows the logs of all shards, and keeps the binlog in DIR.\n"
+    "--memory, by default 4G, limits the unfinished transactions that it holds.\n"
     "`tessera binlog on` starts it. It exits when the cluster no longer needs it.";
 
 struct streamd {

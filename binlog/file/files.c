@@ -191,23 +191,34 @@ static void on_listed(struct binlog_files *files, const struct disk_done *done) 
                                 .size = checkpoints->durable_size});
 }
 
-/* Returns whether the directory has all unpurged bytes that the checkpoint covers. */
-static bool listed_are_complete(const struct binlog_files *files) {
-    const uint32_t first_file = files_binlog(files)->first_file;
-    uint64_t lacking = 0;
-    for (uint32_t i = 0; i < files->table.count; i++) {
-        const struct binlog_file *file = &files->table.list[i];
-        if (file->file >= first_file)
-            lacking += file->size + files_size_of(files, file, DISK_BINLOG_INDEX);
-    }
+/* Returns the newest unpurged file that lacks bytes which the checkpoint covers, or 0. */
+static uint32_t listed_newest_incomplete(const struct binlog_files *files) {
+    const struct file_table *table = &files->table;
+    uint64_t *present = arena_array(files->out->arena, uint64_t, table->count);
     for (uint32_t i = 0; i < files->listed_count; i++) {
         const struct disk_listed *listed = &files->listed[i];
         const struct binlog_file *file = files_find(files, (uint32_t)listed->file.number);
-        if (listed->file.kind >= DISK_BINLOG && file != NULL && file->file >= first_file &&
+        if (listed->file.kind >= DISK_BINLOG && file != NULL &&
             listed->file.number == files_number(files, file->file))
-            lacking -= MIN(listed->size, files_size_of(files, file, listed->file.kind));
+            present[file - table->list] +=
+                MIN(listed->size, files_size_of(files, file, listed->file.kind));
     }
-    return lacking == 0;
+    for (uint32_t i = table->count; i-- > 0;) {
+        const struct binlog_file *file = &table->list[i];
+        if (file->file >= files_binlog(files)->first_file &&
+            present[i] < file->size + files_size_of(files, file, DISK_BINLOG_INDEX))
+            return file->file;
+    }
+    return 0;
+}
+
+/* Returns whether the node can go on with the files that it has (RETENTION-4). */
+static bool listed_suffice(struct binlog_files *files) {
+    const uint32_t incomplete = listed_newest_incomplete(files);
+    if (incomplete == 0) return true;
+    if (incomplete == files_newest(files)->file || files_peer(files) != 0) return false;
+    retention_on_missing(files, incomplete);
+    return true;
 }
 
 /* Later files than the checkpoint's stay, because they are written again (FILES-1). */
@@ -223,7 +234,7 @@ static void leftovers_discard(struct binlog_files *files) {
 static void on_loaded(struct binlog_files *files, const struct disk_done *done) {
     files->checkpoints.bytes = arena_copy(&files->checkpoints.arena, done->bytes);
     enum status status = done->status == STATUS_OK ? checkpoint_decode(files) : STATUS_CORRUPT;
-    if (status == STATUS_OK && !listed_are_complete(files)) status = STATUS_CORRUPT;
+    if (status == STATUS_OK && !listed_suffice(files)) status = STATUS_CORRUPT;
     if (status == STATUS_CORRUPT)
         files_log(files, LOG_LEVEL_ERROR,
                   "a file of the binlog is damaged or missing, so this node discards its copy");

@@ -213,6 +213,8 @@ void requests_work(struct binlog_files *files);
 
 /* Returns the first file whose last transaction is not older than time_s, or else the open one. */
 uint32_t retention_first_since(const struct binlog_files *files, uint64_t time_s);
+/* Proposes to purge the files up to a complete one that this node, the only one, has lost. */
+void retention_on_missing(struct binlog_files *files, uint32_t file);
 void retention_on_full(struct binlog_files *files);
 void retention_on_space(struct binlog_files *files, const struct disk_done *done);
 void retention_work(struct binlog_files *files);

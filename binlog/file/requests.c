@@ -75,6 +75,12 @@ static enum status bytes_get(struct binlog_files *files, struct request *request
     const struct disk_done *loaded = request->loaded;
     request->loaded = NULL;
     if (loaded != NULL) {
+        const uint32_t file = (uint32_t)read.file.number;
+        if (loaded->status == STATUS_NOT_FOUND && read.file.kind != DISK_CHECKPOINT &&
+            file < files_newest(files)->file && files_peer(files) == 0) {
+            retention_on_missing(files, file); /* RETENTION-4 */
+            return STATUS_NOT_FOUND;
+        }
         *bytes_out = loaded->bytes;
         return loaded->status == STATUS_OK && loaded->bytes.size > 0 ? STATUS_OK : STATUS_CORRUPT;
     }

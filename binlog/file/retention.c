@@ -6,6 +6,8 @@
  *       proposed whatever its age, because the redo logs of the host probably share that disk.
  *   (RETENTION-3) The file that is open in the durable checkpoint stays on the disk, and so do all
  *       later ones, because they may still be written.
+ *   (RETENTION-4) An old file that the only node with the files has lost counts as purged, together
+ *       with all earlier ones. An administrator who deletes it thus does not end the stream.
  */
 #include "binlog/file/private.h"
 
@@ -41,6 +43,15 @@ static void disk_note(struct binlog_files *files, uint64_t free_bytes) {
                   "Free space on that disk.");
     else
         files_log(files, LOG_LEVEL_INFO, "the disk of the binlog has free space again");
+}
+
+void retention_on_missing(struct binlog_files *files, uint32_t file) {
+    char name[BINLOG_NAME_BYTES];
+    if (files->retention.first_file > file) return;
+    files->retention.first_file = file + 1;
+    binlog_file_name(files->generation, file, name);
+    files_log(files, LOG_LEVEL_WARNING,
+              "%s or its index is missing or too short, so the binlog is purged up to there", name);
 }
 
 void retention_on_full(struct binlog_files *files) {

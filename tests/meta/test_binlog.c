@@ -63,8 +63,11 @@ static void pass_seconds(uint32_t seconds) {
         const struct cluster_configuration *configuration = world.configuration;
         for (uint32_t i = 1; i < configuration->node_count; i++) {
             const struct configuration_node *node = &configuration->nodes[i];
-            const struct message beat = {.header = {.kind = MESSAGE_BEAT, .from_node = node->node},
-                                         .beat.answer = 1};
+            const struct message beat = {
+                .header = {.kind = MESSAGE_BEAT,
+                           .from_node = node->node,
+                           .from_incarnation = node->incarnation},
+                .beat = {.answer = 1, .memory_bytes = node->role == ROLE_STORAGE ? GIB : 0}};
             if (node->is_live && !is_silent[node->node]) meta_world_send(&world, &beat);
         }
     }
@@ -116,6 +119,7 @@ Test(binlog, a_dead_member_is_replaced_unless_it_has_the_last_copy) {
 Test(binlog, a_leaving_host_keeps_the_last_copy_until_another_has_one) {
     run_on_two_hosts();
     report(ONE, BINLOG_HOLDS_NOTHING, 0);
+    pass_seconds(1);
     cr_assert_eq(command((struct admin){.command = ADMIN_REPLICAS, .number = 2}), STATUS_OK);
     cr_assert_eq(command((struct admin){.command = ADMIN_LEAVE, .name = SLICE_LITERAL("b")}),
                  STATUS_OK);

@@ -272,12 +272,25 @@ Test(files, a_damaged_index_is_replaced_from_the_other_node) {
     cr_assert_eq(locate(second, BINLOG_BY_COUNT, 0, 1).status, STATUS_OK);
 }
 
+static void file_truncate(struct files_node *node, uint32_t number) {
+    struct fake_file *file =
+        files_world_file(node, (struct disk_file){DISK_BINLOG, (uint64_t)1 << 32 | number});
+    file->bytes.size = file->synced_size = 0;
+}
+
+Test(files, an_old_file_that_the_only_node_has_lost_counts_as_purged) {
+    write_until(first, 100);
+    checkpoint(first);
+    file_truncate(first, 2);
+    files_world_crash(&world, first);
+    resume(first, 100);
+    cr_assert_eq(first->report.first_file, 3);
+}
+
 Test(files, the_loss_of_the_only_copy_ends_the_stream) {
     write_until(first, 100);
     checkpoint(first);
-    files_world_file(first, (struct disk_file){DISK_BINLOG, (uint64_t)1 << 32 | 2})->bytes.size = 0;
-    files_world_file(first, (struct disk_file){DISK_BINLOG, (uint64_t)1 << 32 | 2})->synced_size =
-        0;
+    file_truncate(first, newest_file(first));
     files_world_crash(&world, first);
     cr_assert_eq(first->report.holding, BINLOG_HOLDS_NOTHING);
     cr_assert_eq(binlog_files_phase(first->files), BINLOG_FILES_WAITING);

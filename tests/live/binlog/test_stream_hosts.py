@@ -31,9 +31,10 @@ def test_a_lone_commit_reaches_a_consumer_within_100_ms():
         start_three_hosts(hosts)
         with hosts[3].network():
             ledger.create(SQL_PORT)
-        seconds = follower_on(hosts[3]).latencies(hosts[2].connect().cursor(), count=30, idle_seconds=0.17)
-        print(f"from the start of a commit to the consumer: median {1000 * seconds[15]:.1f} ms, longest {1000 * seconds[-1]:.1f} ms")
-        assert seconds[-1] < 0.1
+        spans = follower_on(hosts[3]).latencies(hosts[2].connect().cursor(), count=30, idle_seconds=0.17)
+        elapsed = sorted(1000 * span.elapsed for span in spans)
+        print(f"from the start of a commit to the consumer: median {elapsed[15]:.1f} ms, longest {elapsed[-1]:.1f} ms")
+        assert max(spans).seconds < 0.1
 
 
 def test_the_stream_pauses_for_less_than_a_second_when_a_host_dies(check):
@@ -49,8 +50,8 @@ def test_the_stream_pauses_for_less_than_a_second_when_a_host_dies(check):
                 assert wait_until(lambda: len(serving_hosts(hosts[3])) == 1)
                 assert follower.has_advanced(), follower.error
                 pause = follower.take_longest_pause()
-                print(f"the longest pause of the stream after host {number} has died: {pause:.2f} s")
-                check(f"the stream pauses for less than 1 s when host {number} dies", pause < 1, f"{pause:.2f} s")
+                print(f"the longest pause of the stream after host {number} has died: {pause.elapsed:.2f} s")
+                check(f"the stream pauses for less than 1 s when host {number} dies", pause.seconds < 1, pause)
                 hosts[number].power_on()
                 hosts[number].tool("up", "--background")
                 assert hosts.settle(3), hosts[3].tool("status", check=False)

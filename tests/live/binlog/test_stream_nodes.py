@@ -125,6 +125,29 @@ def test_the_loss_of_the_only_stream_node_begins_a_new_stream():
 
 
 @pytest.mark.slow
+def test_a_recovered_cluster_begins_a_new_stream():
+    with Cluster("--binlog") as cluster:
+        ledger.create(cluster.port)
+        uuid = binlog_of(cluster)["uuid"]
+        cluster.tool("down")
+        shutil.rmtree(f"{cluster.data}/meta1")
+        cluster.tool("recover", "--yes")
+        cluster.up()
+        await_healthy(cluster)
+        assert binlog_of(cluster)["uuid"] != uuid and "binlog2.000001" in cluster.mysql("SHOW BINARY LOGS")
+        cluster.mysql("INSERT INTO ledger.pair VALUES (0, 0), (1, 0)")
+        Follower(cluster.port).expect_table(cursor_of(cluster))
+
+
+@pytest.mark.slow
+def test_the_binlog_needs_its_format_level():
+    with Cluster("--format-level", "3") as cluster:
+        assert "tessera upgrade" in cluster.tool("binlog", "on", check=False)
+        cluster.tool("upgrade", "--finish")
+        assert "the binlog is on" in cluster.tool("binlog", "on")
+
+
+@pytest.mark.slow
 def test_an_embedded_server_keeps_its_binlog_when_it_becomes_a_cluster():
     with Cluster(*EMBEDDED, "--binlog") as cluster:
         ledger.create(cluster.port)
@@ -139,10 +162,16 @@ def test_an_embedded_server_keeps_its_binlog_when_it_becomes_a_cluster():
 @pytest.mark.slow
 def test_files_are_purged_by_size_and_by_age(check):
     with Cluster() as cluster:
-        cluster.tool("binlog", "on", "--file-size", "16K", "--keep-size", "1M")
+        cluster.tool("binlog", "on", "--file-size", "16K", "--keep-size", "128K")
         with followed_load(cluster, check):
-            assert wait_until(lambda: binlog_of(cluster)["first_file"] > 1, 120)
-        assert wait_until(lambda: 900_000 < sum(map(len, files_of(f"{cluster.data}/stream1").values())) <= 1 << 20)
+            assert wait_until(lambda: binlog_of(cluster)["first_file"] > 1, 60)
+        assert wait_until(lambda: 96 << 10 < sum(map(len, files_of(f"{cluster.data}/stream1").values())) <= 128 << 10)
+        oldest = min(files_of(f"{cluster.data}/stream1"))
+        cluster.tool("restart", "stream1")
+        os.remove(f"{cluster.data}/stream1/{oldest}")
+        with pytest.raises(pymysql.err.MySQLError, match=str(POSITION_IS_GONE)):
+            list(Consumer(cluster.port).from_position(oldest, 4))
+        assert wait_until(lambda: oldest not in cluster.mysql("SHOW BINARY LOGS"))
         cluster.tool("binlog", "on", "--keep", "1s")
         assert wait_until(lambda: len(files_of(f"{cluster.data}/stream1")) == 1)
 

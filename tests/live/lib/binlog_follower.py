@@ -1,4 +1,6 @@
 """A consumer that follows the binlog while daemons fail, and that measures its pauses."""
+import collections
+import contextlib
 import glob
 import os
 import threading
@@ -10,12 +12,26 @@ from binlog_dump import GTID, WRITE_ROWS, XID, Consumer, number_of
 from live import Stopwatch, wait_until
 
 BLOCKS = 0
+# A time on a Stopwatch, which a test can bound, and the elapsed time, which includes the waits of a busy machine.
+Span = collections.namedtuple("Span", "seconds elapsed")
+
+
+def span_of(watch):
+    return Span(watch.seconds(), time.monotonic() - watch.start)
+
+
+def longest_of(*spans):
+    return Span(*map(max, zip(*spans)))
 
 
 def files_of(directory):
     """Returns {name: bytes} of the binlog files that a stream node has on its disk."""
     paths = glob.glob(os.path.join(directory, "binlog*.[0-9]*[0-9]"))
-    return {os.path.basename(path): open(path, "rb").read() for path in paths}
+    files = {}
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:  # The node may be purging it.
+            files[os.path.basename(path)] = file.read()
+    return files
 
 
 class Follower(threading.Thread):
@@ -26,7 +42,7 @@ class Follower(threading.Thread):
         super().__init__(daemon=True)
         self.consumer = Consumer(port).from_gtids("", BLOCKS)
         self.count, self.pairs, self.error = 0, [], None
-        self.longest_pause, self.arrived = 0, threading.Condition()
+        self.longest_pause, self.arrived = Span(0, 0), threading.Condition()
         self.start()
 
     def run(self):
@@ -35,14 +51,14 @@ class Follower(threading.Thread):
             for event in self.consumer:
                 if event.type == GTID:
                     assert number_of(event) == self.count + 1 and not keys
-                    number = self.count = self.count + 1
+                    self.count += 1
                 if event.type == WRITE_ROWS:  # A row is a byte for NULLs and two BIGINTs, after 12 bytes of header.
                     keys += [int.from_bytes(event.body[at + 1:at + 9], "little") for at in range(12, len(event.body), 17)]
                 if event.type == XID:
-                    assert sorted(keys) == [min(keys), min(keys) + 1], f"transaction {number} has the rows {keys}"
+                    assert sorted(keys) == [min(keys), min(keys) + 1], f"transaction {self.count} has the rows {keys}"
                     with self.arrived:
                         self.pairs.append(min(keys))
-                        self.longest_pause, keys, watch = max(self.longest_pause, watch.seconds()), [], Stopwatch()
+                        self.longest_pause, keys, watch = longest_of(self.longest_pause, span_of(watch)), [], Stopwatch()
                         self.arrived.notify_all()
         except (AssertionError, pymysql.err.MySQLError, OSError) as error:
             self.error = error
@@ -53,11 +69,11 @@ class Follower(threading.Thread):
 
     def take_longest_pause(self):
         with self.arrived:
-            pause, self.longest_pause = self.longest_pause, 0
+            pause, self.longest_pause = self.longest_pause, Span(0, 0)
         return pause
 
     def latencies(self, cursor, count, idle_seconds):
-        """Commits lone pairs, and returns the sorted seconds from the start of each commit until its arrival."""
+        """Commits lone pairs, and returns the spans from the start of each commit until its arrival."""
         found = []
         for first in range(0, 2 * count, 2):
             time.sleep(idle_seconds)
@@ -65,8 +81,8 @@ class Follower(threading.Thread):
             cursor.execute("INSERT INTO ledger.pair VALUES (%s, %s), (%s, %s)", (first, first, first + 1, first))
             with self.arrived:
                 assert self.arrived.wait_for(lambda: self.pairs[-1:] == [first], 30), self.error
-            found.append(watch.seconds())
-        return sorted(found)
+            found.append(span_of(watch))
+        return found
 
     def expect_table(self, cursor):
         """Checks that the stream has exactly the pairs of the table, each once."""
