@@ -25,6 +25,7 @@ static const char usage[] =
     "  backup       Write a consistent backup to a directory or S3, or list or verify backups.\n"
     "  restore      Load a backup, or one database or table of it, into the cluster.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
+    "  import       Move a running MySQL server into the cluster.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
     "  upgrade      Restart the daemons into the installed programs, while the cluster serves.\n"
@@ -74,6 +75,7 @@ static const struct {
     {"scale", tool_scale},
     {"leave", tool_leave},
     {"zone", tool_zone},
+    {"import", tool_import},
     {"binlog", tool_binlog},
     {"switchover", tool_switchover},
     {"upgrade", tool_upgrade},

@@ -23,6 +23,7 @@ int tool_recover(int argument_count, char **arguments);
 int tool_replicas(int argument_count, char **arguments);
 int tool_scale(int argument_count, char **arguments);
 int tool_leave(int argument_count, char **arguments);
+int tool_import(int argument_count, char **arguments);
 int tool_zone(int argument_count, char **arguments);
 int tool_binlog(int argument_count, char **arguments);
 int tool_switchover(int argument_count, char **arguments);

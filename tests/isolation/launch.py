@@ -45,8 +45,8 @@ def accepts_logins(port):
 
 
 @contextlib.contextmanager
-def private_mysql():
-    """Starts a MySQL server in a temporary directory, and yields its port. The options only make commits and DDL
+def private_mysql(*options):
+    """Starts a MySQL server in a temporary directory, and yields its port. The fixed options only make commits and DDL
     cheaper. The binary log stays on, as it is by default."""
     program, port = os.path.join(mysql_directory(), "bin", "mysqld"), live.free_port()
     with tempfile.TemporaryDirectory(prefix="tessera-mysql-") as directory:
@@ -56,7 +56,7 @@ def private_mysql():
         server = subprocess.Popen(
             [*command, f"--port={port}", "--bind-address=127.0.0.1", f"--socket={directory}/socket", "--mysqlx=0", "--sync-binlog=0",
              "--innodb-flush-log-at-trx-commit=0", "--innodb-stats-persistent=0",
-             "--innodb-log-writer-threads=0"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+             "--innodb-log-writer-threads=0", *options], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
             live.expect(live.wait_until(lambda: accepts_logins(port), 120), f"{program} did not start")
             yield port

@@ -12,6 +12,7 @@ foreach script : [
     'fuzz.sh',
     'fuzzers.sh',
     'gibibyte.py',
+    'import_mysql.py',
     'intruders.sh',
     'isolation.sh',
     'large.py',
