@@ -104,6 +104,12 @@ static void txn_begin_rendering(struct stream_node *node, struct render_txn *ren
     machine_move(&node->stream.stage, TXN_RENDERING);
 }
 
+/* A SQL daemon logs exactly this text for every FLUSH that concerns the binlog. */
+static bool is_rotation(const struct stream_statement *statement) {
+    return statement->is_present &&
+           slice_equal(statement->query.text, SLICE_LITERAL("FLUSH BINARY LOGS"));
+}
+
 static void txn_begin_dictionary(struct stream_node *node) {
     struct stream *stream = &node->stream;
     struct stream_statement *statement = &stream->statement;
@@ -112,6 +118,9 @@ static void txn_begin_dictionary(struct stream_node *node) {
     /* A statement before the beginning of the stream need not be replayed. */
     if (status != STATUS_OK && (status != STATUS_UNSUPPORTED || is_writing(node))) {
         txn_fail(node, "follow the schema change of", status);
+    } else if (is_writing(node) && is_rotation(statement)) {
+        binlog_files_rotate(node->files, seconds_of(stream->txn->wall_us));
+        txn_end(node);
     } else if (!is_writing(node) || !statement->is_present ||
                statement->origin == ORIGIN_UNLOGGED) {
         txn_end(node);

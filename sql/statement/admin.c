@@ -15,17 +15,22 @@
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
 #include "sql/statement/authorize.h"
+#include "sql/statement/logged.h"
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 
 /* ---- FLUSH, RESET, ALTER INSTANCE ---- */
 
-/* A file of the binlog ends when it is full, which both stream nodes decide alike (S6). */
+/* Both stream nodes must end their file at the same transaction (S6). The request therefore travels
+ * through the log, as the statement of a dictionary change that has no other purpose. */
 static enum status flush_binlog(struct session *session) {
-    if (cluster_binlog(session_cluster(session)) != NULL)
-        diagnostics_warn_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
-                              "A new binary log file begins only when max_binlog_size is reached");
-    return STATUS_OK;
+    if (cluster_binlog(session_cluster(session)) == NULL) return STATUS_OK;
+    struct ddl_change change = {.kind = DDL_PUT_OBJECT,
+                                .database = SYSTEM_DATABASE,
+                                .name = SLICE_LITERAL("binlog/flush"),
+                                .object = SLICE_LITERAL(LOGGED_ROTATION)};
+    const enum status status = dictionary_change(session, &change);
+    return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
 
 static enum status flush_word(struct session *session, struct slice word) {

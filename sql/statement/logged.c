@@ -167,6 +167,7 @@ enum status logged_attach(struct session *session, struct ddl_change *change) {
         query = query_of(session, statement->kind);
         put_text(session, change, &query);
     }
+    if (statement->kind == AST_FLUSH) query.text = SLICE_LITERAL(LOGGED_ROTATION);
     if (query.text.size > TEXT_BYTES_MAX) {
         if (cluster_binlog(session_cluster(session)) == NULL) return STATUS_OK;
         (void)!diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,

@@ -30,4 +30,7 @@ void logged_put_account(const struct session *session, const struct ast_account 
 struct slice logged_account_print(struct session *session, const struct ast_statement *statement,
                                   const struct ddl_change *change);
 
+/* A stream node begins a new file when it meets this text, and writes no event for it. */
+#define LOGGED_ROTATION "FLUSH BINARY LOGS"
+
 #endif

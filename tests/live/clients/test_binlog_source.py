@@ -89,6 +89,15 @@ def test_a_dump_by_position_crosses_files(client, ports):
     assert run(client, "SHOW BINARY LOGS")[-1] == (last_file, last_position, "No")
 
 
+def test_flush_begins_a_file_without_a_transaction(client):
+    file, _, _, count = insert(client, 1)
+    run(client, "FLUSH TABLES WITH READ LOCK")
+    for statement in ("FLUSH BINARY LOGS", "FLUSH LOGS"):
+        run(client, statement)
+    new_file, _, _, new_count = status(client)
+    assert (int(new_file[-6:]), new_count) == (int(file[-6:]) + 2, count)
+
+
 def test_a_dump_by_gtid_sends_exactly_the_missing_transactions(client, ports):
     _, _, name, count = insert(client, 8, 1000)
     gtids = f"{name}:1-{count - 7}:{count - 5}-{count - 1},3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9"
