@@ -4,7 +4,7 @@
 live_tests = {
     'binlog/schedule': ['extended'],
     'binlog/statements': [],
-    'clients/binlog_source': [],
+    'binlog/source': [],
     'binlog/stream_hosts': ['extended', 'alone'],
     'binlog/stream_nodes': [],
     'clients/drivers': ['extended'],

@@ -65,7 +65,7 @@ bool channel_define(struct import *import, enum channel_scope scope) {
                &import->target,
                "CHANGE REPLICATION SOURCE TO SOURCE_HOST = %s, SOURCE_PORT = %u, SOURCE_USER = %s, "
                "SOURCE_PASSWORD = %s, SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 2, "
-               "SOURCE_RETRY_COUNT = 1000000, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_SSL = "
+               "SOURCE_RETRY_COUNT = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_SSL = "
                "%d%s" FOR_CHANNEL,
                import_string(arena, source->addresses[0].name), source->addresses[0].port,
                import_string(arena, source->user), import_string(arena, source->password), has_tls,
