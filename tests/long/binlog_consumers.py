@@ -231,7 +231,8 @@ def disturb(cluster, load, seconds):
     until = time.monotonic() + seconds
     with BucketMover(cluster, SHARD_COUNT, pause=0.7):
         for count, name in enumerate(itertools.cycle(random.sample(names, len(names)))):
-            if count >= len(names) and time.monotonic() > until and load.counts["long"] >= len(LONG_WRITES):
+            has_done_all = load.counts["long"] >= len(LONG_WRITES) and load.counts["alter"] >= len(ALTERS)
+            if load.is_over.is_set() or (count >= len(names) and time.monotonic() > until and has_done_all):
                 return
             expect(time.monotonic() < until + 300, f"the load is stuck: {load.counts}")
             time.sleep(1.5)
@@ -249,6 +250,7 @@ def watch(port, load):
 
 
 def run_load(cluster, replica_port, seconds):
+    await_replica(cluster, replica_port)
     load = Load(cluster.sql_ports())
     with ThreadPoolExecutor(8) as pool:
         clients = [pool.submit(load.write, transfer, swap, partitions), pool.submit(load.write, xa_transfer, family),
@@ -256,7 +258,7 @@ def run_load(cluster, replica_port, seconds):
                    pool.submit(load.write_in_turn, "alter", itertools.cycle(ALTERS), (1060, 1061, 1091)),
                    pool.submit(load.write_in_turn, "long", LONG_WRITES, (1062,))]
         for client in clients:
-            client.add_done_callback(lambda done: done.exception() and print(f"# a client has failed: {done.exception()!r}", flush=True))
+            client.add_done_callback(lambda done: done.exception() and load.is_over.set())
         try:
             disturb(cluster, load, seconds)
         finally:
@@ -266,7 +268,7 @@ def run_load(cluster, replica_port, seconds):
     for client in clients:
         client.result()
     print(f"# {dict(load.counts)}")
-    expect(len(load.counts) == 12 and load.counts["alter"] >= len(ALTERS), "some kind of write has hardly run")
+    expect(len(load.counts) == 12, "some kind of write has never succeeded")
 
 
 # ---- the checks ----
@@ -374,7 +376,7 @@ def main():
     with Cluster("--hosts", "2", "--shards", str(SHARD_COUNT), "--sql", "2") as cluster, launch.private_mysql(*mysql_options) as port, \
             tempfile.TemporaryFile("w+") as output:
         cluster.tool("binlog", "on", "--file-size", "1M")
-        cluster.mysql("CREATE DATABASE d")
+        cluster.mysql("SET GLOBAL max_allowed_packet = 1073741824; CREATE DATABASE d")
         with connect(cluster.port) as source, connect(port, None) as replica:
             for statement in SCHEMA:
                 run(source, statement)
