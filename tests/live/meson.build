@@ -5,6 +5,7 @@ live_tests = {
     'binlog/schedule': ['extended'],
     'binlog/statements': [],
     'binlog/source': [],
+    'binlog/replica': [],
     'binlog/stream_hosts': ['extended', 'alone'],
     'binlog/stream_nodes': [],
     'clients/drivers': ['extended'],

@@ -9,6 +9,7 @@ foreach script : [
     'elastic.py',
     'ends.py',
     'failover.sh',
+    'follow_mysql.py',
     'fuzz.sh',
     'fuzzers.sh',
     'gibibyte.py',

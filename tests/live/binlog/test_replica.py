@@ -1,0 +1,201 @@
+"""A cluster as a replica: of another cluster, and of a binlog that MySQL 8.4 has written (A1, A2).
+
+The tests share two clusters and run in order. tests/long/follow_mysql.py follows a real MySQL, and records mysql.binlog.xz.
+"""
+import base64
+import contextlib
+import lzma
+import os
+import threading
+
+import pymysql
+import pytest
+
+from live import TOOL, Cluster, output_of, wait_until
+from queries import error_of, run
+from replica import CHANGES, catch_up, connect, contents, expect_equal, run_all, status, stopped_status, value
+
+SMALL = ("--storage", "1", "--replicas", "1", "--shards", "2", "--durability", "replicated", "--binlog")
+
+
+@pytest.fixture(scope="module")
+def east():
+    with Cluster(*SMALL) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def west():
+    with Cluster(*SMALL, "--sql", "2") as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def source(east):
+    with connect(east.port) as connection:
+        yield connection
+
+
+@pytest.fixture
+def replica(west):
+    with connect(west.sql_ports()[0]) as connection:
+        yield connection
+
+
+def last_gtid(source):
+    uuid, numbers = value(source, "SELECT @@gtid_executed").split(":")
+    return uuid, int(numbers.split("-")[-1])
+
+
+def test_a_standby_gets_all_kinds_of_changes(east, source, replica):
+    assert error_of(replica, "START REPLICA") == 1200
+    assert error_of(replica, "CHANGE REPLICATION SOURCE TO SOURCE_LOG_FILE = 'binlog.000001'") == 1235
+    run(replica, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1:1,127.0.0.1', SOURCE_PORT = {east.port}, "
+                 "SOURCE_USER = 'root', SOURCE_SSL = 1")
+    run_all(replica, "SET GLOBAL super_read_only = ON\nSTART REPLICA")
+    assert error_of(replica, "CHANGE REPLICATION SOURCE TO SOURCE_PORT = 1") == 3081
+    run_all(source, f"CREATE DATABASE shop\nUSE shop\n{CHANGES}\nCREATE USER app\nGRANT ALL ON shop.* TO app\n"
+                    "CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM audit")
+    catch_up(source, replica)
+    expect_equal(source, replica, "shop")
+    assert value(replica, "SELECT status FROM information_schema.events") == "REPLICA_SIDE_DISABLED"
+    assert wait_until(lambda: status(replica)["Seconds_Behind_Source"] == 0)
+    assert status(replica)["Source_UUID"] == value(source, "SELECT @@server_uuid")
+
+
+def test_read_only_holds_on_every_daemon_and_for_open_transactions(west, replica):
+    other = west.sql_ports()[1]
+    with connect(other) as root, connect(other, user="app", database="shop") as app:
+        assert error_of(root, "INSERT INTO shop.audit VALUES (0)") == error_of(root, "DROP TABLE shop.audit") == 1290
+        run_all(app, "CREATE TEMPORARY TABLE own (a INT)\nINSERT INTO own VALUES (1)")
+        run(replica, "SET GLOBAL super_read_only = OFF")
+        assert error_of(root, "DELETE FROM shop.audit WHERE n = 0") is None
+        assert error_of(app, "DELETE FROM audit WHERE n = 0") == 1290
+        run(replica, "SET GLOBAL read_only = OFF")
+        run_all(app, "BEGIN\nINSERT INTO audit VALUES (0)")
+        run(replica, "SET GLOBAL super_read_only = ON")
+        assert error_of(app, "COMMIT") == 1290
+        assert run(app, "SELECT @@read_only, COUNT(*) FROM audit WHERE n = 0") == ((1, 0),)
+
+
+def test_an_error_stops_at_its_transaction_which_can_be_skipped(source, replica):
+    run_all(replica, "STOP REPLICA\nSET GLOBAL read_only = OFF\nINSERT INTO shop.parent VALUES (102)\nSET GLOBAL super_read_only = ON")
+    run_all(source, "\n".join(f"INSERT INTO shop.parent VALUES ({id})" for id in range(101, 106)))
+    uuid, last = last_gtid(source)
+    run(replica, "START REPLICA")
+    shown = stopped_status(replica)
+    assert shown["Last_SQL_Errno"] == 1062 and f"'{uuid}:{last - 3}'" in shown["Last_SQL_Error"]
+    assert run(replica, "SELECT id FROM shop.parent WHERE id > 100 ORDER BY id") == ((101,), (102,))
+    run_all(replica, f"SET gtid_next = '{uuid}:{last - 3}'\nBEGIN\nCOMMIT")
+    assert error_of(replica, "DELETE FROM shop.parent") == 1837
+    run(replica, "SET gtid_next = AUTOMATIC")
+    for until, reached in ((f"SQL_BEFORE_GTIDS = '{uuid}:{last - 1}'", 103), (f"SQL_AFTER_GTIDS = '{uuid}:{last - 1}'", 104)):
+        run(replica, f"START REPLICA UNTIL {until}")
+        assert stopped_status(replica)["Last_SQL_Errno"] == 0
+        assert value(replica, "SELECT MAX(id) FROM shop.parent") == reached
+    assert error_of(replica, f"SET GLOBAL gtid_purged = '+{uuid}:1'") == 3546
+
+
+def test_filters_choose_and_rename(source, replica):
+    run_all(replica, "CHANGE REPLICATION FILTER REPLICATE_REWRITE_DB = ((a, b)), REPLICATE_WILD_IGNORE_TABLE = ('b.own%'), "
+                     "REPLICATE_IGNORE_DB = (private) FOR CHANNEL ''\nSTART REPLICA")
+    run_all(source, "CREATE DATABASE private\nCREATE DATABASE a\nCREATE TABLE a.t (n INT)\nUSE a\nCREATE TABLE own1 (n INT)\n"
+                    "CREATE TABLE gone (n INT)\nINSERT INTO own1 VALUES (1)\nINSERT INTO t VALUES (2)\nDROP TABLE own1, gone")
+    catch_up(source, replica)
+    assert contents(replica, "b") == {"t": [(2,)]} and not run(replica, "SHOW DATABASES LIKE 'private'")
+    assert status(replica)["Replicate_Rewrite_DB"] == "(a,b)"
+    run_all(replica, "STOP REPLICA\nCHANGE REPLICATION FILTER REPLICATE_REWRITE_DB = (), REPLICATE_WILD_IGNORE_TABLE = (), "
+                     "REPLICATE_IGNORE_DB = ()\nSTART REPLICA")
+
+
+@contextlib.contextmanager
+def inserting(ports, acknowledged):
+    """Inserts numbers into shop.audit on whichever cluster takes them."""
+    stops = threading.Event()
+
+    def insert():
+        connections = [connect(port, user="app", database="shop") for port in ports]
+        while not stops.wait(0.002):
+            for connection in connections:
+                if error_of(connection, f"INSERT INTO audit VALUES ({1000 + len(acknowledged)})") is None:
+                    acknowledged.append(connection.port)
+
+    thread = threading.Thread(target=insert)
+    thread.start()
+    try:
+        yield
+    finally:
+        stops.set()
+        thread.join()
+
+
+def test_another_daemon_takes_over(east, west, source):
+    def is_following(port):
+        with connect(port) as connection:
+            own = value(connection, "SELECT CONNECTION_ID()") >> 24
+            return any(row[0] >> 24 == own for row in run(connection, "SHOW PROCESSLIST") if row[1] == "system user")
+
+    ports = west.sql_ports()
+    with inserting([east.port], []):
+        assert wait_until(lambda: any(map(is_following, ports)))
+        victim = [is_following(port) for port in ports].index(True)
+        west.tool("kill", f"sql{victim + 1}")
+        assert wait_until(lambda: is_following(ports[1 - victim]))
+    with connect(ports[1 - victim]) as replica:
+        catch_up(source, replica)
+        expect_equal(source, replica, "shop")
+    west.tool("start")
+
+
+def test_a_switchover_and_back_loses_no_write(east, west, source, replica):
+    def switch(old, new):
+        return output_of([TOOL, "switchover", f"127.0.0.1:{old.port}", f"127.0.0.1:{new.port}"])
+
+    before, acknowledged = value(source, "SELECT COUNT(*) FROM shop.audit"), []
+    with inserting([east.port, west.port], acknowledged):
+        for old, new in ((east, west), (west, east)):
+            assert "is read-only and follows it" in switch(old, new)
+            assert wait_until(lambda: acknowledged[-3:] == [new.port] * 3)
+    assert "is the primary now" in switch(west, east)  # Repeating it changes nothing.
+    assert value(source, "SELECT COUNT(*) FROM shop.audit") == before + len(acknowledged)
+    assert wait_until(lambda: contents(replica, "shop") == contents(source, "shop"))
+    assert status(source, "switchover") is None and value(replica, "SELECT @@super_read_only") == 1
+
+
+def test_two_clusters_that_follow_each_other_come_to_rest(east, west, source, replica):
+    def has_both(connection):
+        return value(connection, "SELECT COUNT(*) FROM shop.audit WHERE n IN (-10, -20)") == 2
+
+    known = value(source, f"SELECT GTID_SUBTRACT('{value(replica, 'SELECT @@gtid_executed')}', @@gtid_executed)")
+    run_all(source, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {west.port}, SOURCE_USER = 'root'\n"
+                    "START REPLICA\nCREATE TABLE shop.once (n INT)\nINSERT INTO shop.audit VALUES (-10)")
+    assert known  # The standby's binlog has the transactions of the primary under GTIDs that the primary lacks.
+    run_all(replica, "SET GLOBAL read_only = OFF\nINSERT INTO shop.audit VALUES (-20)")
+    assert wait_until(lambda: has_both(source) and has_both(replica))
+    assert wait_until(lambda: value(source, "SELECT @@gtid_executed") == value(replica, "SELECT @@gtid_executed"))
+    expect_equal(source, replica, "shop")
+    for connection in (source, replica):
+        run_all(connection, "STOP REPLICA\nRESET REPLICA ALL")
+
+
+def send_binlog(connection, clauses):
+    """Sends the recorded file in pieces of a few events, so that transactions span statements."""
+    with lzma.open(os.path.join(os.path.dirname(__file__), "mysql.binlog.xz")) as file:
+        data, events = file.read()[4:], []
+    while data:
+        size = int.from_bytes(data[9:13], "little")
+        events, data = [*events, data[:size]], data[size:]
+    for first in range(0, len(events), 23):
+        run(connection, f"BINLOG '{base64.b64encode(b''.join(events[first:first + 23])).decode()}' {clauses}")
+
+
+def test_a_binlog_of_mysql_is_applied_once_under_another_name(source):
+    run_all(source, f"CREATE DATABASE wanted\nUSE wanted\n{CHANGES}")
+    for _ in range(2):
+        send_binlog(source, "PROGRESS 'job' ONLY DATABASE with_minimal AS restored")
+        expect_equal(source, source, "wanted", "restored")
+    send_binlog(source, "ONLY TABLE with_compressed.types AS restored.beside")
+    assert contents(source, "restored")["beside"] == contents(source, "wanted")["types"]
+    run(source, "RESET BINLOG PROGRESS 'job'")
+    with pytest.raises(pymysql.err.Error, match=r"database exists \(in transaction"):
+        send_binlog(source, "PROGRESS 'job' ONLY DATABASE with_minimal AS restored")
