@@ -101,10 +101,14 @@ static enum status store(const struct selection *selection) {
     struct dictionary_list list = dictionary_list_of(session);
     for (uint32_t i = 0; i < selection->count; i++) {
         const struct channel *channel = &selection->channels[i];
-        const struct pack_change part = {
-            selection->drops ? DDL_DROP_OBJECT : DDL_PUT_OBJECT, list.version, SYSTEM_DATABASE,
-            channel_object_name(channel->name, arena),
-            selection->drops ? SLICE_EMPTY : channel_encode(channel, arena)};
+        struct pack_change part = {DDL_DROP_OBJECT, list.version, SYSTEM_DATABASE,
+                                   channel_object_name(channel->name, arena), SLICE_EMPTY};
+        struct slice old;
+        if (!selection->drops) {
+            bool exists = schema_object(session->schema, part.database, part.name, &old);
+            part.kind = exists ? DDL_PUT_OBJECT : DDL_ADD_OBJECT;
+            part.object = channel_encode(channel, arena);
+        }
         dictionary_list_add(&list, &part);
     }
     if (list.count == 0) return STATUS_OK;
