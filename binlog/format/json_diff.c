@@ -103,7 +103,7 @@ static enum status apply_change(struct json *root, struct reader *diff, struct a
         operation == OPERATION_REMOVE ? SLICE_EMPTY : read_packed_slice(diff);
     if (diff->failed || operation > OPERATION_REMOVE) return STATUS_CORRUPT;
     struct json value;
-    struct place place;
+    struct place place = {0};
     enum status status = json_binary_decode(bytes, arena, &value);
     if (status == STATUS_OK) status = find_place(root, path, arena, &place);
     if (status != STATUS_OK) return status;

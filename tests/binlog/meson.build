@@ -2,6 +2,7 @@
 binlog_tests = files(
     'file/files_world.c',
     'file/test_files.c',
+    '../fuzz/fuzz_binlog.c',
     'format/test_events.c',
     'format/test_gtid.c',
     'render/test_render.c',

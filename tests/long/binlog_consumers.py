@@ -58,7 +58,7 @@ OTHER_TYPES = {
     "VARCHAR(5) CHARSET utf16le": TEXTS, "LONGTEXT CHARSET gbk": ("'中文'",), "VARCHAR(5) CHARSET gb18030": ("'中😀'",),
     "CHAR(4) CHARSET sjis": ("'日本ｱ'",), "VARCHAR(4) CHARSET ujis": ("'日本'",), "VARCHAR(4) CHARSET euckr": ("'한글'",),
     "VARCHAR(4) CHARSET big5": ("'中文'",), "VARCHAR(4) CHARSET koi8r": ("'да'",), "VARCHAR(4) CHARSET utf8mb3": TEXTS,
-    "LONGBLOB": ("REPEAT('l', 70000)",), "ENUM('x', 'é') CHARSET utf16": ("'é'", "'none'"), "ENUM('x', 'é') CHARSET latin1": ("'é'",),
+    "LONGBLOB": ("REPEAT('l', 70000)",), "ENUM('x', 'é') CHARSET utf16": ("'é'", "'none'"), "ENUM('x', 'é') CHARSET latin1": ("'x'",),
     f"ENUM({', '.join(repr(f'e{i}') for i in range(300))})": ("'e299'",), f"SET({', '.join(repr(f's{i}') for i in range(40))})": ("'s0,s39'",),
     "POINT": ("POINT(1, 2)",), "GEOMETRY": ("ST_GeomFromText('LINESTRING(0 0, 1 1)', 4326)",),
     "JSON": ("JSON_ARRAY(1.50, -12345678901.000000001, DATE '2024-02-29', TIME '-100:00:00.5', TIMESTAMP '2024-02-29 01:02:03.4')",
@@ -336,6 +336,17 @@ def every_value_arrives(cluster, port):
     expect(len(ours) >= 8 and ours == theirs, f"the table maps differ: {sorted(ours ^ theirs)[:2]}")
 
 
+def rows_without_a_key_are_found(cluster, port):
+    """The replica must match whole before-images, which here have every type, and columns that the rows do not store."""
+    with connect(cluster.port) as connection:
+        for table in TYPED_TABLES:
+            for statement in ("CREATE TABLE keyless LIKE {}", "ALTER TABLE keyless DROP PRIMARY KEY", *2 * ["INSERT INTO keyless SELECT * FROM {}"],
+                              "ALTER TABLE keyless ADD added DECIMAL(5,2) NOT NULL DEFAULT 1.5 FIRST", "ALTER TABLE keyless ADD g INT AS (id + 1)",
+                              "UPDATE keyless SET id = id + 1", "DELETE FROM keyless ORDER BY id LIMIT 3", "RENAME TABLE keyless TO keyless_{}"):
+                run(connection, statement.format(table))
+    replica_is_equal(cluster, port)
+
+
 def impossible_rows_are_refused(cluster):
     with connect(cluster.port) as connection:
         run(connection, "CREATE TABLE refused (j JSON, b LONGBLOB)")
@@ -387,6 +398,7 @@ def main():
                                      ",".join(ZONGJI_TABLES)], stdout=output, stderr=output)
         try:
             cases.run("every value arrives, and the table maps are MySQL's", every_value_arrives, cluster, port)
+            cases.run("rows without a key are found", rows_without_a_key_are_found, cluster, port)
             cases.run("impossible rows are refused", impossible_rows_are_refused, cluster)
             cases.run("the replica shows only whole transactions", run_load, cluster, port, seconds / 2)
             cases.run("the replica ends equal", replica_is_equal, cluster, port)

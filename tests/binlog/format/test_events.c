@@ -293,3 +293,41 @@ Test(events, a_document_whose_values_overlap_is_refused) {
     cr_assert_eq(binlog_value_decode(&column, &reader, &s.arena, &value), STATUS_CORRUPT);
     arena_close(&s.arena);
 }
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+Test(events, the_fuzzers_checks_hold_for_random_damage) {
+    struct sample s;
+    sample_open(&s);
+    struct random random;
+    random_open(&random, 1);
+    uint8_t *copy = arena_alloc(&s.arena, s.file.size);
+    for (uint32_t round = 0; round < 300; round++) {
+        memcpy(copy, s.file.data, s.file.size);
+        /* Only bodies are damaged, because a wrong size in a header hides all later events. */
+        for (uint32_t i = 1; i < s.count; i++) {
+            const struct slice body = s.events[i].body;
+            if (s.events[i].header.end_position == 0 || !random_chance(&random, 0.4)) continue;
+            const size_t at = (size_t)(body.data - s.file.data) + random_below(&random, body.size);
+            copy[at] ^= (uint8_t)(round % 2 ? random_u64(&random) : 1u << random_below(&random, 8));
+        }
+        LLVMFuzzerTestOneInput(copy, s.file.size);
+    }
+    arena_close(&s.arena);
+}
+
+Test(events, a_row_is_refused_if_its_event_could_exceed_a_gibibyte) {
+    enum { UTF32_GENERAL_CI = 60 };
+    static const struct index_definition primary;
+    struct column_definition column = column_named(
+        "c", (struct column_type){.kind = COLUMN_LONGTEXT, .collation = COLLATION_DEFAULT});
+    const struct table_definition table = {
+        .column_count = 1, .columns = &column, .indexes = &primary};
+    struct value value = {.kind = VALUE_STRING, .size = 990 * MIB};
+    cr_assert_null(binlog_row_refusal(&table, &value, value.size, NULL));
+    value.size = 1000 * MIB;
+    cr_assert_not_null(binlog_row_refusal(&table, &value, value.size, NULL));
+    column.type.collation = UTF32_GENERAL_CI;
+    value.size = 250 * MIB;
+    cr_assert_not_null(binlog_row_refusal(&table, &value, value.size, NULL));
+}
