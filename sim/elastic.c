@@ -13,8 +13,9 @@
 /* The clients rest after this much of a final wait. With the scaled-down limits, the copy for a new
  * member of a group may not catch up with them. */
 #define LOAD_US 8000000
-/* The time for a change of size is this much, and a little more for each storage node. */
-#define RESIZE_US      40000000
+/* The time for a change of size is this much, and a little more for each storage node. A move
+ * waits for prepared XA branches, whose client may first have to sit out a lock wait of 50 s. */
+#define RESIZE_US      100000000
 #define RESIZE_NODE_US 2000000
 
 /* ---- Drawing ---- */
@@ -90,7 +91,8 @@ static void commands_repeat(struct elastic *elastic) {
             store_le16(number, node_storage_number(i));
             command_send(elastic, ADMIN_STAY_NODES, slice_of(number, sizeof number));
         }
-        if (!node->is_wanted || entry_of(elastic, i) != NULL) continue;
+        /* A node that was asked to leave may exit just as it is told to stay. */
+        if (!node->is_wanted || (entry_of(elastic, i) != NULL && !node->was_asked)) continue;
         sim_allow_start(elastic->sim, process_of(elastic, i));
         if (sim_state(elastic->sim, process_of(elastic, i)) == SIM_DOWN)
             sim_start(elastic->sim, process_of(elastic, i));
