@@ -271,7 +271,7 @@ static const char *obstacle(const struct switchover *work) {
     /* An interrupted switch may have removed the standby's channel already. */
     if (!new->following.exists && !(old->is_read_only && old->following.exists))
         return "the standby does not follow the primary";
-    if (!new->is_read_only &&new->following.exists)
+    if (new->following.exists && !new->is_read_only)
         return "the standby is writable, so it may have changes of its own. If it has none, "
                "SET GLOBAL super_read_only = ON there";
     return NULL;

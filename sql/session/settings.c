@@ -512,8 +512,12 @@ enum status settings_put(struct session *session, enum variable variable,
                          const struct value *given) {
     struct arena *arena = session->frame->arena;
     struct value value, named = *given;
-    bool is_numbered = (given->kind == VALUE_INT || given->kind == VALUE_UINT) &&
-                       (is_charset_variable(variable) || is_collation_variable(variable));
+    bool is_number = given->kind == VALUE_INT || given->kind == VALUE_UINT;
+    bool is_numbered =
+        is_number && (is_charset_variable(variable) || is_collation_variable(variable) ||
+                      variable == VARIABLE_default_collation_for_utf8mb4);
+    /* mysqlbinlog also numbers the locale. Only MySQL's first, the default, is known here. */
+    if (is_number && variable == VARIABLE_lc_time_names && given->u == 0) named = text_of("en_US");
     enum status status = is_numbered ? name_of_number(session, variable, given, &named) : STATUS_OK;
     if (status == STATUS_OK)
         status = variable_accept(variable, &named, arena, session->frame->diagnostics, &value);

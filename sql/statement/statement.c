@@ -432,8 +432,42 @@ static enum gtid_next_use gtid_use_of(const struct ast_statement *statement) {
     return writes ? GTID_NEXT_DML : GTID_NEXT_OTHER;
 }
 
+/* mysqlbinlog prints a CREATE TABLE .. SELECT as BEGIN, the CREATE TABLE with this suffix, its rows
+ * and COMMIT. */
+#define COPY_SUFFIX SLICE_LITERAL(" START TRANSACTION")
+
+static bool creates_for_rows(const struct session *session, const struct ast_statement *statement) {
+    if (statement->kind != AST_CREATE_TABLE || session->transaction->txn == NULL) return false;
+    const struct ast_options *options = &statement->create_table->options;
+    const struct slice text = statement->source, suffix = COPY_SUFFIX;
+    return session->transaction->statement_count == 0 && options->count > 0 &&
+           options->items[options->count - 1].kind == AST_OPTION_START_TRANSACTION &&
+           text.size > suffix.size &&
+           slice_equal(slice_part(text, text.size - suffix.size, suffix.size), suffix);
+}
+
+/* Creates the table by itself, and begins the transaction again. The GTID commits with the rows. */
+static enum status create_for_rows(struct session *session, const struct ast_statement *statement) {
+    struct gtid_next *next = session->gtid_next;
+    struct ast_statement create = *statement;
+    struct ast_create_table table = *statement->create_table;
+    struct ast_begin begin = {.access = AST_ACCESS_UNSET};
+    enum status status = gtid_next_admit(session, GTID_NEXT_DML);
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    table.options.count--;
+    create.create_table = &table;
+    create.source.size -= COPY_SUFFIX.size;
+    session->gtid_next = NULL;
+    status = dispatch(session, &create);
+    if (status == STATUS_OK)
+        status = begin_run(session, &(struct ast_statement){.kind = AST_BEGIN, .begin = &begin});
+    session->gtid_next = next;
+    return status;
+}
+
 enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
     if (session->gtid_next == NULL) return dispatch(session, statement);
+    if (creates_for_rows(session, statement)) return create_for_rows(session, statement);
     enum gtid_next_use use = gtid_use_of(statement);
     enum status status = gtid_next_admit(session, use);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;

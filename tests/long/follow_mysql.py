@@ -17,7 +17,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
 import pymysql  # noqa: E402
-from live import ROOT, Cases, Cluster, cpu_seconds, expect, import_from, output_of, wait_until  # noqa: E402
+from live import ROOT, TOOL, Cases, Cluster, cpu_seconds, expect, import_from, output_of, wait_until  # noqa: E402
 from queries import error_of, run  # noqa: E402
 from replica import CHANGES, catch_up, connect, expect_equal, run_all, status, stopped_status, value  # noqa: E402
 
@@ -125,12 +125,12 @@ class Pair:
         self.compare("errors")
 
     def tool(self, name, *arguments):
-        return output_of([os.path.join(launch.mysql_directory(), "bin", name), "--no-defaults", "-h127.0.0.1", f"-P{self.port}", "-uroot",
-                          *arguments], errors="surrogateescape")
+        return subprocess.run([os.path.join(launch.mysql_directory(), "bin", name), "--no-defaults", "-h127.0.0.1", f"-P{self.port}",
+                               "-uroot", *arguments], capture_output=True, check=True, timeout=300).stdout
 
-    def load(self, text):
-        subprocess.run(["mariadb", "--no-defaults", "--binary-mode", "--comments", "-h127.0.0.1", f"-P{self.cluster.port}", "-uroot"],
-                       input=text.encode(errors="surrogateescape"), check=True, timeout=300)
+    def load(self, text, port):
+        subprocess.run(["mariadb", "--no-defaults", "--binary-mode", "--comments", "-h127.0.0.1", f"-P{port}", "-uroot"],
+                       input=text, check=True, timeout=300)
 
     def takes_mysqlbinlog(self):
         catch_up(self.mysql, self.tessera)
@@ -139,7 +139,7 @@ class Pair:
         self.make("piped", "\n".join(line for line in CHANGES.splitlines() if not line.startswith("XA ")))
         text = self.tool("mysqlbinlog", "--read-from-remote-server", value(self.mysql, "SHOW BINARY LOG STATUS"))
         for _ in range(2):  # The second time, every transaction is skipped.
-            self.load(text)
+            self.load(text, self.cluster.port)
             self.compare("piped")
         run(self.tessera, "START REPLICA")
 
@@ -209,6 +209,25 @@ class Pair:
         run(self.tessera, "START REPLICA")
         expect(stopped_status(self.tessera)["Last_IO_Errno"] == 13114, str(status(self.tessera)))
 
+    def cuts_over_and_back(self):
+        """A new cluster starts from a default dump, takes over from MySQL, and hands back to it."""
+        run(self.tessera, "STOP REPLICA")
+        self.make("moved", "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY)\nINSERT INTO t VALUES ()")
+        with Cluster("--binlog") as cluster, connect(cluster.port) as new:
+            self.load(self.tool("mysqldump", "--single-transaction", "--databases", "moved"), cluster.port)
+            run(self.mysql, "INSERT INTO moved.t VALUES ()")
+            run_all(new, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {self.port}, SOURCE_USER = 'root'\n"
+                    "SET GLOBAL super_read_only = ON\nSTART REPLICA")
+            expect(wait_until(lambda: status(new)["Replica_IO_Running"] == "Yes"), str(status(new)))
+            for old, primary, database in ((self.mysql, new, "on_tessera"), (new, self.mysql, "on_mysql")):
+                output_of([TOOL, "switchover", f"127.0.0.1:{old.port}", f"127.0.0.1:{primary.port}"])
+                expect(error_of(old, "INSERT INTO moved.t VALUES ()") == 1290, "the old primary takes writes")
+                with connect(primary.port) as session:
+                    run_all(session, f"INSERT INTO moved.t VALUES ()\nCREATE DATABASE {database}\nUSE {database}\n{CHANGES}")
+                catch_up(primary, old, "switchover")
+                for name in ("moved", database):
+                    expect_equal(primary, old, name)
+
 
 def stages(pair, seconds):
     yield "logins", pair.logs_in
@@ -223,6 +242,7 @@ def stages(pair, seconds):
     yield "SQL daemons die under transfers and DDL", pair.survives_deaths, seconds / 2
     yield "the cluster keeps up with sysbench", pair.keeps_up, seconds / 4
     yield "a purged position stops the channel", pair.refuses_a_gap
+    yield "a cut-over from a dump, and back", pair.cuts_over_and_back
 
 
 def main():
