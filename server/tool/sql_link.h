@@ -14,8 +14,8 @@
 #include "base/arena.h"
 #include "server/process/setting.h"
 
-#define SQL_ADDRESS_BYTES_MAX 512
-enum { SQL_ADDRESSES_MAX = 128, SQL_PASSWORD_BYTES_MAX = 1024 };
+#define SQL_ADDRESS_BYTES_MAX 256
+enum { SQL_ADDRESSES_MAX = 64, SQL_PASSWORD_BYTES_MAX = 1024 };
 
 struct sql_address {
     /* A host name, or the path of a Unix socket if `port` is 0. */

@@ -8,7 +8,6 @@
 #include "server/tool/tool.h"
 
 enum { PORT_DEFAULT = 3306, OPTION_FILE_BYTES_MAX = 4096 };
-static_assert(SQL_ADDRESS_BYTES_MAX >= DEPLOYMENT_PATH_BYTES_MAX, "the path of a socket fits");
 static_assert(SQL_ADDRESSES_MAX >= DEPLOYMENT_SQL_MAX, "all daemons of a host fit");
 
 static struct setting text_setting(const char *name, char **value, const char *what,
@@ -85,7 +84,10 @@ static bool servers_list_local(const struct deployment *deployment, struct sql_s
     for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
         if (nodes[i].role != ROLE_SQL) continue;
         struct sql_address address = {0};
-        deployment_client_socket(deployment, &nodes[i], address.name);
+        char path[DEPLOYMENT_PATH_BYTES_MAX];
+        deployment_client_socket(deployment, &nodes[i], path);
+        /* The kernel's limit for the path of a socket is lower. */
+        snprintf(address.name, sizeof address.name, "%.*s", SQL_ADDRESS_BYTES_MAX - 1, path);
         /* Another user's socket must not get root's password. */
         if (!ownership_check_entry(address.name)) return false;
         uint32_t place = servers->count++;
