@@ -385,13 +385,22 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
 /* How often a statement starts again after a concurrent schema change (ALTER-2). */
 #define ATTEMPTS_MAX 100
 
-/* Drops the hidden columns of indexes that are gone, by an ALTER TABLE without actions. The
- * client's statement has already taken effect, so an error is not reported (ALTER-SLOTS-1). */
-static void drop_unused_columns(struct session *session, const struct ast_name *name) {
+/* Runs an ALTER TABLE without actions, which drops the hidden columns that nothing uses. It is not
+ * the client's statement, so it is neither in the dictionary's history nor in the binlog. */
+static enum status alter_tidy(struct session *session, const struct ast_name *name) {
     const struct ast_alter_table nothing = {.table = *name};
+    const struct slice source = session->frame->source;
     bool leaves_columns;
-    if (alter_try(session, &nothing, &leaves_columns) != STATUS_OK)
-        diagnostics_clear(session->frame->diagnostics);
+    session->frame->source = SLICE_EMPTY;
+    enum status status = alter_try(session, &nothing, &leaves_columns);
+    session->frame->source = source;
+    return status;
+}
+
+/* Drops the hidden columns of indexes that are gone. The client's statement has already taken
+ * effect, so an error is not reported (ALTER-SLOTS-1). */
+static void drop_unused_columns(struct session *session, const struct ast_name *name) {
+    if (alter_tidy(session, name) != STATUS_OK) diagnostics_clear(session->frame->diagnostics);
 }
 
 static bool has_uncommitted_columns(struct session *session, const struct ast_name *name) {
@@ -403,17 +412,9 @@ static bool has_uncommitted_columns(struct session *session, const struct ast_na
 }
 
 /* Drops the hidden columns that a failed ALTER TABLE has left (ALTER-STEP-4). This is a change of
- * its own, because a statement that drops a column cannot build an index on a new one in place. It
- * gets no row in the dictionary's history, since the client's statement may yet fail. */
+ * its own, because a statement that drops a column cannot build an index on a new one in place. */
 static enum status drop_uncommitted_columns(struct session *session, const struct ast_name *name) {
-    const struct ast_alter_table nothing = {.table = *name};
-    const struct slice source = session->frame->source;
-    bool leaves_columns;
-    if (!has_uncommitted_columns(session, name)) return STATUS_OK;
-    session->frame->source = SLICE_EMPTY;
-    enum status status = alter_try(session, &nothing, &leaves_columns);
-    session->frame->source = source;
-    return status;
+    return has_uncommitted_columns(session, name) ? alter_tidy(session, name) : STATUS_OK;
 }
 
 static enum status alter_run(struct session *session, const struct ast_alter_table *ast) {

@@ -18,6 +18,11 @@ STATEMENTS = (
     ("ALTER TABLE t ADD CHECK (v > 1)", 3819),
     "ALTER TABLE t ADD UNIQUE k (v)",
     "ALTER TABLE t DROP KEY k",
+    "ALTER TABLE t ADD KEY k ((v * 2))",
+    "DROP INDEX k ON t",  # A second change drops the key's hidden column.
+    ("ALTER TABLE t ADD n INT DEFAULT 1, ADD UNIQUE (n)", 1062),  # So does the next ALTER for this column.
+    "ALTER TABLE t ADD KEY (u), RENAME TO renamed",
+    "ALTER TABLE renamed RENAME TO t",
     ("ALTER TABLE t MODIFY u BIGINT, LOCK=NONE, ALGORITHM INPLACE", "ALTER TABLE t MODIFY u BIGINT"),
     ("ALTER TABLE d.t ALGORITHM=COPY, ADD w INT, LOCK=SHARED, ADD x INT", "ALTER TABLE d.t ADD w INT, ADD x INT"),
     ("ALTER TABLE t ADD seen DATETIME(6) DEFAULT NOW(6)", "ALTER TABLE t ADD seen…"),
