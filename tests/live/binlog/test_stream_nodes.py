@@ -131,7 +131,7 @@ def test_a_recovered_cluster_begins_a_new_stream():
         uuid = binlog_of(cluster)["uuid"]
         cluster.tool("down")
         shutil.rmtree(f"{cluster.data}/meta1")
-        cluster.tool("recover", "--yes")
+        cluster.tool("recover")
         cluster.up()
         await_healthy(cluster)
         assert binlog_of(cluster)["uuid"] != uuid and "binlog2.000001" in cluster.mysql("SHOW BINARY LOGS")
