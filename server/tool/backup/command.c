@@ -127,7 +127,7 @@ static int run_list(int argument_count, char **arguments) {
     if (!backup_call_read(&call, argument_count, arguments)) return call.exit_status;
     struct job job;
     struct archive_listing ids = {0};
-    job_open(&job, &call.access, 0, 0);
+    backup_job_open(&job, &call.access, 0, 0);
     bool is_sound = job_open_store(&job) && backup_list_ids(job.archive, &job.arena, &ids);
     const uint32_t count = is_sound ? ids.count : 0;
     if (is_sound && count == 0) printf("The store has no backups.\n");

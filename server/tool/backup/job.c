@@ -10,8 +10,8 @@
 
 #define RETRY_PAUSE_NS 100000000
 
-void job_open(struct job *job, const struct backup_access *access, uint32_t index,
-              uint32_t timeout_s) {
+void backup_job_open(struct job *job, const struct backup_access *access, uint32_t index,
+                     uint32_t timeout_s) {
     *job = (struct job){.access = access, .timeout_s = timeout_s};
     if (access->servers != NULL) job->server = index % access->servers->count;
     heap_open(&job->heap);

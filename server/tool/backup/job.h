@@ -24,8 +24,8 @@ struct job {
     struct slice setup; /* The first statement on each connection, or empty. */
     bool has_connected;
 };
-void job_open(struct job *job, const struct backup_access *access, uint32_t index,
-              uint32_t timeout_s);
+void backup_job_open(struct job *job, const struct backup_access *access, uint32_t index,
+                     uint32_t timeout_s);
 bool job_open_store(struct job *job);
 void job_close(struct job *job);
 uint32_t job_count_of(const struct backup_access *access);

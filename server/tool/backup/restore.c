@@ -21,7 +21,7 @@
 enum { RESTORE_TIMEOUT_S = 3600 };
 
 void restore_open_job(const struct restore *restore, struct job *job, uint32_t index) {
-    job_open(job, restore->access, index, RESTORE_TIMEOUT_S);
+    backup_job_open(job, restore->access, index, RESTORE_TIMEOUT_S);
     job->has_connected = job != &restore->main;
     job->setup = SLICE_LITERAL(
         "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+00:00', "

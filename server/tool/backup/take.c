@@ -277,8 +277,8 @@ bool backup_take(const struct backup_access *access, const struct take_options *
     struct take take = {.access = access, .options = options};
     heap_open(&take.heap);
     arena_open(&take.arena, &take.heap.source, 0);
-    job_open(&take.main, access, 0, MAIN_TIMEOUT_S);
-    job_open(&take.spare, access, 1, SPARE_TIMEOUT_S);
+    backup_job_open(&take.main, access, 0, MAIN_TIMEOUT_S);
+    backup_job_open(&take.spare, access, 1, SPARE_TIMEOUT_S);
     /* The text of the definitions must not depend on the cluster's settings. */
     take.main.setup = SLICE_LITERAL("SET sql_mode = '', sql_quote_show_create = 1");
     const bool is_done =

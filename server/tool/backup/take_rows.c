@@ -184,7 +184,7 @@ static bool file_take(struct job *job, struct file_work *work) {
 static void sharing_run(struct parallel *parallel, void *context, uint32_t index) {
     struct sharing *sharing = context;
     struct job job;
-    job_open(&job, sharing->take->access, index, ROWS_TIMEOUT_S);
+    backup_job_open(&job, sharing->take->access, index, ROWS_TIMEOUT_S);
     job.has_connected = true; /* The main job has, so the address is right. */
     struct file_work *work = arena_new(&job.arena, struct file_work);
     work->take = sharing->take;

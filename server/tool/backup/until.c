@@ -324,7 +324,7 @@ static bool until_finish(struct until *until) {
 bool restore_until(const struct backup_access *access, const struct restore_options *options,
                    const char *target) {
     struct until until = {.options = options};
-    job_open(&until.job, access, 0, APPLY_TIMEOUT_S);
+    backup_job_open(&until.job, access, 0, APPLY_TIMEOUT_S);
     until.job.setup = SLICE_LITERAL("SET autocommit = 1");
     arena_open(&until.until_arena, &until.job.heap.source, 0);
     arena_open(&until.statement_arena, &until.job.heap.source, 0);

@@ -71,7 +71,7 @@ static void verification_run(struct parallel *parallel, void *context, uint32_t 
     struct verification *verification = context;
     const struct manifest *manifest = &verification->backup.manifest;
     struct job job;
-    job_open(&job, verification->access, index, 0);
+    backup_job_open(&job, verification->access, index, 0);
     const bool has_store = job_open_store(&job);
     parallel_lock(parallel);
     verification->has_stopped |= !has_store;
@@ -118,7 +118,7 @@ static bool verification_report(const struct verification *verification) {
 bool backup_verify(const struct backup_access *access, const char *id) {
     struct verification verification = {.access = access};
     struct job job;
-    job_open(&job, access, 0, 0);
+    backup_job_open(&job, access, 0, 0);
     bool is_sound =
         job_open_store(&job) && backup_read(job.archive, id, &job.arena, &verification.backup);
     if (is_sound) {
