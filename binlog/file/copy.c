@@ -9,7 +9,9 @@
  */
 #include "binlog/file/private.h"
 
-#define REQUEST_US           1000000
+/* The wait for a reply doubles each time that it expires, so that a slow link makes progress. */
+#define WAIT_US_MIN          1000000
+#define WAIT_US_MAX          32000000
 #define CHECKPOINT_BYTES_MAX (16 * GIB)
 
 enum copy_state { FETCHING, REQUESTING, WRITING, STORING };
@@ -23,6 +25,7 @@ static const struct machine_state states[] = {
 void copy_begin(struct binlog_files *files, uint16_t peer) {
     files->copy =
         (struct peer_copy){.peer = peer,
+                           .wait_us = WAIT_US_MIN,
                            .file = {DISK_CHECKPOINT, 0},
                            .received = buffer_of(&files->checkpoints.arena),
                            .piece = arena_alloc(&files->stream_arena, BINLOG_READ_BYTES_MAX)};
@@ -86,6 +89,7 @@ void copy_on_reply(struct binlog_files *files, const struct message *message) {
     const bool is_fetching = copy->machine.state == FETCHING;
     const bool has_bytes = copied->status == STATUS_OK && copied->bytes.size > 0;
     copy->request_id = 0;
+    copy->wait_us = MAX(copy->wait_us - copy->wait_us / 8, (uint64_t)WAIT_US_MIN);
     copy->again_us = has_bytes ? 0 : files->now_us + FILES_RETRY_US;
     if (has_bytes && is_fetching)
         on_checkpoint_piece(files, copied);
@@ -93,6 +97,10 @@ void copy_on_reply(struct binlog_files *files, const struct message *message) {
         on_file_piece(files, copied->bytes);
     else if (is_fetching && copy->offset > 0) /* The peer no longer has that checkpoint. */
         files_reopen(files);
+}
+
+void copy_on_connected(struct binlog_files *files, uint16_t node) {
+    if (node == files->copy.peer) files->copy.request_id = files->copy.again_us = 0;
 }
 
 void copy_on_written(struct binlog_files *files, enum status status) {
@@ -109,10 +117,11 @@ void copy_on_written(struct binlog_files *files, enum status status) {
 static void piece_request(struct binlog_files *files) {
     struct peer_copy *copy = &files->copy;
     struct message *message = binlog_files_message(files, MESSAGE_BINLOG_COPY, copy->peer);
+    if (copy->request_id != 0) copy->wait_us = MIN(2 * copy->wait_us, (uint64_t)WAIT_US_MAX);
     message->header.request_id = copy->request_id = ++files->requests.tag_last;
     message->binlog_copy = (struct binlog_copy){files->generation, (uint8_t)copy->file.kind,
                                                 copy->file.number, copy->offset};
-    copy->again_us = files->now_us + REQUEST_US;
+    copy->again_us = files->now_us + copy->wait_us;
 }
 
 void copy_work(struct binlog_files *files) {

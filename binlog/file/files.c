@@ -337,6 +337,7 @@ static bool on_message(struct binlog_files *files, const struct message *message
     case MESSAGE_CONFIGURATION: on_configuration(files); return true;
     case MESSAGE_PEER:
         if (message->peer.peer_state != PEER_OPEN) requests_forget(files, message->peer.node);
+        if (message->peer.peer_state == PEER_OPEN) copy_on_connected(files, message->peer.node);
         return true;
     case MESSAGE_BINLOG_LIST:
     case MESSAGE_BINLOG_LOCATE:

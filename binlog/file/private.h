@@ -84,7 +84,7 @@ struct checkpoints {
 struct peer_copy {
     struct machine machine;
     uint16_t peer;
-    uint64_t request_id, again_us;
+    uint64_t request_id, again_us, wait_us;
     struct disk_file file; /* The number of a checkpoint is 0 until the peer has named one. */
     uint64_t offset, size;
     struct buffer received; /* The checkpoint. */
@@ -197,6 +197,8 @@ void checkpoints_work(struct binlog_files *files);
 
 void copy_begin(struct binlog_files *files, uint16_t peer);
 void copy_on_reply(struct binlog_files *files, const struct message *message);
+/* Repeats the open request, which was lost if it went to this node. */
+void copy_on_connected(struct binlog_files *files, uint16_t node);
 void copy_on_written(struct binlog_files *files, enum status status);
 void copy_work(struct binlog_files *files);
 
