@@ -180,8 +180,11 @@ static enum status arguments_read(struct session *session, const struct procedur
         enum status status = query_eval(session, given->items[i], &value);
         if (status != STATUS_OK) return status;
         if (procedure->parameters[i] == 'b') {
-            fits = value.kind == VALUE_STRING;
-            if (fits) arguments[i].bytes = arena_copy(session->frame->arena, value_slice(&value));
+            uint8_t memory[VALUE_TEXT_BYTES_MAX];
+            /* A short hexadecimal literal is a VALUE_BIT (LITERAL-1). */
+            fits = value.kind == VALUE_STRING || value.kind == VALUE_BIT;
+            if (fits)
+                arguments[i].bytes = arena_copy(session->frame->arena, value_text(&value, memory));
         } else {
             fits = value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i >= 0);
             arguments[i].number = value.u;
