@@ -22,6 +22,10 @@ def backups_of(cluster):
     return json.loads(cluster.tool("status", "--json"))["backups"]
 
 
+def restore(cluster, store, *options):
+    return cluster.tool("restore", store, "--until", *options, check=False)
+
+
 def mark(connection):
     """Returns a time between the earlier and the later commits, whose times are exact to 10 ms."""
     moment = run(connection, "SELECT NOW(6)")[0][0]
@@ -52,15 +56,15 @@ def test_a_table_comes_back_beside_the_live_one_and_a_gap_is_refused():
         moment = mark(connection)
         run(connection, "DELETE FROM d.t")
         for table, rows in (("t", ((1, 1, 7), (2, 2, 7))), ("later", ((5,),))):
-            cluster.tool("restore", store, "--until", moment, "--table", f"d.{table}", "--as", f"old_{table}")
+            assert "The binlog is applied" in restore(cluster, store, moment, "--table", f"d.{table}", "--as", f"old_{table}")
             assert run(connection, f"SELECT * FROM d.old_{table}") == rows
         assert run(connection, "SELECT * FROM d.t") == ()
-        assert "did not exist" in cluster.tool("restore", store, "--until", moment, "--table", "d.typo", check=False)
-        assert "exists already" in cluster.tool("restore", store, "--until", moment, "--table", "d.later", check=False)
-        assert "no backup" in cluster.tool("restore", store, "--until", "2001-01-01 00:00:00+01:00", check=False)
+        assert "did not exist" in restore(cluster, store, moment, "--table", "d.typo")
+        assert "exists already" in restore(cluster, store, moment, "--table", "d.later")
+        assert "no backup" in restore(cluster, store, "2001-01-01 00:00:00+01:00")
         await_span(cluster)
         os.remove(min(glob.glob(f"{store}/binlog/*/*/*-*")))
-        assert "are missing" in cluster.tool("restore", store, "--until", "latest", "--database", "d", "--as", "e", check=False)
+        assert "are missing" in restore(cluster, store, "latest", "--database", "d", "--as", "e")
         assert run(connection, "SHOW DATABASES LIKE 'e'") == ()
 
 
@@ -71,9 +75,9 @@ def test_an_interrupted_replay_continues():
             run(connection, sql)
         await_span(cluster)
         run(connect(target), "CREATE DATABASE taken")
-        assert "unfinished" in target.tool("restore", store, "--until", "latest", check=False)
+        assert "unfinished" in restore(target, store, "latest")
         run(connect(target), "DROP DATABASE taken")
-        target.tool("restore", store, "--until", "latest")
+        assert "The binlog is applied" in restore(target, store, "latest")
         assert run(connect(target), "SHOW TABLES FROM d") == (("u",),)
         assert run(connect(target), "SELECT * FROM d.u") == ((1, 2), (2, 2))
 
@@ -96,7 +100,7 @@ def test_the_schedule_outlives_restarts_and_a_new_stream_and_expires_only_its_ow
         await_span(cluster)
         cluster.tool("backup", "schedule", "--off")
         assert "backups" not in json.loads(cluster.tool("status", "--json"))
-        cluster.tool("restore", store, "--until", "latest", "--database", "d", "--as", "e")
+        assert "The binlog is applied" in restore(cluster, store, "latest", "--database", "d", "--as", "e")
         assert run(connect(cluster), "SELECT * FROM e.t") == ((1, 1), (2, 2))
 
 
@@ -118,7 +122,7 @@ def test_another_host_takes_the_schedule_over():
                 second.tool("kill", node, check=False)
             assert wait_until(lambda: first.mysql("REPLACE INTO d.t VALUES (2, 2)", check=False) == "", 60)
             await_span(first)
-            first.tool("restore", store, "--until", "latest", "--database", "d", "--as", "e")
+            assert "The binlog is applied" in restore(first, store, "latest", "--database", "d", "--as", "e")
             assert run(connection, "SELECT * FROM e.t") == ((1, 1), (2, 2))
         finally:
             second.tool("down", check=False)
