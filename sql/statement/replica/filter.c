@@ -284,6 +284,14 @@ enum status filter_statement(const struct filter *filter, struct session *sessio
     const struct ast_statement *ast = statement->ast;
     struct changed_names names = {.arena = session->frame->arena, .database = statement->database};
     uint32_t passed_count = 0;
+    if (ast->kind == AST_DROP_DATABASE && has_only_table(filter) &&
+        slice_equal(ast->database->name, filter->only.schema)) {
+        struct buffer text = buffer_of(names.arena); /* The table goes with its database. */
+        buffer_printf(&text, "DROP TABLE IF EXISTS ");
+        append_name(&text, &filter->renamed);
+        *text_out = buffer_slice(&text);
+        return STATUS_OK;
+    }
     note_statement(&names, ast);
     for (uint32_t i = 0; i < names.count; i++)
         passed_count += passes_name(filter, &names.items[i], names.arena);
