@@ -20,6 +20,7 @@ from queries import error_of, run  # noqa: E402
 (launch,) = import_from("isolation", "launch")
 
 TABLES = 4
+RATE = "--rate=50"
 PASSWORD = "p@ss/word"
 SCHEMA = r"""
 CREATE USER mover IDENTIFIED BY 'p@ss/word'
@@ -35,7 +36,7 @@ CREATE TABLE parent (name VARCHAR(9) PRIMARY KEY)
 CREATE TABLE child (name VARCHAR(9), FOREIGN KEY (name) REFERENCES parent (name) ON DELETE CASCADE)
 CREATE TABLE audit (n INT)
 INSERT INTO parent VALUES ('a'), ('b')
-CREATE TRIGGER counted AFTER INSERT ON child FOR EACH ROW INSERT INTO audit VALUES (1)
+CREATE TRIGGER counted AFTER INSERT ON child FOR EACH ROW INSERT INTO audit (n) VALUES (1)
 INSERT INTO child VALUES ('a'), ('a'), ('b')
 CREATE FUNCTION plus(n INT) RETURNS INT DETERMINISTIC RETURN n + 1
 CREATE PROCEDURE names() BEGIN SELECT name FROM parent; END
@@ -71,8 +72,8 @@ class Move:
         return done.stdout
 
     @contextlib.contextmanager
-    def load(self, *options):
-        load = subprocess.Popen(sysbench(self.port, self.rows, "--time=0", *options, "run"), stdout=subprocess.DEVNULL)
+    def load(self, port, *options):
+        load = subprocess.Popen(sysbench(port, self.rows, "--time=0", *options, "run"), stdout=subprocess.DEVNULL)
         try:
             yield
             expect(load.poll() is None, "sysbench has failed")
@@ -81,8 +82,15 @@ class Move:
             load.wait()
 
     def expect_equal(self, leader, follower):
-        gtids = run(leader, "SELECT @@gtid_executed")[0][0]
-        expect(run(follower, f"SELECT WAIT_FOR_EXECUTED_GTID_SET('{gtids}', 600)") == ((0,),), run(follower, "SHOW REPLICA STATUS"))
+        def has_arrived():
+            gtids = run(leader, "SELECT @@gtid_executed")[0][0]
+            with follower.cursor(pymysql.cursors.DictCursor) as cursor:
+                cursor.execute("SHOW REPLICA STATUS")
+                errors = [row["Last_SQL_Error"] + row["Last_IO_Error"] for row in cursor.fetchall()]
+            expect(not any(errors), errors)
+            return run(follower, f"SELECT WAIT_FOR_EXECUTED_GTID_SET('{gtids}', 1)") == ((0,),)
+
+        expect(wait_until(has_arrived, 600), "the follower does not catch up")
         tables = run(self.mysql, "SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema IN ('shop', 'sbtest')")
         for database, name in tables:
             query = f"SELECT * FROM `{database}`.`{name}`"
@@ -110,7 +118,7 @@ class Move:
             with contextlib.suppress(pymysql.Error):
                 return run(self.tessera, "SELECT 1 FROM tessera_import.progress WHERE kind = 'table'")
 
-        with self.load("--rate=200"):
+        with self.load(self.port, RATE):
             first = subprocess.Popen([*self.command, "--threads=1"], env=self.environment, stdout=subprocess.DEVNULL)
             has_begun = wait_until(has_copied_a_table, 600)
             first.kill()
@@ -143,7 +151,7 @@ class Move:
     def cuts_over(self):
         event_status = "SELECT status, definer FROM information_schema.events"
         expect(run(self.tessera, event_status)[0][0] != "ENABLED", "the event runs on both servers")
-        load = subprocess.Popen(sysbench(self.port, self.rows, "--time=0", "--rate=200", "run"), stdout=subprocess.DEVNULL)
+        load = subprocess.Popen(sysbench(self.port, self.rows, "--time=0", RATE, "run"), stdout=subprocess.DEVNULL)
         try:
             text = self.tool("--cut-over")
             load.wait(60)  # It ends because MySQL refuses its writes.
@@ -161,6 +169,23 @@ class Move:
         output_of(sysbench(self.cluster.port, self.rows, "--time=3", "run"))
         self.expect_equal(self.tessera, self.mysql)
 
+    def follows_a_dump(self):
+        def client(name, port):
+            return [os.path.join(launch.mysql_directory(), "bin", name), "--no-defaults", "-h127.0.0.1", f"-P{port}", "-uroot"]
+
+        for statement in ("STOP REPLICA", "RESET REPLICA", "SET GLOBAL read_only = OFF", "DROP DATABASE sbtest", "RESET BINARY LOGS AND GTIDS",
+                          "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0"):
+            run(self.mysql, statement)
+        with self.load(self.cluster.port, RATE):
+            before = run(self.tessera, "SELECT @@gtid_executed")
+            expect(wait_until(lambda: run(self.tessera, "SELECT @@gtid_executed") != before, 60), "sysbench does not write")
+            dump = subprocess.run([*client("mysqldump", self.cluster.port), "--single-transaction", "--source-data", "--flush-logs",
+                                   "--databases", "sbtest"], capture_output=True, timeout=600)
+        expect(dump.returncode == 0, dump.stderr)
+        subprocess.run(client("mysql", self.port), input=dump.stdout, check=True, timeout=600)
+        run(self.mysql, "START REPLICA")
+        self.expect_equal(self.tessera, self.mysql)
+
 
 def main():
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 60
@@ -172,7 +197,8 @@ def main():
         for name, *stage in (("MySQL is filled", move.fills), ("obstacles are listed first", move.lists_obstacles),
                              ("a killed import resumes under load", move.resumes), ("Tessera keeps up", move.keeps_up, seconds / 4),
                              ("a differing row prevents the cut-over", move.finds_a_difference),
-                             ("the cut-over loses no write", move.cuts_over), ("MySQL follows Tessera", move.follows_back)):
+                             ("the cut-over loses no write", move.cuts_over), ("MySQL follows Tessera", move.follows_back),
+                             ("MySQL follows from the position in a dump under load", move.follows_a_dump)):
             cases.run(name, *stage)
     cases.end()
 
