@@ -176,7 +176,7 @@ XA = {"START": {"XA START 'x'": OK}, "END": {"XA END 'x'": XA_STATE}, "PREPARE":
 
 FLUSHES = {option: {f"FLUSH {option}": PRIVILEGE_DENIED}
            for option in ("PRIVILEGES", "STATUS", "HOSTS", "LOGS", "ERROR LOGS", "GENERAL LOGS", "SLOW LOGS", "ENGINE LOGS", "TABLES",
-                          "TABLE", "USER_RESOURCES", "OPTIMIZER_COSTS")}
+                          "BINARY LOGS", "TABLE", "USER_RESOURCES", "OPTIMIZER_COSTS")}
 
 # The payload of each protocol command, and its answer. None marks a command that has no answer.
 STATEMENT_ID = struct.pack("<I", 77)
@@ -211,7 +211,7 @@ def test_every_kind_has_an_expectation():
             (STATEMENTS, re.findall(r"\bS\((\w+),", source_between(header, "#define AST_STATEMENT_LIST", "AST_STATEMENT_ENUM"))),
             (SHOWS, re.findall(r"\bS\((\w+),", source_between(header, "#define AST_SHOW_LIST", "AST_SHOW_ENUM"))),
             (XA, re.findall(r"AST_XA_(\w+)", source_between(header, "enum ast_xa_kind {", "};"))),
-            (FLUSHES, re.findall(r'"([A-Z_ ]+)"', source_between("sql/statement/admin.c", "accepted[] = {", "};"))),
+            (FLUSHES, re.findall(r'"([A-Z_ ]+)"', source_between("sql/statement/admin.c", "flush_word(", "};"))),
             (COMMANDS, command_codes())):
         assert set(kinds) == set(expected), f"kinds and expectations differ in {set(kinds) ^ set(expected)}"
 
