@@ -30,7 +30,9 @@ struct restore {
     struct table_definition *target;
     struct backup_form form;
     enum input_state input;
-    struct slice piece; /* The unread part of the client's last packet. */
+    /* A copy of the client's last packet, which itself is valid only until the fiber waits. */
+    struct buffer packet;
+    struct slice piece; /* The unread part of that copy. */
     struct arena row_arena;
     uint32_t chunk_rows;
     uint64_t chunk_bytes, row_count;
@@ -49,9 +51,13 @@ static enum status input_fill(struct restore *restore) {
                                      ER_CLIENT_LOCAL_FILES_DISABLED);
         restore->input = INPUT_OPEN;
     }
-    enum status status = sink->infile_read(sink, &restore->piece);
-    if (status != STATUS_OK) restore->piece = SLICE_EMPTY;
-    if (status != STATUS_OK || restore->piece.size > 0) return status;
+    struct slice packet;
+    enum status status = sink->infile_read(sink, &packet);
+    if (status != STATUS_OK) return status;
+    restore->packet.size = 0;
+    buffer_append(&restore->packet, packet);
+    restore->piece = buffer_slice(&restore->packet);
+    if (packet.size > 0) return STATUS_OK;
     restore->input = INPUT_ENDED;
     return STATUS_END;
 }
@@ -62,8 +68,7 @@ static struct slice input_take_some(struct restore *restore, size_t size) {
     return some;
 }
 
-/* Copies the next bytes into the row's arena, because a packet is valid only until the fiber waits.
- * Returns CORRUPT if there are too few. */
+/* Copies the next bytes into the row's arena. Returns CORRUPT if there are too few. */
 static enum status input_take(struct restore *restore, size_t size, struct slice *bytes_out) {
     if (size > ARENA_CHUNK_BYTES && !arena_has_room(&restore->row_arena, size))
         return diagnostics_over_budget(restore->session->frame->diagnostics);
@@ -208,7 +213,8 @@ static enum status restore_chunks(struct restore *restore) {
 
 enum status restore_rows(struct session *session, const struct table *table) {
     struct arena *arena = session->frame->arena;
-    struct restore restore = {.session = session, .base.next = restore_next};
+    struct restore restore = {
+        .session = session, .base.next = restore_next, .packet = buffer_of(arena)};
     struct buffer encoded = buffer_of(arena);
     table_encode(table->definition, &encoded);
     enum status status = table_decode(buffer_slice(&encoded), arena, &restore.target);
