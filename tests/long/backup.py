@@ -10,6 +10,7 @@ import re
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 
@@ -89,8 +90,8 @@ class World:
         expect("--key-file" in self.tool("backup", "verify", self.scheduled[0], fails=True), "the key is not asked for")
 
     def list_beyond_one_page(self):
-        for number in range(1001):
-            self.store.request("PUT", f"{PREFIX}/manual/backups/0{number}")
+        with ThreadPoolExecutor(32) as pool:
+            list(pool.map(lambda number: self.store.request("PUT", f"{PREFIX}/manual/backups/0{number}"), range(1001)))
         expect(re.search(r"\dZ +complete", self.tool("backup", "list", self.manual)), "the second page is missing")
 
     def lose_the_store(self):
