@@ -120,7 +120,7 @@ static bool import_check(struct import *import, const char *source) {
         (has_room && !import_rehearse(import, source, &count)))
         return false;
     for (uint32_t i = 0; i < catalog->table_count; i++) bytes += catalog->tables[i].estimated_bytes;
-    printf("  %u databases with %u tables and about %llu MiB of rows\n", catalog->database_count,
+    printf("  databases: %u, tables: %u, rows: about %llu MiB\n", catalog->database_count,
            catalog->table_count, (unsigned long long)(bytes / MIB));
     return is_free_of_obstacles(count);
 }
