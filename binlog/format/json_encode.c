@@ -88,15 +88,23 @@ static enum status put_decimal(struct slice text, struct buffer *out) {
     return STATUS_OK;
 }
 
-static enum status put_temporal(const struct json *json, struct buffer *out) {
-    struct temporal_parsed parsed = {0};
-    int64_t us = 0;
-    const enum status status =
-        json->kind == JSON_TIME
-            ? temporal_parse_time(json->text, FSP_MAX, 0, &us)
-            : temporal_parse_date_time(json->text, FSP_MAX, TEMPORAL_ALLOW_INVALID, &parsed);
-    put_le(out, (uint64_t)(json->kind == JSON_TIME ? time_pack(us) : parsed.packed), 8);
-    return status == STATUS_OK ? STATUS_OK : STATUS_CORRUPT;
+/* Packs the text that json_of_value gave a date or a time. The SQL parsers would not do, because
+ * they refuse some dates that a column can hold. */
+static int64_t packed_temporal(const struct json *json) {
+    enum { YEAR, MONTH, DAY, HOUR, MINUTE, SECOND, MICROSECOND, FIELD_COUNT };
+    uint32_t fields[FIELD_COUNT] = {0};
+    const bool is_negative = json->text.size > 0 && json->text.data[0] == '-';
+    size_t field = json->kind == JSON_TIME ? HOUR : YEAR;
+    for (size_t i = is_negative; i < json->text.size && field < FIELD_COUNT; i++) {
+        const uint32_t digit = json->text.data[i] - (uint32_t)'0';
+        if (digit <= 9) fields[field] = fields[field] * 10 + digit;
+        if (digit > 9) field++;
+    }
+    /* A packed TIME is a packed datetime without a date, whose hours take more bits. */
+    const uint64_t packed = (uint64_t)temporal_pack(
+        &(struct date_time){fields[YEAR], fields[MONTH], fields[DAY], fields[HOUR], fields[MINUTE],
+                            fields[SECOND], fields[MICROSECOND]});
+    return (int64_t)(is_negative ? -packed : packed);
 }
 
 /* Replaces the text of an opaque value by its binary form. */
@@ -113,9 +121,10 @@ static enum status convert_opaque(struct json *json, struct arena *scratch) {
         struct slice digits;
         sql_type = json_opaque_type(json, &digits);
         put_base64_bytes(digits, &content);
+    } else if (json->kind == JSON_DECIMAL) {
+        status = put_decimal(json->text, &content);
     } else {
-        status = json->kind == JSON_DECIMAL ? put_decimal(json->text, &content)
-                                            : put_temporal(json, &content);
+        put_le(&content, (uint64_t)packed_temporal(json), 8);
     }
     put_le(&value, sql_type, 1);
     put_sized(&value, buffer_slice(&content));

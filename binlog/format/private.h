@@ -132,9 +132,8 @@ struct slice value_read_bytes(const struct binlog_column *column, struct reader 
 void decimal_binary_encode(const struct decimal *decimal, uint32_t precision, struct buffer *out);
 /* Reads the binary form. The reader fails for an impossible precision, scale or digit. */
 struct decimal decimal_binary_decode(struct reader *reader, uint32_t precision, uint32_t scale);
-/* These convert between microseconds and MySQL's packed TIME, whose magnitude is
- * | hour: 10 | minute: 6 | second: 6 | microsecond: 24 |. The second returns false out of range. */
-int64_t time_pack(int64_t us);
+/* Converts MySQL's packed TIME to microseconds, or returns false if it is out of range. Its
+ * magnitude is | hour: 10 | minute: 6 | second: 6 | microsecond: 24 |. */
 MUST_USE bool time_unpack(int64_t packed, int64_t *us_out);
 
 /* ---- json_encode.c, json_decode.c ---- */

@@ -115,7 +115,7 @@ static uint64_t read_fraction(const struct binlog_column *column, struct reader 
     return us;
 }
 
-int64_t time_pack(int64_t us) {
+static int64_t time_pack(int64_t us) {
     const int64_t magnitude = us < 0 ? -us : us, seconds = magnitude / US_PER_SECOND;
     const int64_t clock = seconds / 3600 << 12 | seconds / 60 % 60 << 6 | seconds % 60;
     const int64_t packed = clock << MICROSECOND_BITS | magnitude % US_PER_SECOND;
