@@ -140,21 +140,22 @@ static uint16_t most_frequent_collation(const struct selection *selection) {
     return best;
 }
 
-/* Writes the shorter of the two forms. The type of the full list follows that of the other. */
+/* Writes the form that has fewer numbers. The type of the full list follows that of the other. */
 static void put_collations(struct buffer *out, const struct binlog_table *table,
                            enum option with_default) {
     const struct selection selection = select_columns(table, with_default, out->arena);
     const uint16_t most_frequent = most_frequent_collation(&selection);
     struct buffer items = buffer_of(out->arena);
     put_packed(&items, most_frequent);
+    uint32_t number_count = 1;
     for (uint32_t i = 0; i < selection.count; i++) {
         if (selection.columns[i]->collation == most_frequent) continue;
+        number_count += 2;
         put_packed(&items, i);
         put_packed(&items, selection.columns[i]->collation);
     }
-    const struct slice list = items_of(table, with_default + 1, out->arena);
-    if (list.size < items.size) {
-        put_option(out, with_default + 1, list);
+    if (selection.count < number_count) {
+        put_items(out, table, with_default + 1);
     } else {
         put_option(out, with_default, buffer_slice(&items));
     }

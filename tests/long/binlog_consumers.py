@@ -333,7 +333,10 @@ def every_value_arrives(cluster, port):
             run(connection, statement)
     replica_is_equal(cluster, port)
     ours, theirs = table_maps(cluster.port), table_maps(port)
-    expect(len(ours) >= 8 and ours == theirs, f"the table maps differ: {sorted(ours ^ theirs)[:2]}")
+    for our, their in zip(sorted(ours), sorted(theirs), strict=True):
+        at = len(os.path.commonprefix([our, their]))
+        expect(our == their, f"the map {our[:20]} has {our[at:at + 60]} at byte {at}, but MySQL's has {their[at:at + 60]}")
+    expect(len(ours) >= 8, "a table has no map")
 
 
 def rows_without_a_key_are_found(cluster, port):
