@@ -1,4 +1,4 @@
-/* sim/applier_client.h: a replication channel that follows sim/source_model.h, and its readers (A1).
+/* sim/applier_client.h: a replication channel that follows a model, and its readers (A1).
  *
  * Each SQL daemon runs the channel as a real one does. It also has a client that starts and stops
  * the channel, and reads its tables.

@@ -214,6 +214,15 @@ static bool has_sql_clients(const struct sim_cluster_options *options) {
            options->has_upgrades || options->has_bucket_clients;
 }
 
+static void plant_sql_fault(const struct sim_cluster_options *options,
+                            struct sql_server_options *server) {
+    server->skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
+    server->splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
+    server->ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
+    server->omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
+    server->commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
@@ -225,11 +234,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                                         .node = sql_node->node->node,
                                         .version_comment = SLICE_LITERAL("sim"),
                                         .seed = common->seed};
-    server.skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
-    server.splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
-    server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
-    server.omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
-    server.commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
+    plant_sql_fault(options, &server);
     sql_node->server = sql_server_open(&server);
     sql_client_open_peer_server(
         &sql_node->peer_server,

@@ -199,7 +199,7 @@ static enum status report_step(struct source_socket *socket, const struct replic
     return step->kind == REPLICA_REFUSED ? STATUS_DENIED : status;
 }
 
-/* Takes one step of the conversation before the binlog. Returns END when that has been requested. */
+/* Takes one step of the conversation before the binlog. Returns END once that is requested. */
 static enum status converse(struct source_socket *socket) {
     const struct replica_step step = replica_client_step(socket->client);
     enum status status = send_output(socket);

@@ -76,6 +76,21 @@ class Pair:
         catch_up(self.mysql, self.tessera)
         connect(self.cluster.port, user="follower", password="secret").close()
 
+    def mysql_pid(self):
+        with open(value(self.mysql, "SELECT @@pid_file")) as file:
+            return int(file.read())
+
+    def notices_silence(self):
+        self.expect_connected()
+        pid = self.mysql_pid()
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            expect(wait_until(lambda: status(self.tessera)["Replica_IO_Running"] == "Connecting"), "the channel waits for ever")
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        self.make("resumed", "CREATE TABLE t (id INT)\nINSERT INTO t VALUES (1)")
+        self.compare("resumed")
+
     def applies(self, name):
         self.make(f"with_{name}", CHANGES, SETTINGS[name])
         self.compare(f"with_{name}")
@@ -187,8 +202,7 @@ class Pair:
         output_of([*command, "prepare"])
         catch_up(self.mysql, self.tessera)
         pids = [self.cluster.pid(node) for node in self.cluster.nodes()]
-        with open(value(self.mysql, "SELECT @@pid_file")) as file:
-            source = [int(file.read())]
+        source = [self.mysql_pid()]
         before = [sum(map(cpu_seconds, group)) for group in (source, pids)]
         report = output_of([*command, f"--time={int(seconds)}", "run"], timeout=seconds + 300)
         start = time.monotonic()
@@ -231,6 +245,7 @@ class Pair:
 
 def stages(pair, seconds):
     yield "logins", pair.logs_in
+    yield "a silent source is dialled again", pair.notices_silence
     for name in SETTINGS:
         yield f"changes, {name}", pair.applies, name
     if os.environ.get("RECORD"):

@@ -295,7 +295,7 @@ enum status filter_statement(const struct filter *filter, struct session *sessio
     note_statement(&names, ast);
     for (uint32_t i = 0; i < names.count; i++)
         passed_count += passes_name(filter, &names.items[i], names.arena);
-    /* A restored table gets its triggers from the backup, and their names belong to the database. */
+    /* A restored table gets its triggers from the backup, and their names are per database. */
     if (passed_count == 0 || (has_only_table(filter) && ast->kind == AST_CREATE_TRIGGER))
         return STATUS_END;
     bool renames = has_only(filter) || filter->rules[FILTER_REWRITE_DB].count > 0;
