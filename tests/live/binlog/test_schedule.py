@@ -100,7 +100,7 @@ def test_the_schedule_outlives_restarts_and_a_new_stream_and_expires_only_its_ow
         await_span(cluster)
         cluster.tool("backup", "schedule", "--off")
         assert "backups" not in json.loads(cluster.tool("status", "--json"))
-        assert "The binlog is applied" in restore(cluster, store, "latest", "--database", "d", "--as", "e")
+        assert "is restored" in restore(cluster, store, "latest", "--database", "d", "--as", "e")
         assert run(connect(cluster), "SELECT * FROM e.t") == ((1, 1), (2, 2))
 
 
