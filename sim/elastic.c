@@ -10,12 +10,14 @@
 #define HASTY_US_MAX  1500000
 #define LATE_US       2500000 /* A shard that ignored the outcomes would retire by then. */
 #define KILL_US       30000   /* The clients have committed something by then. */
-/* The clients rest after this much of a final wait. With the scaled-down limits, the copy for a new
- * member of a group may not catch up with them. */
-#define LOAD_US 8000000
-/* The time for a change of size is this much, and a little more for each storage node. A move
- * waits for prepared XA branches, whose client may first have to sit out a lock wait of 50 s. */
-#define RESIZE_US      100000000
+/* During a final wait, the clients work and rest in turns of this length. With the scaled-down
+ * limits, the copy for a new member of a group may not catch up with them. But a move also waits
+ * for prepared XA branches, which only a working client decides. */
+#define TURN_US 8000000
+/* A leaving node is removed only after it has been down for some seconds. */
+#define RESTART_US 5000000
+/* The time for a change of size is this much, and a little more for each storage node. */
+#define RESIZE_US      40000000
 #define RESIZE_NODE_US 2000000
 
 /* ---- Drawing ---- */
@@ -92,7 +94,9 @@ static void commands_repeat(struct elastic *elastic) {
             command_send(elastic, ADMIN_STAY_NODES, slice_of(number, sizeof number));
         }
         /* A node that was asked to leave may exit just as it is told to stay. */
-        if (!node->is_wanted || (entry_of(elastic, i) != NULL && !node->was_asked)) continue;
+        const bool may_have_exited = node->was_asked && sim_now(elastic->sim) >= node->restart_us;
+        if (!node->is_wanted || (entry_of(elastic, i) != NULL && !may_have_exited)) continue;
+        node->restart_us = sim_now(elastic->sim) + RESTART_US;
         sim_allow_start(elastic->sim, process_of(elastic, i));
         if (sim_state(elastic->sim, process_of(elastic, i)) == SIM_DOWN)
             sim_start(elastic->sim, process_of(elastic, i));
@@ -258,7 +262,11 @@ static void size_await(struct elastic *elastic) {
         commands_repeat(elastic);
         sql_nodes_restart(elastic);
         outage_wait(elastic->sim_cluster, POLL_US);
-        if (sim_now(elastic->sim) > began_us + LOAD_US) sim_cluster_quiet(elastic->sim_cluster);
+        if ((sim_now(elastic->sim) - began_us) / TURN_US % 2 == 1)
+            sim_cluster_quiet(elastic->sim_cluster);
+        else
+            for (uint32_t i = 0; i < options_of(elastic)->sql_node_count; i++)
+                sim_cluster_work(elastic->sim_cluster, i);
     } while ((flaw = size_flaw(elastic)) != NULL && sim_now(elastic->sim) < end_us);
     if (flaw != NULL)
         history_violation(sim_cluster_history(elastic->sim_cluster), FOUND_MEMBERS,

@@ -27,7 +27,8 @@ struct elastic {
     struct random random;
     struct elastic_node {
         bool is_wanted;
-        bool was_asked; /* Some command has asked it to leave. */
+        bool was_asked;      /* Some command has asked it to leave. */
+        uint64_t restart_us; /* When to look again whether it has exited although it stays. */
     } nodes[SIM_CLUSTER_STORES_MAX];
     uint64_t nonce;
     uint64_t resize_us;  /* When to go on to the next size, even if this one is not reached. */
