@@ -135,11 +135,15 @@ def test_a_waiting_dump_has_heartbeats_and_can_be_superseded_or_killed(client, p
     refusal(second, 2013)
 
 
+@pytest.mark.slow
 def test_a_stalled_consumer_delays_nobody_and_is_dropped(client, ports):
     file, position, _, _ = status(client)
     stalled = Consumer(ports[0], "net_write_timeout = 1").from_position(file, position, BLOCKS)
-    insert(client, 1, 17 << 20)  # The event needs two packets.
-    assert len(Consumer(ports[0], server_id=0).from_position(file, position).next_of(WRITE_ROWS).body) > 17 << 20
+    reading = Consumer(ports[0], server_id=8).from_position(file, position, BLOCKS)
+    stalled.next_of(FORMAT)
+    reading.next_of(FORMAT)
+    run(client, f"INSERT INTO t (b) VALUES (REPEAT('x', {17 << 20}))")  # The event needs two packets.
+    assert len(reading.next_of(WRITE_ROWS).body) > 17 << 20
     assert wait_until(lambda: not run(client, f"SELECT 1 FROM information_schema.processlist WHERE id = {stalled.id}"))
 
 
