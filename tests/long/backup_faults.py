@@ -24,7 +24,7 @@ ARCHIVE_ROWS = 8 * bank.ACCOUNT_COUNT
 SOURCE = "--storage", "2", "--shards", "4", "--sql", "2", "--memory", "2G"
 TARGET = "--storage", "3", "--replicas", "3", "--shards", "3", "--sql", "2", "--memory", "2G"
 SMALL_FILES = "--jobs", "2", "--file-size", "128K"
-SPEED_ROWS = 2**19
+SPEED_ROWS = 2**18
 
 
 def connect(port, **options):

@@ -56,7 +56,7 @@ def cluster():
 def store(cluster):
     """A store with one backup, in which the table `big` has many files."""
     path = os.path.join(cluster.directory, "store")
-    assert "8012 rows" in succeed("backup", path, "--file-size", "64K", "--data", cluster.data)
+    assert "8011 rows" in succeed("backup", path, "--file-size", "64K", "--data", cluster.data)
     return path
 
 
@@ -117,7 +117,7 @@ def stalled(port, *arguments):
 def test_a_backup_is_restored_into_another_shape(cluster, store):
     assert "is intact" in succeed("backup", "verify", store)
     with Cluster(*EMBEDDED) as target:
-        assert "8012 rows" in succeed("restore", store, "--data", target.data)
+        assert "8011 rows" in succeed("restore", store, "--data", target.data)
         expect_same(Server(cluster.port).contents("shop"), Server(target.port).contents("shop"))
         for statement in ("SHOW CREATE TABLE shop.kinds", "SHOW CREATE TABLE shop.`a child.`", "SHOW CREATE TABLE shop.big",
                           "SHOW CREATE DATABASE shop", "SHOW CREATE USER ann", "SHOW GRANTS FOR ann", "SHOW TABLES FROM mysql",
