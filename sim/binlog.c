@@ -235,6 +235,8 @@ static void on_stream_step(struct binlogs *binlogs, uint16_t node, const struct 
     const struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
     check_losses(binlogs, node, effects);
     for (uint32_t i = 0; i < effects->count; i++) {
+        if (effects->list[i].kind == EFFECT_STOP)
+            binlogs->dismissed |= BIT(node - NODE_STREAM_FIRST);
         if (effects->list[i].kind != EFFECT_SEND) continue;
         const struct message *sent = effects->list[i].message;
         const uint64_t id = sent->header.request_id;
@@ -262,6 +264,19 @@ static void command_send(struct binlogs *binlogs, enum admin_command command) {
                                    .payload = writer_written(&writer)};
     sim_inject(sim_of(binlogs), &message);
     binlogs->command_us = sim_now(sim_of(binlogs)) + COMMAND_US;
+}
+
+/* Starts the members that had exited as needless, as the supervisor of their host does. */
+static void members_start(struct binlogs *binlogs) {
+    const struct binlog_state state = *state_of(binlogs);
+    for (uint32_t i = 0; i < state.member_count; i++) {
+        const uint16_t node = state.members[i].node;
+        const uint32_t process = sim_cluster_process_of_stream(binlogs->sim_cluster, node);
+        if ((binlogs->dismissed & BIT(node - NODE_STREAM_FIRST)) == 0) continue;
+        if (sim_state(sim_of(binlogs), process) != SIM_DOWN) continue;
+        binlogs->dismissed &= ~BIT(node - NODE_STREAM_FIRST);
+        sim_start(sim_of(binlogs), process);
+    }
 }
 
 static void operate(struct binlogs *binlogs) {
@@ -295,8 +310,9 @@ static void binlogs_observe(void *context, uint16_t node, const struct message *
     }
     if (node_is_stream(node)) on_stream_step(binlogs, node, effects);
     if (!node_is_stream(node) && sim_now(sim_of(binlogs)) < binlogs->poll_us) return;
-    binlogs->poll_us = sim_now(sim_of(binlogs)) + POLL_US;
+    if (!node_is_stream(node)) binlogs->poll_us = sim_now(sim_of(binlogs)) + POLL_US;
     operate(binlogs);
+    if (!node_is_stream(node)) members_start(binlogs);
     for (uint32_t i = 0; generation != 0 && i < state->member_count; i++)
         reader_poll(binlogs, state->members[i].node);
 }

@@ -49,6 +49,7 @@ struct binlogs {
     /* For each sample, 0 if it has no place in this stream, or 1 + the transactions before it. */
     uint64_t *places;
     struct binlog_reader readers[SIM_CLUSTER_STREAMS_MAX];
+    uint64_t dismissed; /* The stream nodes that have exited because they were no members. */
     uint64_t request_id, poll_us;
     /* The operator's plans. A time of 0 stands for never. */
     uint64_t on_us, off_us, wipe_us, command_us;

@@ -30,8 +30,15 @@ struct model_table {
     uint64_t row_count, checksum;
 };
 
+/* The DECIMAL values of the workloads are small integers. */
+static uint64_t decimal_hash(const struct value *value) {
+    int64_t number = 0;
+    return value_to_int(value, &number) == STATUS_OK ? hash_u64((uint64_t)number) : 0;
+}
+
 uint64_t binlog_model_cell_hash(struct slice column_name, const struct value *value) {
     uint64_t hash = value->kind; /* The workloads have no values of other kinds. */
+    if (value->kind == VALUE_DECIMAL) hash = decimal_hash(value);
     if (value->kind == VALUE_INT || value->kind == VALUE_UINT) hash = hash_u64(value->u);
     if (value->kind == VALUE_STRING) hash = hash_bytes(value_slice(value));
     return hash_pair(hash_bytes(column_name), hash);

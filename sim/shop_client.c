@@ -5,7 +5,7 @@
 
 #include "row/table/dictionary_table.h"
 
-#define WRITE_PAUSE_US_MAX   25000
+#define WRITE_PAUSE_US_MAX   60000
 #define MIGRATE_PAUSE_US_MAX 500000
 #define SAMPLE_PAUSE_US_MAX  300000
 #define PULSE_PAUSE_US_MAX   40000

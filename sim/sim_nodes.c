@@ -162,6 +162,8 @@ static void *stream_machine_open(void *context, struct chunk_source *source, uin
 
 static void stream_machine_step(void *machine, const struct event *event, struct effects *out) {
     stream_node_step(machine, event, out);
+    if (binlog_files_is_dismissed(stream_node_files(machine)))
+        effects_stop(out, "the cluster does not need this stream node");
 }
 
 const struct sim_machine sim_stream_machine = {.open = stream_machine_open,
