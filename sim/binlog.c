@@ -19,6 +19,7 @@
 #define ON_US_MAX       700000
 #define PLAN_US_MAX     2000000
 #define SETTLE_US       40000000
+#define MISLED_US       800000
 #define PULSES          3
 #define LONE_US_MAX     100000
 #define FAILOVER_US_MAX 1000000
@@ -42,6 +43,9 @@ void binlogs_draw(struct sim_cluster_options *options) {
         options->host_count = MIN(MAX(options->host_count, 2), options->store_count);
         options->shards_per_group = MAX(options->shards_per_group, 2);
     }
+    /* The model reads every byte that the bulk clients write, so they write less. */
+    options->bulk_client_count = MIN(options->bulk_client_count, 1);
+    options->crowd_rows = MIN(options->crowd_rows, 256u);
     options->stream_count = MIN(options->host_count, SIM_CLUSTER_STREAMS_MAX);
     options->stream_window_bytes = (uint64_t)256 << random_below(&random, 12);
     options->stream_checkpoint_us = (uint64_t)10000 << random_below(&random, 7);
@@ -340,7 +344,29 @@ static bool members_have_files(const struct binlog_state *state) {
     return state->stage == BINLOG_RUNNING;
 }
 
-/* A stream node is a small share of all processes, so it gets further power failures here. */
+/* Leaves a stream node without news from the controller, and with a storage node that no other
+ * process reaches. The stream node then asks primaries that have been replaced (S2a). */
+static void mislead(struct binlogs *binlogs, uint32_t stream) {
+    struct sim_cluster *sim_cluster = binlogs->sim_cluster;
+    const uint32_t index =
+        (uint32_t)random_below(&binlogs->random, sim_cluster->options.store_count);
+    const uint32_t store = sim_cluster_process_of_store(sim_cluster, index);
+    const uint32_t leader = sim_cluster_process_of_leader(sim_cluster);
+    if (sim_cluster->stores[index].node == sim_cluster->checker.system_node) return;
+    for (int cut = SIM_CUT; cut >= SIM_HEAL; cut--) {
+        sim_cut(sim_cluster->sim, leader, stream, (enum sim_cut)cut);
+        for (uint32_t other = 0; other < sim_cluster_process_count(sim_cluster); other++) {
+            if (other == stream || other == store) continue;
+            sim_cut(sim_cluster->sim, other, store, (enum sim_cut)cut);
+            sim_cut(sim_cluster->sim, store, other, (enum sim_cut)cut);
+        }
+        if (cut == SIM_CUT) outage_wait(sim_cluster, MISLED_US);
+    }
+    sim_break_connections(sim_cluster->sim, store);
+    sim_break_connections(sim_cluster->sim, stream);
+}
+
+/* A stream node is a small share of all processes, so it gets further faults here. */
 void binlogs_step(struct binlogs *binlogs) {
     if (binlogs->sim_cluster == NULL) return;
     struct sim *sim = sim_of(binlogs);
@@ -349,6 +375,10 @@ void binlogs_step(struct binlogs *binlogs) {
     const uint16_t node = state->members[random_below(&binlogs->random, state->member_count)].node;
     const uint32_t process = sim_cluster_process_of_stream(binlogs->sim_cluster, node);
     if (sim_state(sim, process) != SIM_UP) return;
+    if (outage_is_in_sync(binlogs->sim_cluster) && random_chance(&binlogs->random, 0.4)) {
+        mislead(binlogs, process);
+        return;
+    }
     const bool wipes = binlogs->wipe_us != 0 && sim_now(sim) >= binlogs->wipe_us &&
                        state->member_count == BINLOG_MEMBERS_MAX && members_have_files(state);
     sim_crash(sim, process);
@@ -414,7 +444,8 @@ void binlogs_settle(struct binlogs *binlogs) {
     binlogs->off_us = 0;
     if (!await(binlogs, is_running, "not all stream nodes have the binlog")) return;
     /* The disks of the bulk workload are too slow for the limits, and its memory may be full. */
-    if (options->bulk_client_count > 0 || !outage_await_in_sync(sim_cluster)) return;
+    if (options->bulk_client_count > 0) return;
+    if (options->founder_count == 0 && !outage_await_in_sync(sim_cluster)) return;
     sim_cluster->binlog_history.wants_pulses = true;
     check_pulses(binlogs, UINT64_MAX, "while the stream nodes caught up");
     binlogs->pulse_us_max = 0;

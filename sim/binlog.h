@@ -67,7 +67,7 @@ void binlogs_draw(struct sim_cluster_options *options);
 /* These do nothing if the cluster has no stream nodes. `binlogs` must not move. */
 void binlogs_open(struct binlogs *binlogs, struct sim_cluster *sim_cluster);
 void binlogs_close(struct binlogs *binlogs);
-/* Carries out the operator's plans that end processes. Call it between two faults. */
+/* May aim a fault at a stream node. Call it between two other faults. */
 void binlogs_step(struct binlogs *binlogs);
 /* Waits for the stream after the faults have stopped, and checks BINLOG-4. */
 void binlogs_settle(struct binlogs *binlogs);

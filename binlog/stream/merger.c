@@ -282,7 +282,7 @@ static enum status on_complete(struct merger *merger, struct merger_shard *shard
     for (struct merged_share *share = txn->shares; share != NULL; share = share->next)
         if (share->shard == shard->id && share->end == 0) share->end = shard->position;
     if (txn->is_decided) return txn->timestamp == complete->timestamp ? STATUS_OK : STATUS_CORRUPT;
-    if (complete->timestamp <= merger->closed && merger->fault != MERGER_CLOSES_PAST_PREPARE) {
+    if (complete->timestamp <= merger->closed) {
         /* The decision of a branch is missed if its first shard prepared it before the binlog was
          * turned on. Such a branch commits before the stream begins (LOG-FEED-2). */
         bool is_early = merger->unready_count > 0 || complete->timestamp <= merger->ready_timestamp;
