@@ -23,7 +23,7 @@ static bool is_container(const struct json *json) { return json->kind >= JSON_AR
 /* Returns the width of the offsets in a container, whose `place` holds its size. */
 static size_t width_of(const struct json *json) { return json->place <= UINT16_MAX ? 2 : 4; }
 
-static enum json_binary_type type_of(const struct json *json) {
+static uint8_t type_of(const struct json *json) {
     switch ((enum json_kind)json->kind) {
     case JSON_NULL:
     case JSON_FALSE:
@@ -154,7 +154,7 @@ static size_t size_of(const struct json *json) {
         const size_t small = container_size(json, 2);
         return small <= UINT16_MAX ? small : container_size(json, 4);
     }
-    const enum json_binary_type type = type_of(json);
+    const uint8_t type = type_of(json);
     if (type == JSON_BINARY_STRING) return varint_size(json->text.size) + json->text.size;
     return type == JSON_BINARY_OPAQUE ? json->text.size : json_binary_number_bytes(type);
 }

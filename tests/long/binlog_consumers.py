@@ -235,7 +235,8 @@ def disturb(cluster, load, seconds):
             if load.is_over.is_set() or (count >= len(names) and time.monotonic() > until and has_done_all):
                 return
             expect(time.monotonic() < until + 300, f"the load is stuck: {load.counts}")
-            time.sleep(1.5)
+            # On a slow machine the long writes need more time between two kills.
+            time.sleep(1.5 + max(0, time.monotonic() - until) / 4)
             pid = cluster.pid(name)
             os.kill(pid, signal.SIGKILL)
             load.counts["kill"] += 1

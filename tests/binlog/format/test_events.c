@@ -48,7 +48,7 @@ static void sample_open(struct sample *s) {
 static const struct binlog_event *last_of(const struct sample *s, enum binlog_event_type type) {
     uint32_t i = s->count;
     while (i > 0 && s->events[i - 1].header.type != type) i--;
-    cr_assert_gt(i, 0, "no %s", binlog_event_name(type));
+    cr_assert_gt(i, 0, "no %s", binlog_event_name((uint8_t)type));
     return &s->events[i - 1];
 }
 

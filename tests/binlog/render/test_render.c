@@ -9,7 +9,7 @@
 
 #define POSITION 1000
 
-/* The table (id BIGINT PRIMARY KEY, u BIGINT UNIQUE, body LONGBLOB), with a hidden fourth column. */
+/* The table (id BIGINT PRIMARY KEY, u BIGINT UNIQUE, body LONGBLOB) and a hidden column. */
 struct scene {
     struct chunks chunks;
     struct arena arena;
