@@ -215,7 +215,7 @@ def test_a_killed_daemon_loses_only_its_own_clients(cluster):
             try:
                 daemon_of(client)
             except pymysql.Error:
-                assert home == 202, f"a client of {home} lost its connection"
+                assert home == 1, f"a client of {home} lost its connection"
                 lost += 1
     assert lost > 0, "the killed daemon had no client"
     assert longest < 1, f"a new client waited {longest:.1f} s"
