@@ -32,6 +32,10 @@ MUST_USE enum status binlog_find_end(struct binlog_client *client,
                                      struct binlog_boundary *boundary_out);
 /* Leaves the error for a failure of the client, and returns `status`. */
 MUST_USE enum status binlog_refused(struct session *session, enum status status);
+/* Refuses a DDL statement that was parsed in `parse_mode` if the session now has another. The binlog
+ * has the session's mode, in which a consumer could read the text as a different statement. */
+MUST_USE enum status binlog_check_parse_mode(struct session *session, enum ast_kind kind,
+                                             uint32_t parse_mode);
 /* Evaluates WAIT_FOR_EXECUTED_GTID_SET. */
 MUST_USE enum status binlog_wait_for_gtids(struct session *session, const struct waiting_call *call,
                                            struct value *out);

@@ -1,6 +1,7 @@
 /* rebuild_step.c: the short transactions and the scans of which an online rebuild consists. */
 #include "sql/ddl/rebuild.h"
 
+#include "cluster/binlog/client.h"
 #include "sql/query/transaction.h"
 
 /* A step waits this long for a row lock, and then starts again with a newer dictionary version. */
@@ -25,7 +26,9 @@ static enum status step_open(struct rebuild_step *step) {
     step->txn = txn_open(session_cluster(session), session->waiter, &txn_options);
     txn_begin_statement(step->txn);
     query_context(session, step->arena, &eval);
+    const bool has_binlog = cluster_binlog(session_cluster(session)) != NULL;
     const struct image_options options = {.table = step->old,
+                                          .is_in_binlog = has_binlog,
                                           .schema = session->schema,
                                           .eval = &eval,
                                           .diagnostics = &step->diagnostics,

@@ -53,18 +53,19 @@ enum status dml_encode(struct execution *execution, const struct row_layout *lay
     return row_encode_yielding(layout, values, execution->context->waiter, &bytes, row_out);
 }
 
-static bool is_in_binlog(const struct execution *execution, const struct table *table) {
+/* A hidden table counts too, because its rows are published or become those of another table. */
+bool dml_is_in_binlog(const struct execution *execution, const struct table *table) {
     const struct cluster_configuration *configuration =
         cluster_configuration(execution->context->cluster);
     return configuration != NULL && binlog_is_on(&configuration->binlog) &&
-           (table->definition->options & (TABLE_HIDDEN | TABLE_TEMPORARY)) == 0;
+           (table->definition->options & TABLE_TEMPORARY) == 0;
 }
 
 enum status dml_encode_row(struct execution *execution, const struct table *table,
                            const struct value *values, struct arena *arena, struct slice *row_out) {
     const enum status status = dml_encode(execution, table->layout, values, arena, row_out);
     if (status != STATUS_OK || row_out->size <= BINLOG_ROW_BYTES_SAFE ||
-        !is_in_binlog(execution, table))
+        !dml_is_in_binlog(execution, table))
         return status;
     const char *refusal =
         binlog_row_refusal(table->definition, values, row_out->size, execution->context->waiter);

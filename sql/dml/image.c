@@ -7,6 +7,7 @@
  */
 #include "sql/dml/image.h"
 
+#include "binlog/format/rows.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
 #include "sql/dml/copy.h"
@@ -30,6 +31,7 @@ struct image_maker {
     struct exec_context context;
     struct exec_copy copy;
     struct eval_context eval;
+    bool is_in_binlog;
     int32_t counter_column, row_id_column; /* These are columns of the successor, or -1. */
     struct value *values;                  /* The columns of the image. */
     /* The layout of a key over rows that have only the primary key's columns. It is NULL if one of
@@ -162,6 +164,7 @@ enum status image_open(const struct image_options *options, struct image_maker *
         schema_table_by_id(options->schema, options->table->definition->successor->table_id);
     if (successor == NULL) return STATUS_CORRUPT;
     maker->old = options->table;
+    maker->is_in_binlog = options->is_in_binlog;
     maker->successor.base = successor;
     maker->counter_column = table_auto_increment_column(successor->definition);
     maker->row_id_column = table_row_id_column(successor->definition);
@@ -276,8 +279,8 @@ static enum status outcome_of(struct image_maker *maker, enum status status) {
     return STATUS_INVALID;
 }
 
-enum status image_make(struct image_maker *maker, struct slice row, struct arena *arena,
-                       struct slice *image_out) {
+static enum status image_compute(struct image_maker *maker, struct slice row, struct arena *arena,
+                                 struct slice *image_out) {
     const struct table *successor = maker->successor.base;
     struct execution *execution = &maker->execution;
     enum status status = columns_fill(maker, row);
@@ -288,6 +291,19 @@ enum status image_make(struct image_maker *maker, struct slice row, struct arena
     if (status == STATUS_OK)
         status = dml_encode(execution, successor->layout, maker->values, arena, image_out);
     if (status == STATUS_OK) status = dml_check_partition(execution, &maker->successor, *image_out);
+    return status;
+}
+
+enum status image_make(struct image_maker *maker, struct slice row, struct arena *arena,
+                       struct slice *image_out) {
+    enum status status = image_compute(maker, row, arena, image_out);
+    if (status == STATUS_OK && maker->is_in_binlog && image_out->size > BINLOG_ROW_BYTES_SAFE) {
+        const char *refusal = binlog_row_refusal(maker->successor.base->definition, maker->values,
+                                                 image_out->size, maker->eval.waiter);
+        if (refusal != NULL)
+            status =
+                diagnostics_error(maker->eval.diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE, refusal);
+    }
     return outcome_of(maker, status);
 }
 
@@ -309,8 +325,10 @@ enum status image_key(struct image_maker *maker, struct slice row, struct arena 
     const struct key_layout *layout = maker->plain_key;
     struct buffer key = buffer_of(arena);
     struct slice made;
-    enum status status = layout != NULL ? key_columns_make(maker, row, arena, &made)
-                                        : image_make(maker, row, arena, &made);
+    /* The binlog's limits do not apply, because the image may be older than the binlog (MIRROR-1). */
+    enum status status = layout != NULL
+                             ? key_columns_make(maker, row, arena, &made)
+                             : outcome_of(maker, image_compute(maker, row, arena, &made));
     if (status != STATUS_OK) return status;
     key_of_row(layout != NULL ? layout : maker->successor.base->index_keys[0], made, &key);
     *key_out = buffer_slice(&key);

@@ -37,6 +37,7 @@ struct image_maker;
 struct image_options {
     const struct table *table; /* The old table, whose definition has a successor. */
     const struct schema *schema;
+    bool is_in_binlog; /* A row that the binlog could not carry does not fit (S4). */
     /* The caller's context. It supplies the fiber and the callbacks, but no setting. */
     const struct eval_context *eval;
     struct diagnostics *diagnostics; /* Receives the warnings and errors of all calls. */

@@ -60,6 +60,7 @@ struct dml_mirror *dml_mirror_open(struct execution *execution, const struct tab
     diagnostics_open(&mirror->ignored, execution->arena, 0);
     const struct image_options options = {.table = table,
                                           .schema = execution->context->schema,
+                                          .is_in_binlog = dml_is_in_binlog(execution, table),
                                           .eval = execution->eval,
                                           .diagnostics = &mirror->ignored,
                                           .arena = execution->arena,

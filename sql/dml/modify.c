@@ -27,6 +27,7 @@
  *       values of other tables. So `SET a.x = b.x, b.x = a.x` swaps the two values.
  */
 #include "base/yielding_copy.h"
+#include "binlog/format/rows.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
 #include "sql/dml/foreign_key.h"
@@ -615,6 +616,20 @@ static bool assigns_referenced(const struct execution *execution,
     return false;
 }
 
+/* Returns whether the new rows may exceed the binlog's limits, which a shard does not check. */
+static bool may_exceed_binlog(const struct execution *execution,
+                              const struct bound_target *target) {
+    const struct table *table = target->table->base;
+    for (uint32_t i = 0; i < target->assignment_count; i++) {
+        const struct column_type *type =
+            &table->definition->columns[target->assignments[i].column].type;
+        if (type->kind == COLUMN_JSON || (column_kind_is_blob(type->kind) &&
+                                          column_type_bytes_max(type) > BINLOG_ROW_BYTES_SAFE))
+            return dml_is_in_binlog(execution, table);
+    }
+    return false;
+}
+
 /* Runs the change in the shards. Returns UNSUPPORTED if the caller must run it in the SQL daemon
  * instead. */
 static enum status modify_pushed(struct modification *modification) {
@@ -624,6 +639,8 @@ static enum status modify_pushed(struct modification *modification) {
         (execution->eval->mode & EVAL_STRICT) != 0 || modification->plan->bound->is_delete;
     if (plan == NULL || !is_strict || dml_has_triggers(execution)) return STATUS_UNSUPPORTED;
     if (!dates_are_stored_alike(execution->eval, &modification->plan->bound->targets[0]))
+        return STATUS_UNSUPPORTED;
+    if (may_exceed_binlog(execution, &modification->plan->bound->targets[0]))
         return STATUS_UNSUPPORTED;
     if (plan->assigns_parent_index &&
         assigns_referenced(execution, &modification->plan->bound->targets[0]))

@@ -78,6 +78,8 @@ MUST_USE enum status dml_check_view(struct execution *execution, const struct dm
 MUST_USE enum status dml_encode(struct execution *execution, const struct row_layout *layout,
                                 const struct value *values, struct arena *arena,
                                 struct slice *row_out);
+/* Returns whether the binlog is on, and must be able to carry every row of the table. */
+bool dml_is_in_binlog(const struct execution *execution, const struct table *table);
 /* Works like dml_encode for a row that a statement writes to a table. While the binlog is on, it
  * also reports ER_BINLOG_LOGGING_IMPOSSIBLE (1598) for a row that no event can carry (S4). */
 MUST_USE enum status dml_encode_row(struct execution *execution, const struct table *table,

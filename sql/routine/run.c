@@ -12,6 +12,7 @@
  *   (ROUTINE-RUN-3) A procedure moves to the newest dictionary version before each statement, so a
  *       procedure that runs for hours does not block schema changes.
  */
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/stack.h"
 #include "sql/dml/dml.h"
@@ -134,6 +135,16 @@ static enum status end_statement(struct routine_run *run) {
     return STATUS_OK;
 }
 
+/* Runs a statement that is no query. A SET may have changed sql_mode since it was parsed. */
+static enum status run_by_host(struct routine_run *run, const struct ast_statement *statement) {
+    struct session *session = run->session;
+    enum status status = STATUS_OK;
+    if (cluster_binlog(session_cluster(session)) != NULL)
+        status = binlog_check_parse_mode(session, statement->kind,
+                                         settings_parse_mode_of(run->routine->stored.sql_mode));
+    return status == STATUS_OK ? session->server->routine_host->run(session, statement) : status;
+}
+
 static enum status run_statement(struct routine_run *run) {
     struct session *session = run->session;
     const struct ast_step *step = routine_step_now(run);
@@ -146,7 +157,7 @@ static enum status run_statement(struct routine_run *run) {
     else if (query.text.size > 0)
         status = query_run(session, &query);
     else
-        status = session->server->routine_host->run(session, step->fragment.statement);
+        status = run_by_host(run, step->fragment.statement);
     return status == STATUS_OK ? end_statement(run) : status;
 }
 

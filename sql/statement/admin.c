@@ -11,6 +11,7 @@
 #include "sql/catalog/replica_state.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
+#include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
@@ -323,7 +324,8 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
                                      .counts = statement->kind == AST_ANALYZE_TABLE};
     if (maintain->update_histogram || maintain->drop_histogram)
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
-    enum status status = STATUS_OK;
+    enum status status =
+        statement->kind == AST_OPTIMIZE_TABLE ? read_only_check(session) : STATUS_OK;
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
         if (statement->kind == AST_OPTIMIZE_TABLE)
             status = optimize_table(session, &maintain->tables.items[i]);

@@ -129,6 +129,10 @@ static enum status table_find(struct session *session, const struct argument *ar
 static enum status run_restore(struct session *session, const struct argument *arguments) {
     const struct table *table = NULL;
     enum status status = table_find(session, arguments, PRIVILEGE(INSERT), &table);
+    /* Rows in their stored form skip the parsers of SQL, so a tenant may not send them. A restore
+     * needs this privilege anyway, for its progress. */
+    if (status == STATUS_OK)
+        status = privilege_check_database(session, PRIVILEGE(INSERT), SYSTEM_DATABASE);
     return status == STATUS_OK ? restore_rows(session, table) : status;
 }
 

@@ -18,6 +18,7 @@
 #include "row/text/collation.h"
 #include "sql/common/quote.h"
 #include "sql/statement/show.h"
+#include "sql/statement/statement.h"
 
 /* The text travels in one message with the largest definition. */
 #define TEXT_BYTES_MAX (DEFINITION_BYTES_MAX / 2)
@@ -79,6 +80,8 @@ static void put_copied(struct session *session, const struct ast_statement *stat
     if (status == STATUS_OK && charset_is_recoded(client))
         status = charset_convert(client, CHARSET_BINARY, text, arena, &text);
     if (status != STATUS_OK) return; /* The name of a definer needs utf8mb4. */
+    /* A prepared statement may have a character that becomes another one, even a backslash. */
+    if (!slice_equal(statement_in_utf8(session, text), query->text)) return;
     query->text = text;
     query->client_collation = charset_find(client)->collation_default;
 }

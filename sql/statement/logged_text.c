@@ -36,6 +36,16 @@ void logged_put_account(const struct session *session, const struct ast_account 
     quote_name(out, host);
 }
 
+/* Returns whether the gap has the mark of an executable comment. Inside another one, that mark
+ * begins an ordinary comment. A consumer would execute it after the outer one has been opened. */
+static bool has_inner_mark(struct slice gap) {
+    for (size_t at = 0; at < gap.size; at++)
+        if (slice_equal(slice_part(gap, at, 3), SLICE_LITERAL("/*!")) ||
+            slice_equal(slice_part(gap, at, 4), SLICE_LITERAL("/*T!")))
+            return true;
+    return false;
+}
+
 static void advance(struct copier *copier) {
     struct lexer *lexer = &copier->lexer;
     const uint8_t *end = lexer->at;
@@ -47,7 +57,8 @@ static void advance(struct copier *copier) {
         copier->token.kind = TOKEN_IDENT;
     copier->gap = slice_of(end, (size_t)(copier->token.data - end));
     bool has_marks = lexer->saw_executable || was_in_comment != lexer->in_executable;
-    if (has_marks) copier->gap = SLICE_LITERAL(" ");
+    if (has_marks || (was_in_comment && has_inner_mark(copier->gap)))
+        copier->gap = SLICE_LITERAL(" ");
 }
 
 static bool is_at_end(const struct copier *copier) {
@@ -205,6 +216,6 @@ struct slice logged_text_copy(struct session *session, const struct ast_statemen
         copy_up_to_object(&copier);
     while (kind >= AST_CREATE_USER && !is_at_end(&copier)) copy_account_token(&copier);
     while (!is_at_end(&copier)) copy_token(&copier);
-    /* A prepared statement may have been parsed in another SQL mode than it runs in. */
+    /* While the binlog is off, the statement may have been parsed in another SQL mode. */
     return copier.token.kind == TOKEN_ILLEGAL ? statement->source : buffer_slice(&copier.out);
 }

@@ -14,6 +14,7 @@
  *       prepared, regardless of any later USE.
  */
 #include "row/text/collation.h"
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/parse/ast_make.h"
 #include "sql/session/user_variable.h"
@@ -28,6 +29,7 @@ struct prepared_statement {
     /* The default database at the time of PREPARE, which unqualified names keep (PREPARED-3). */
     struct slice database;
     const struct ast_statement *ast;
+    uint32_t parse_mode; /* The mode in which `ast` was parsed. */
     /* The query's normalised text and the literals that were taken out of it, without the client's
      * parameter values (PREPARED-1). */
     struct query query;
@@ -111,6 +113,7 @@ static enum status prepared_parse(struct session *session, struct prepared_state
     enum status status = parse_single_statement(&prepared->arena, &input, &result);
     if (status != STATUS_OK) return query_parse_error(session, status, &result.error);
     prepared->ast = result.statement;
+    prepared->parse_mode = input.mode;
     if (!statement_is_preparable(prepared->ast->kind))
         return diagnostics_error(session->frame->diagnostics, ER_UNSUPPORTED_PS);
     /* The client protocol has 16 bits for the number of parameters. */
@@ -300,7 +303,8 @@ static enum status prepared_run(struct session *session, struct prepared_stateme
         query.parameters = frame->parameters;
         status = query_run(session, &query);
     } else {
-        status = statement_dispatch(session, prepared->ast);
+        status = binlog_check_parse_mode(session, prepared->ast->kind, prepared->parse_mode);
+        if (status == STATUS_OK) status = statement_dispatch(session, prepared->ast);
     }
     frame_pop(session);
     prepared->is_executing = 0;

@@ -115,6 +115,14 @@ static enum status json_rewrite(struct restore *restore, struct value *value_io)
     return STATUS_OK;
 }
 
+/* Returns whether a string has a native form, which the binlog and the clients rely on. */
+static bool string_is_native(const struct value *value, struct arena *arena) {
+    const uint8_t charset = collation_charset(value->collation)->id;
+    struct slice bytes;
+    return !charset_is_recoded(charset) ||
+           charset_convert(charset, CHARSET_BINARY, value_slice(value), arena, &bytes) == STATUS_OK;
+}
+
 static enum status row_take(struct restore *restore, struct value *values) {
     const struct row_layout *layout = restore->form.layout;
     struct slice size, row;
@@ -127,6 +135,8 @@ static enum status row_take(struct restore *restore, struct value *values) {
     restore->chunk_bytes += row.size;
     row_values(layout, row, &restore->row_arena, values);
     for (uint32_t i = 0; i < layout->column_count && status == STATUS_OK; i++) {
+        if (values[i].kind == VALUE_STRING && !string_is_native(&values[i], &restore->row_arena))
+            return STATUS_CORRUPT;
         if (values[i].kind == VALUE_JSON) status = json_rewrite(restore, &values[i]);
         if (values[i].kind == VALUE_ENUM || values[i].kind == VALUE_SET)
             values[i] = value_of_uint(values[i].u);

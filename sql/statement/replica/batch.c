@@ -5,6 +5,7 @@
  *       therefore take turns and apply each transaction once, and a commit with an unknown outcome
  *       needs no repair (A1).
  */
+#include "cluster/binlog/client.h"
 #include "sql/statement/replica/applier_private.h"
 
 static bool has_progress(const struct applier *applier) {
@@ -27,6 +28,10 @@ enum status batch_begin(struct applier *applier) {
     if (transaction_reads_only(session))
         return diagnostics_error(session->frame->diagnostics,
                                  ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
+    if (session->is_applier && batch->origin == TXN_ORIGIN_UNLOGGED &&
+        cluster_binlog(session_cluster(session)) != NULL)
+        return diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
+                                 "the source has the reserved server id 4294967295");
     if (session->is_applier) session->origin_server_id = batch->origin;
     enum status status = transaction_span_begin(session, &batch->span);
     if (status != STATUS_OK) return status;

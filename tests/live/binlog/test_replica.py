@@ -67,6 +67,7 @@ def test_read_only_holds_on_every_daemon_and_for_open_transactions(west, replica
     other = west.sql_ports()[1]
     with connect(other) as root, connect(other, user="app", database="shop") as app:
         assert error_of(root, "INSERT INTO shop.audit VALUES (0)") == error_of(root, "DROP TABLE shop.audit") == 1290
+        assert error_of(root, "OPTIMIZE TABLE shop.audit") == 1290
         run_all(app, "CREATE TEMPORARY TABLE own (a INT)\nINSERT INTO own VALUES (1)")
         run(replica, "SET GLOBAL super_read_only = OFF")
         assert error_of(root, "DELETE FROM shop.audit WHERE n = 0") is None

@@ -74,6 +74,26 @@ def test_sql_log_bin_omits_transactions(client):
     assert error_of(client, "SET sql_log_bin = 1") == 1694
 
 
+def test_statements_that_would_end_or_forge_the_binlog_are_refused(client):
+    name = status(client)[2]
+    document = '{"%s": 1}' % ("k" * 70000)
+    run(client, "CREATE TABLE documents (id INT PRIMARY KEY, t LONGTEXT, j JSON)")
+    run(client, f"INSERT INTO documents VALUES (1, '{document}', '1')")
+    run(client, "CREATE PROCEDURE ansi() BEGIN SET sql_mode = ANSI_QUOTES; DROP TABLE documents; END")
+    for sql in ("CREATE TABLE copied SELECT CAST(t AS JSON) AS j FROM documents",
+                "ALTER TABLE documents MODIFY t JSON",
+                "ALTER TABLE documents MODIFY t JSON, ALGORITHM=COPY",
+                f"ALTER TABLE documents ADD d JSON DEFAULT ('{document}')",
+                f"UPDATE documents SET j = '{document}' WHERE id = 1",
+                "CALL ansi()"):
+        assert error_of(client, sql) == 1598, sql[:60]
+    run(client, "PREPARE s FROM 'DROP TABLE documents'")
+    run(client, "SET sql_mode = NO_BACKSLASH_ESCAPES")
+    assert error_of(client, "EXECUTE s") == 1598
+    run(client, "DELETE FROM documents")
+    assert status(client)[2] == name
+
+
 def test_a_dump_by_position_crosses_files(client, ports):
     file, position, _, count = insert(client, 1)
     last_file, last_position, _, _ = insert(client, 10, 1000)

@@ -182,6 +182,9 @@ def test_the_procedures_check_privileges_and_bytes(cluster, tmp_path, monkeypatc
         assert "BACKUP_ADMIN" in fail("backup", tmp_path, "--user", "bob", "--host", f"127.0.0.1:{cluster.port}")
         with pytest.raises(pymysql.MySQLError, match="INSERT command denied"):
             query(cluster.port, "CALL mysql.tessera_restore_rows('bytes', 't')", user="bob", local_infile=True)
+        cluster.mysql("GRANT ALL ON bytes.* TO bob")
+        with pytest.raises(pymysql.MySQLError, match="to database 'mysql'"):
+            query(cluster.port, "CALL mysql.tessera_restore_rows('bytes', 't')", user="bob", local_infile=True)
         with pytest.raises(pymysql.MySQLError, match="has ended"):
             query(cluster.port, f"CALL mysql.tessera_backup_renew(1, {2**55}, 5)")
         monkeypatch.chdir(tmp_path)
