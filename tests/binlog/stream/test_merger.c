@@ -27,7 +27,7 @@ static void close_merger(void) {
 }
 TestSuite(merger, .init = open_merger, .fini = close_merger, .timeout = 60);
 
-/* ---- writing logs: each transaction has one operation in each record, whose row is a letter ---- */
+/* ---- writing logs: each record has one operation, whose row is a letter ---- */
 
 static uint64_t append(uint16_t shard, struct record record) {
     record.shard = shard;
