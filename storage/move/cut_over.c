@@ -16,6 +16,8 @@
  *       this primary's TERM record is durable without that CEDE before it.
  *   (CUT-OVER-3) Buckets stay closed for at most PROMISE_US before CEDE. That time doubles only
  *       after it has repeatedly been too short, so that a move also succeeds on slow disks.
+ *   (CUT-OVER-4) No bucket is closed while the target waits for a schema change, because that
+ *       change may itself be waiting for a request to a closed bucket.
  */
 #include "storage/move/private.h"
 #include "storage/replica/durable.h"
@@ -54,6 +56,10 @@ static void cut_over_age(struct shard *shard) {
     }
 }
 
+static bool target_awaits_schema(const struct move_export *export) {
+    return export->stream.stored < export->stream.refused; /* CUT-OVER-4 */
+}
+
 static void round_begin(struct shard *shard, const struct bucket_set *free_buckets,
                         struct effects *out) {
     struct move_export *export = &shard->move->export;
@@ -73,6 +79,7 @@ static void cut_over_follow(struct shard *shard, struct effects *out) {
     struct move_export *export = &shard->move->export;
     uint64_t now_us = shard->store->now_us;
     if (shard->move->ledger.cession_bytes.size > 0 || !ledger_may_append(shard)) return;
+    if (target_awaits_schema(export)) return;
     if (!stream_is_short(&export->stream) || !move_is_due(shard, export->not_before_us)) return;
     const struct bucket_set free_buckets = bucket_use_free(shard, &export->remaining);
     if (!bucket_set_equals(&free_buckets, &export->remaining) && now_us >= export->drain_us) {
@@ -168,6 +175,8 @@ static void cut_over_promise(struct shard *shard, struct effects *out) {
         round_give_up(shard, MOVE_OBSTACLE_TRANSACTION, out);
     } else if (is_answered && ledger_may_append(shard)) {
         round_cede(shard, out);
+    } else if (target_awaits_schema(export)) {
+        round_give_up(shard, MOVE_OBSTACLE_TARGET, out);
     } else if (move_is_due(shard, export->since_us + (PROMISE_US << doublings))) {
         export->promise_failure_count++; /* CUT-OVER-3 */
         round_give_up(shard, MOVE_OBSTACLE_TARGET, out);

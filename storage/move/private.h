@@ -63,9 +63,11 @@ struct move_stream {
     struct buffer rows; /* the rows of the next step */
     uint32_t row_count;
     struct arena rows_arena;
-    uint64_t sent_us;    /* when the last message was sent */
-    uint64_t heard_us;   /* when the target last answered without a complaint */
-    uint64_t resume_us;  /* Nothing is sent before this time, because the target has refused. */
+    uint64_t sent_us;   /* when the last message was sent */
+    uint64_t heard_us;  /* when the target last answered without a complaint */
+    uint64_t resume_us; /* Nothing is sent before this time, because the target has refused. */
+    /* The last step that the target has refused because it lacks a table's definition, or 0. */
+    uint64_t refused;
     enum status failure; /* If it is not OK, the stream is incomplete and the move must end. */
     enum move_pressure pressure; /* as the target last reported it */
     uint64_t ready_position;     /* as the target last reported it */

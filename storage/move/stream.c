@@ -138,6 +138,7 @@ static void step_omit_dropped(struct shard *shard, struct stream_step *step) {
 
 static void stream_go_back(struct shard *shard, const struct imported *reply) {
     struct move_stream *stream = &shard->move->export.stream;
+    if (reply->status == STATUS_OLD_SCHEMA) stream->refused = reply->accepted + 1;
     /* The steps that were in flight behind the refused one are refused too. */
     if (shard->store->now_us < stream->resume_us) return;
     stream->sent = MIN(stream->sent, MAX(reply->accepted, stream->stored));
