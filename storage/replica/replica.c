@@ -274,6 +274,9 @@ static void replica_send(struct shard *shard, struct replica_peer *peer, struct 
                                     &append->record_count);
     peer->window = peer->sent;
     peer->sent += append->record_count;
+    /* A large record needs time to arrive. Repeating it meanwhile would only congest the link. */
+    const uint64_t parts = append->records.size / REPLICA_APPEND_BYTES;
+    if (parts > 1) peer->resent_us = shard->store->now_us + parts * REPLICA_RESEND_US;
     if (peer->sent < log->appended) store_want_turn_end(shard->store);
 }
 
