@@ -5,8 +5,9 @@
 #include "sim/outage.h"
 #include "wire/admin_command.h"
 
-#define POLL_US     100000
-#define SETTLE_US   60000000
+#define POLL_US 100000
+/* Each broken connection may keep primaries away from a node for half a minute. */
+#define SETTLE_US   240000000
 #define WARM_UP_US  700000
 #define CALM_US     500000
 #define FAILOVER_US 2500000
