@@ -32,8 +32,8 @@ MUST_USE enum status binlog_find_end(struct binlog_client *client,
                                      struct binlog_boundary *boundary_out);
 /* Leaves the error for a failure of the client, and returns `status`. */
 MUST_USE enum status binlog_refused(struct session *session, enum status status);
-/* Refuses a DDL statement that was parsed in `parse_mode` if the session now has another. The binlog
- * has the session's mode, in which a consumer could read the text as a different statement. */
+/* Refuses a DDL statement that was parsed in `parse_mode` if the session now has another. The
+ * binlog has the session's mode, in which a consumer could read the text as another statement. */
 MUST_USE enum status binlog_check_parse_mode(struct session *session, enum ast_kind kind,
                                              uint32_t parse_mode);
 /* Evaluates WAIT_FOR_EXECUTED_GTID_SET. */

@@ -1,7 +1,6 @@
 /* rebuild_step.c: the short transactions and the scans of which an online rebuild consists. */
 #include "sql/ddl/rebuild.h"
 
-#include "cluster/binlog/client.h"
 #include "sql/query/transaction.h"
 
 /* A step waits this long for a row lock, and then starts again with a newer dictionary version. */

@@ -325,7 +325,7 @@ enum status image_key(struct image_maker *maker, struct slice row, struct arena 
     const struct key_layout *layout = maker->plain_key;
     struct buffer key = buffer_of(arena);
     struct slice made;
-    /* The binlog's limits do not apply, because the image may be older than the binlog (MIRROR-1). */
+    /* The binlog's limits do not apply, because the image may precede the binlog (MIRROR-1). */
     enum status status = layout != NULL
                              ? key_columns_make(maker, row, arena, &made)
                              : outcome_of(maker, image_compute(maker, row, arena, &made));

@@ -8,7 +8,8 @@
  *     mysql.tessera_restore_checksum(database, table)
  *
  * The first four need BACKUP_ADMIN and SELECT on everything. The last two need INSERT and SELECT on
- * their table, and the rows also INSERT on `mysql`. docs/internals/formats.md describes the results.
+ * their table, and tessera_restore_rows also needs INSERT on `mysql`.
+ * docs/internals/formats.md describes the results.
  */
 #ifndef SQL_STATEMENT_BACKUP_H
 #define SQL_STATEMENT_BACKUP_H

@@ -5,7 +5,6 @@
  *       therefore take turns and apply each transaction once, and a commit with an unknown outcome
  *       needs no repair (A1).
  */
-#include "cluster/binlog/client.h"
 #include "sql/statement/replica/applier_private.h"
 
 static bool has_progress(const struct applier *applier) {
