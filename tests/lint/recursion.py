@@ -64,7 +64,10 @@ OTHERS = {
         "sql/query/charset_sink.c:sink_end sql/query/charset_sink.c:sink_ok sql/query/charset_sink.c:sink_infile_read "
         "sql/query/charset_sink.c:sink_infile_open sql/routine/rows.c:keep_row",
     "SHOW projects a table of information_schema, which is no projection":
-        "sql/catalog/info_schema.c:virtual_rows sql/statement/show.c:projection_rows sql/statement/show.c:projection_emit",
+        "sql/catalog/info_schema.c:virtual_rows sql/statement/show.c:projection_rows sql/statement/show.c:projection_emit "
+        "sql/statement/show.c:projection_wants_variable",
+    "the pointer has the name of a statement's function, but only leads to the procedures of a backup":
+        "sql/statement/backup.c:backup_run_call",
     "views have VIEW_DEPTH_MAX levels": "sql/bind/view.c:add_view sql/bind/view.c:need_all",
     "JSON_TABLE has JSON_TABLE_LEVELS_MAX levels": "sql/expr/json/table.c:level_clear sql/expr/json/table.c:level_next",
     "%r and %T stand for patterns that contain neither": "sql/function/formats.c:scan_clock",
