@@ -55,6 +55,9 @@ struct binlog_table binlog_table_of(const struct table_definition *table, uint64
                                     struct arena *arena);
 /* Appends a Table_map with full metadata. */
 void binlog_put_table_map(struct binlog_writer *writer, const struct binlog_table *table);
+/* Reads only the names from the body of a TABLE_MAP event. Returns OK or CORRUPT. */
+MUST_USE enum status binlog_table_names(struct slice body, struct slice *database_out,
+                                        struct slice *name_out);
 /* Decodes the body of a Table_map, from which the result borrows. Returns CORRUPT, or UNSUPPORTED
  * for a type that MySQL 8.4 does not write. */
 MUST_USE enum status binlog_table_decode(struct slice body, struct arena *arena,

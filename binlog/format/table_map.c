@@ -344,6 +344,15 @@ static struct slice read_name(struct reader *reader) {
     return name;
 }
 
+enum status binlog_table_names(struct slice body, struct slice *database_out,
+                               struct slice *name_out) {
+    struct reader reader = reader_of(body);
+    (void)reader_take(&reader, 8); /* the table id and the flags */
+    *database_out = read_name(&reader);
+    *name_out = read_name(&reader);
+    return reader.failed ? STATUS_CORRUPT : STATUS_OK;
+}
+
 enum status binlog_table_decode(struct slice body, struct arena *arena,
                                 struct binlog_table *table_out) {
     struct reader reader = reader_of(body);

@@ -180,12 +180,8 @@ static enum status take_map(struct applier *applier, const struct binlog_event *
     if (rows->maps.count >= MAP_COUNT_MAX) return report_corrupt(applier);
     struct table_map *map = arena_new(&rows->map_arena, struct table_map);
     map->body = arena_copy(&rows->map_arena, event->body);
-    struct reader reader = reader_of(map->body);
-    (void)reader_take(&reader, 8); /* the table id and the flags */
-    map->table.schema = reader_take(&reader, reader_u8(&reader));
-    (void)reader_u8(&reader);
-    map->table.object = reader_take(&reader, reader_u8(&reader));
-    if (reader.failed) return report_corrupt(applier);
+    if (binlog_table_names(map->body, &map->table.schema, &map->table.object) != STATUS_OK)
+        return report_corrupt(applier);
     /* The tables of `mysql` are the source's own. Accounts arrive as statements. */
     map->is_applied = !slice_equal(map->table.schema, SYSTEM_DATABASE) &&
                       filter_table(&applier->options->filter, &map->table, &rows->map_arena);
