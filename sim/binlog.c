@@ -20,6 +20,7 @@
 #define PLAN_US_MAX     2000000
 #define SETTLE_US       40000000
 #define MISLED_US       800000
+#define QUIET_US        250000
 #define PULSES          3
 #define LONE_US_MAX     100000
 #define FAILOVER_US_MAX 1000000
@@ -353,6 +354,10 @@ static void mislead(struct binlogs *binlogs, uint32_t stream) {
     const uint32_t store = sim_cluster_process_of_store(sim_cluster, index);
     const uint32_t leader = sim_cluster_process_of_leader(sim_cluster);
     if (sim_cluster->stores[index].node == sim_cluster->checker.system_node) return;
+    /* A primary with an unconfirmed record covers nothing, so its clients are cut off first. */
+    for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++)
+        sim_cut(sim_cluster->sim, sim_cluster_process_of_sql_node(sim_cluster, i), store, SIM_CUT);
+    outage_wait(sim_cluster, QUIET_US);
     for (int cut = SIM_CUT; cut >= SIM_HEAL; cut--) {
         sim_cut(sim_cluster->sim, leader, stream, (enum sim_cut)cut);
         for (uint32_t other = 0; other < sim_cluster_process_count(sim_cluster); other++) {
