@@ -451,6 +451,7 @@ void binlogs_settle(struct binlogs *binlogs) {
     /* The disks of the bulk workload are too slow for the limits, and its memory may be full. */
     if (options->bulk_client_count > 0) return;
     if (options->founder_count == 0 && !outage_await_in_sync(sim_cluster)) return;
+    sim_cluster_work(sim_cluster, 0); /* The world `members` has stopped its clients by now. */
     sim_cluster->binlog_history.wants_pulses = true;
     check_pulses(binlogs, UINT64_MAX, "while the stream nodes caught up");
     binlogs->pulse_us_max = 0;

@@ -63,7 +63,7 @@ struct fetcher {
     struct deadline_heap timers;
     uint64_t binlog_id, revision, request_id;
     uint64_t snapshot; /* The newest one from the system shard. */
-    /* A snapshot that was requested after the fetcher had last seen a shard retire, or 0 (FETCHER-4). */
+    /* A snapshot that was requested after a shard was last seen to retire, or 0 (FETCHER-4). */
     uint64_t fresh_snapshot;
     uint64_t wanted;
     uint64_t release_us; /* When the next LOG_RELEASE is due. */

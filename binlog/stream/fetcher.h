@@ -3,13 +3,13 @@
  *
  *   (FETCHER-1) Every reply states a fact that no failover changes. A late or repeated one is
  *       therefore used if it fits, and a request is simply sent again when in doubt.
- *   (FETCHER-2) Covers are requested only while a timestamp is wanted, and the snapshot is renewed at
- *       most every FETCHER_ROUND_US. An idle cluster gets none.
- *   (FETCHER-3) While the merger holds more than window_bytes, the fetcher reads only the shards with the
- *       lowest bound, and only if the merger has nothing to return. So a stalled shard or a slow
- *       disk stops the others, whose logs wait on the storage nodes.
- *   (FETCHER-4) A shard may retire unread while a node is down. That is a gap unless the shard never
- *       had buckets, or the stream has not begun yet. It then begins above a later snapshot.
+ *   (FETCHER-2) Covers are requested only while a timestamp is wanted, and the snapshot is renewed
+ *       at most every FETCHER_ROUND_US. An idle cluster gets none.
+ *   (FETCHER-3) While the merger holds more than window_bytes, the fetcher reads only the shards
+ *       with the lowest bound, and only if the merger has nothing to return. So a stalled shard or
+ *       a slow disk stops the others, whose logs wait on the storage nodes.
+ *   (FETCHER-4) A shard may retire unread while a node is down. That is a gap, unless the shard
+ *       never had buckets. A stream that has not begun yet begins above a later snapshot.
  */
 #ifndef BINLOG_STREAM_FETCHER_H
 #define BINLOG_STREAM_FETCHER_H

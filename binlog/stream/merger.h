@@ -85,8 +85,8 @@ struct merger_shard *merger_add_shard(struct merger *merger, uint16_t id);
 /* Returns the shard that was added as number `index`, from 0, or NULL if there are fewer. */
 struct merger_shard *merger_shard_at(const struct merger *merger, uint32_t index);
 /* Takes the shard's next record. Returns WRONG_ORDER for a violation of MERGER-3, NOT_FOUND if
- * it gives buckets to a missed shard, and CORRUPT if it contradicts earlier records. All three leave
- * the merger unusable. */
+ * it gives buckets to a missed shard, and CORRUPT if it contradicts earlier records. All three
+ * leave the merger unusable. */
 MUST_USE enum status merger_take(struct merger *merger, struct merger_shard *shard,
                                  const struct record *record);
 /* Notes that no further record of the shard proposes a timestamp up to `timestamp`. */
