@@ -24,8 +24,9 @@
  *       configuration has released, within a limit of disk space. It never skips a record: a fetch
  *       of a position that it no longer has fails.
  *
- * binlog_id is the generation of the configuration's binlog. A request is refused with WRONG_PRIMARY or BUSY
- * by a replica that cannot serve it yet, and its sender repeats it. The term in its header is 0.
+ * binlog_id is the generation of the configuration's binlog. A request is refused with
+ * WRONG_PRIMARY or BUSY by a replica that cannot serve it yet, and its sender repeats it. The term
+ * in its header is 0.
  */
 #ifndef WIRE_LOG_FEED_H
 #define WIRE_LOG_FEED_H
@@ -42,8 +43,8 @@
  *
  * If the primary answers NOT_FOUND, the stream node sends the same request to the other in-sync
  * replicas, with durable_position and durable_term from that answer. A backup returns records only
- * up to there, and never waits for new ones. When it answers END, the primary is asked again. If all
- * replicas answer NOT_FOUND, the records are gone. */
+ * up to there, and never waits for new ones. When it answers END, the primary is asked again. If
+ * all replicas answer NOT_FOUND, the records are gone. */
 #define LOG_FETCH_FIELDS(F)                                                                        \
     F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \
     F(u64, position, FORMAT_LEVEL_BINLOG)                                                          \
@@ -71,14 +72,13 @@
  *
  * LOG_COVERED, the reply, says that every COMMIT or PREPARE after `position`, and every decision of
  * an XA branch that this shard logs there, has a timestamp above the snapshot. The log is durable
- * up to `position`, so this holds in all later terms. Every shard that has taken buckets from this
- * one up to there has an id of at most shard_id_max. */
+ * up to `position`, so this holds in all later terms. */
 #define LOG_COVER_FIELDS(F)                                                                        \
     F(u64, binlog_id, FORMAT_LEVEL_BINLOG) F(u64, snapshot, FORMAT_LEVEL_BINLOG)
 #define LOG_COVERED_FIELDS(F)                                                                      \
     F(u8, status, FORMAT_LEVEL_BINLOG)                                                             \
     F(u64, snapshot, FORMAT_LEVEL_BINLOG)                                                          \
-    F(u64, position, FORMAT_LEVEL_BINLOG) F(u16, shard_id_max, FORMAT_LEVEL_BINLOG)
+    F(u64, position, FORMAT_LEVEL_BINLOG)
 
 /* LOG_RELEASE: stream node -> every storage node, with the shard 0 and without a reply. `positions`
  * has a u16 shard and a u64 position for each shard. The position is the first one that the sender

@@ -231,8 +231,7 @@ void feed_on_cover(struct shard *shard, const struct message *message, struct ef
     times_raise_max_read(&shard->times, snapshot);
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_LOG_COVERED, &answer);
-    answer.log_covered = (struct log_covered){STATUS_OK, snapshot, shard->log.appended,
-                                              shard->store->configuration->shard_id_max};
+    answer.log_covered = (struct log_covered){STATUS_OK, snapshot, shard->log.appended};
     /* A primary that has been replaced knows nothing of its successor's commits (T10). */
     bool is_unchecked = store_has_fault(shard->store, FAULT_COVER_UNCHECKED);
     durable_send(shard, &answer, shard->log.appended,
