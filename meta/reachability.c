@@ -8,7 +8,9 @@
 #define REPORT_LIFE_US (3 * UNREACHED_REPEAT_US)
 /* An idle connection notices a cut up to this much later than a busy one. */
 #define SETTLE_US 300000
-#define AVOID_US  30000000
+/* A removal cannot be taken back, so it waits this much longer for the last report. */
+#define REMOVAL_SETTLE_US 100000
+#define AVOID_US          30000000
 /* The longest time from the first SUSPECT message about a cut until the first report of it. */
 #define REPORT_DUE_US 1200000
 /* A storage node repeats SUSPECT, and sends heartbeats, more often than this. */
@@ -135,6 +137,7 @@ bool reachability_keeps_backup(struct controller *controller, uint16_t primary, 
     if (of_primary == NULL || of_backup == NULL || !of_backup->is_connected) return false;
     if (controller->now_us > of_backup->heard_us + HEARTBEAT_GAP_US) return false;
     if (reachability_is_cut(controller, primary, backup))
-        return !reachability_is_settled(controller);
+        return !reachability_is_settled(controller) ||
+               controller->now_us < controller->reachability.settled_us + REMOVAL_SETTLE_US;
     return is_newly_suspected(controller, of_primary) || is_newly_suspected(controller, of_backup);
 }
