@@ -10,7 +10,9 @@
  * first.
  *
  * A request whose buckets have moved is divided, and each piece continues from the request's cursor
- * (E3a). A change that had one shard then follows the rules for several.
+ * (E3a). A change that had one shard then follows the rules for several. Under READ COMMITTED, new
+ * rows can appear behind its cursor, and it must not wait for them with its earlier locks. It
+ * therefore tags its locks from the start, so that all of them can be released.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -45,6 +47,7 @@ struct table_change {
     /* Identifies locks that are taken without waiting and may be released again (X15). 0 if the
      * shards wait for locks. */
     uint32_t lock_round;
+    uint32_t waiting_round; /* Tags the locks while lock_round is 0, or is 0 itself. */
     bool is_commit;
     struct change_result result;
 };
@@ -90,7 +93,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     part->rpc.state = RPC_IDLE; /* An unsent request counts as refused (txn_request_status). */
     if (status == STATUS_OLD_MAP) return STATUS_OK;
     if (status != STATUS_OK) return status;
-    entry->lock_round = change->lock_round;
+    entry->lock_round = change->lock_round != 0 ? change->lock_round : change->waiting_round;
     entry->written_tables |= txn_table_bit(spec->table);
     struct arena *out = txn->cluster->out->arena;
     struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, shard);
@@ -111,7 +114,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .commit_mode = change->is_commit ? COMMIT_AFTER : COMMIT_NO,
         .position_kind = (uint8_t)spec->position_kind,
         .row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - (uint32_t)change->result.matched,
-        .lock_round = change->lock_round,
+        .lock_round = entry->lock_round,
         .program = arena_copy(out, spec->program),
         .parameters = arena_copy(out, spec->parameters),
         .positions = arena_copy(out, part->split.positions),
@@ -247,12 +250,16 @@ static enum status part_reroute(struct table_change *change, uint32_t at) {
     enum status status = txn_await_route(change->txn, &change->parts[at].reroute);
     if (status != STATUS_OK) return change_fail(change, &change->parts[at], status);
     part_divide(change, at);
-    if (change_needs_order(change) && change->spec->row_limit != 0)
-        return change_fail(change, &change->parts[at], STATUS_UNSUPPORTED);
+    if (change_needs_order(change) && change->spec->row_limit != 0) {
+        status = change_fail(change, &change->parts[at], STATUS_UNSUPPORTED);
+        txn_retract_locks(change->txn, change->waiting_round);
+        return status;
+    }
     change->is_commit &=
         change->part_count == 1 && txn_is_only_in(change->txn, change->parts[0].split.shard);
     if (change->part_count > 1 && change->lock_round == 0)
-        change->lock_round = txn_next_lock_round(change->txn);
+        change->lock_round =
+            change->waiting_round != 0 ? change->waiting_round : txn_next_lock_round(change->txn);
     return STATUS_OK;
 }
 
@@ -381,6 +388,8 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        txn->origin == 0 && change.part_count == 1 && txn->shard_count == 0;
     change.lock_flags = change_lock_flags(&change);
+    bool has_open_gaps = change.lock_flags == READ_RELEASE_FILTERED && !absent_is_one_key(&key);
+    if (change.lock_round == 0 && has_open_gaps) change.waiting_round = txn_next_lock_round(txn);
     /* An UPDATE or DELETE by a unique key must not wait for a lock in the shards, because it could
      * deadlock with a writer that moves the key. If it meets a lock, the caller falls back to a
      * locking read, which waits safely (SCAN-12). */
