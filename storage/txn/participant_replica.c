@@ -172,6 +172,9 @@ static void txn_step_down(struct shard *shard, struct shard_txn *txn) {
     txn->reply_kind = 0;
     txn->branch_state = BRANCH_OPEN;
     txn_drop_slot(shard, txn);
+    /* The next primary knows only the tables in the PREPARE record. It may drop another one, in
+     * which a write has changed nothing, while this replica still holds the transaction. */
+    txn_leave_tables(shard, txn);
     if (txn->machine.state == TXN_COMPLETING) {
         struct record record;
         prepare_record_of(txn, &record);

@@ -113,6 +113,8 @@ size_t txn_op_bytes_max(const struct shard *shard);
 void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* Frees a transaction. It must have no waiting requests, versions or locks. */
 void txn_free(struct shard *shard, struct shard_txn *txn);
+/* Ends the uses of tables that txn_note_table has counted for the transaction. */
+void txn_leave_tables(struct shard *shard, struct shard_txn *txn);
 /* Sends the transaction's pending reply, if there is one. */
 void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status, struct effects *out);
 void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,

@@ -155,6 +155,14 @@ enum status txn_give_slot(struct shard *shard, struct shard_txn *txn) {
     return STATUS_OK;
 }
 
+void txn_leave_tables(struct shard *shard, struct shard_txn *txn) {
+    for (uint32_t i = 0; i < txn->table_count; i++) {
+        struct shard_table *table = schema_peek(&shard->schema, txn->tables[i]);
+        if (table != NULL && table->use_count > 0) table->use_count--;
+    }
+    txn->table_count = 0;
+}
+
 void txn_free(struct shard *shard, struct shard_txn *txn) {
     struct participants *participants = shard->participants;
     CHECK(list_is_empty(&txn->waiters) && list_is_empty(&txn->queued));
@@ -163,10 +171,7 @@ void txn_free(struct shard *shard, struct shard_txn *txn) {
         writer_close(shard->writers, txn->slot);
         participants->by_slot[txn->slot] = NULL;
     }
-    for (uint32_t i = 0; i < txn->table_count; i++) {
-        struct shard_table *table = schema_peek(&shard->schema, txn->tables[i]);
-        if (table != NULL && table->use_count > 0) table->use_count--;
-    }
+    txn_leave_tables(shard, txn);
     if (txn->buckets != NULL) bucket_use_leave(shard, txn);
     orphan_resolver_forget(shard, txn);
     chain_free(txn->chain);
