@@ -16,8 +16,9 @@
 #include "base/format_level.h"
 #include "storage/txn/bucket_use.h"
 
-#define RETRY_US      100000
-#define RETRY_FULL_US 1000000
+#define RETRY_US        100000
+#define RETRY_FULL_US   1000000
+#define SKIPPED_DIVISOR 16 /* A slice without copied rows gets this fraction of the pause. */
 /* The memory that a row takes besides its key and its bytes, without secondary indexes. */
 #define ROW_OVERHEAD_BYTES 48
 
@@ -44,6 +45,7 @@ static void export_add_row(struct shard *shard, uint32_t table_id,
 
 static void export_on_copied(void *context, uint32_t table_id, const struct fragment_image *image) {
     struct shard *shard = context;
+    shard->move->export.copied_rows++;
     shard->move->export.copied_bytes +=
         ROW_OVERHEAD_BYTES + image->key.bytes.size + image->row.size;
     export_add_row(shard, table_id, image);
@@ -190,8 +192,11 @@ static void export_copy(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     uint64_t now_us = shard->store->now_us;
     if (!stream_has_room(&export->stream) || !move_is_due(shard, export->not_before_us)) return;
-    uint32_t row_count = walk_renew(shard, &export->walk);
+    const uint32_t slice_rows = walk_renew(shard, &export->walk);
+    export->copied_rows = 0;
     bool is_complete = export_copy_slice(shard);
+    /* Most keys of a pass belong to other buckets. They cost no log, so they earn little pause. */
+    uint32_t row_count = MIN(slice_rows, export->copied_rows + slice_rows / SKIPPED_DIVISOR);
     uint32_t bucket_count = bucket_set_count(&export->remaining);
     if (export->copied_bytes > portion_bytes_max(shard) && bucket_count > 1) {
         export->portion_max = bucket_count / 2; /* EXPORT-3 */

@@ -93,6 +93,7 @@ struct move_export {
     struct fragment_listener listener;
     struct move_walk walk;
     uint64_t copied_bytes;
+    uint32_t copied_rows;   /* in the present slice */
     uint64_t history_start; /* the max commit timestamp at the end of the copy */
     uint32_t ceded_count;
     uint64_t advanced_us; /* when the copy or the last round ended */

@@ -18,7 +18,7 @@
 #define LATENCY_SLACK_US  2000
 #define ADJUST_US         100000
 #define ROW_PAUSE_US_MIN  1u
-#define ROW_PAUSE_US_MAX  32u
+#define ROW_PAUSE_US_MAX  16u
 
 void throttle_begin_sample(struct shard *shard) {
     struct move_throttle *throttle = &shard->move->throttle;

@@ -213,7 +213,7 @@ Test(export, the_pause_grows_under_pressure_and_ends_without_clients) {
     uint64_t high_us = 0;
     for (int i = 0; i < 20; i++)
         high_us = throttle_pause_us(&throttle, MOVE_PRESSURE_HIGH, 100, now_us += SECOND_US);
-    cr_assert_eq(high_us, 32 * serving_us);
+    cr_assert_eq(high_us, 16 * serving_us);
     cr_assert_eq(throttle_pause_us(&throttle, MOVE_PRESSURE_NONE, 100, now_us), 0);
     cr_assert_eq(throttle_pause_us(&throttle, MOVE_PRESSURE_SERVING, 100, now_us + SECOND_US),
                  high_us / 2);
