@@ -232,6 +232,10 @@ static void report_apply(struct controller *controller, struct decision *decisio
     member->binlog_report =
         (struct binlog_report){0}; /* The node repeats it if this write fails. */
     if (report.generation != binlog->generation) return;
+    if (binlog->stage == BINLOG_STARTING && report.holding == BINLOG_HOLDS_NOTHING) {
+        stream_begin(controller, decision); /* The founder cannot read this stream's logs. */
+        return;
+    }
     const bool has_files = report.holding == BINLOG_HOLDS_UNKNOWN
                                ? listed->has_files
                                : report.holding == BINLOG_HOLDS_FILES;

@@ -279,6 +279,7 @@ void binlog_files_resume(struct binlog_files *files) {
 void binlog_files_lose(struct binlog_files *files, const char *reason) {
     files_log(files, LOG_LEVEL_ERROR, "this node cannot continue the binlog: %s", reason);
     files->must_erase = true;
+    if (files_binlog(files)->stage == BINLOG_STARTING) files->failed_generation = files->generation;
     files_reopen(files);
 }
 
@@ -354,7 +355,8 @@ static bool on_message(struct binlog_files *files, const struct message *message
 static void empty_leave(struct binlog_files *files) {
     if (files->generation == 0) return;
     if (files_binlog(files)->stage == BINLOG_STARTING) { /* BINLOG-STATE-1 */
-        machine_move(&files->machine, FILES_FOUNDING);
+        if (files->failed_generation != files->generation)
+            machine_move(&files->machine, FILES_FOUNDING);
     } else if (files_peer(files) != 0) {
         machine_move(&files->machine, FILES_COPYING);
         copy_begin(files, files_peer(files));

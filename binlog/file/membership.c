@@ -143,7 +143,9 @@ static void report_work(struct binlog_files *files) {
     const struct binlog_state *binlog = files_binlog(files);
     const enum binlog_holding holding = holding_of(files);
     const bool has_files = binlog_member_find(binlog, files->options.node)->has_files;
-    if (holding != (has_files ? BINLOG_HOLDS_NOTHING : BINLOG_HOLDS_FILES) &&
+    const bool has_failed =
+        binlog->stage == BINLOG_STARTING && files->failed_generation == files->generation;
+    if (holding != (has_files || has_failed ? BINLOG_HOLDS_NOTHING : BINLOG_HOLDS_FILES) &&
         files->retention.first_file <= binlog->first_file)
         return;
     if (files->now_us >= membership->report_at_us) {

@@ -116,7 +116,9 @@ struct binlog_files {
     struct membership membership;
     struct requests requests;
     uint32_t operation_count; /* The disk operations in flight. */
-    bool must_erase;          /* The files on the disk are of no use, whatever they say. */
+    /* The stream that this node has failed to found. Another attempt would read the same logs. */
+    uint32_t failed_generation;
+    bool must_erase; /* The files on the disk are of no use, whatever they say. */
     /* The remaining fields describe one attempt at one stream, and begin anew in FILES_LISTING. */
     struct arena stream_arena;
     uint32_t generation; /* 0 if the node is not a member. */
