@@ -69,7 +69,7 @@ static bool write_something(struct sql_client_answer *answer) {
     }
 }
 
-/* Commits rows in quick succession. Each names the latest one that any client knows as committed. */
+/* Commits rows in quick succession. Each names the last one that a client knows as committed. */
 static void run_errands(struct sql_client_answer *answer, struct binlog_history *history) {
     for (uint32_t i = 0; i < ERRANDS; i++) {
         const uint32_t number = ++history->errand_count;

@@ -1,8 +1,9 @@
 /* sim/sim_cluster.h: a simulated Tessera cluster, with its clients and checkers.
  *
- * Process 0 is the first controller. The storage nodes follow it, then the SQL daemons, the stream nodes, and any further controllers. The clients run on fibers inside the SQL daemons. Their requests and the
- * replies are recorded in the history (sim/history.h), which lies outside all simulated processes
- * and therefore survives every crash.
+ * Process 0 is the first controller. The storage nodes follow it, then the SQL daemons, the stream
+ * nodes, and any further controllers. The clients run on fibers inside the SQL daemons. Their
+ * requests and the replies are recorded in the history (sim/history.h), which lies outside all
+ * simulated processes and therefore survives every crash.
  */
 #ifndef SIM_SIM_CLUSTER_H
 #define SIM_SIM_CLUSTER_H

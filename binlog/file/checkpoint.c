@@ -9,8 +9,8 @@
  *
  *     idle -> syncing -> writing -> publishing -> idle        a full disk: back to syncing
  *
- *   (BINLOG-CHECKPOINT-1) A checkpoint is written after the bytes that it covers are synced, and
- *       its predecessor is removed after it is published. Only the newest one is ever read.
+ *   (FILE-CHECKPOINT-1) A checkpoint is written after the bytes that it covers are synced, and its
+ *       predecessor is removed after it is published. Only the newest one is ever read.
  */
 #include "base/codec/crc32c.h"
 #include "binlog/file/private.h"

@@ -217,7 +217,7 @@ void scan_unlock_rejected(struct scan *scan);
 
 /* ---- cluster/kept/bucket_scan.c ---- */
 
-/* Returns whether the scan's table definition describes the first `count` of scan->rows (LEASE-3). */
+/* Returns whether the scan's definition describes the first `count` of scan->rows (LEASE-3). */
 bool scan_rows_fit(const struct scan *scan, uint32_t count);
 
 /* ---- scan_divide.c ---- */

@@ -4,9 +4,9 @@
  *     binlog               |-------------------->|     is older than the window, and the window's
  *     window                   |-----------------|     first moment needs it.
  *
- *   (RETENTION-1) Only the backups that this cluster's schedule has taken expire, and never the
- *       newest of them. A schedule that cannot take backups thus stops removing them.
- *   (RETENTION-2) The binlog is kept from the oldest scheduled backup of its stream on.
+ *   (ARCHIVE-RETENTION-1) Only the backups that this cluster's schedule has taken expire, and never
+ *       the newest of them. A schedule that cannot take backups thus stops removing them.
+ *   (ARCHIVE-RETENTION-2) The binlog is kept from the oldest scheduled backup of its stream on.
  */
 #ifndef SERVER_ARCHIVE_RETENTION_H
 #define SERVER_ARCHIVE_RETENTION_H

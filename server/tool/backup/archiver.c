@@ -272,7 +272,7 @@ static struct restorable_span span_of(const struct archiver *archiver) {
                           archiver->head.first == 0 ? NULL : &archiver->head);
 }
 
-/* RETENTION-2. The UUIDs of a cluster's streams begin like its server_uuid. */
+/* ARCHIVE-RETENTION-2. The UUIDs of a cluster's streams begin like its server_uuid. */
 static enum status stream_expire(struct archiver *archiver, const char *stream,
                                  uint64_t horizon_us) {
     struct archive *archive = archiver->archive;

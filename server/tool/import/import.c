@@ -6,13 +6,14 @@
  *
  * The stage is stored in the cluster (progress.c), so running the command again resumes.
  *
- *   (IMPORT-1) Every table that is recorded as copied has exactly the source's transactions in the
- *       cluster's gtid_executed. A snapshot does not outlive the command, so a resumed copy takes a
- *       new one, and first brings the copied tables to its position by replication.
- *   (IMPORT-2) The command drops only databases that it has recorded before it created them, and
- *       none once the copy is complete.
- *   (IMPORT-3) The definitions are read before and after each snapshot is taken. They are those of
- *       the snapshot if both readings agree, so no lock against DDL is needed on the source.
+ *   (TOOL-IMPORT-1) Every table that is recorded as copied has exactly the source's transactions in
+ *       the cluster's gtid_executed. A snapshot does not outlive the command, so a resumed copy
+ *       takes a new one, and first brings the copied tables to its position by replication.
+ *   (TOOL-IMPORT-2) The command drops only databases that it has recorded before it created them,
+ *       and none once the copy is complete.
+ *   (TOOL-IMPORT-3) The definitions are read before and after each snapshot is taken. They are
+ *       those of the snapshot if both readings agree, so no lock against DDL is needed on the
+ *       source.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -127,7 +128,7 @@ static bool import_check(struct import *import, const char *source) {
 
 /* ---- copying ---- */
 
-/* Takes a snapshot of the source, and makes the catalog that of the snapshot (IMPORT-3). */
+/* Takes a snapshot of the source, and makes the catalog that of the snapshot (TOOL-IMPORT-3). */
 static bool import_snapshot(struct import *import, struct crew *crew, const char **gtids_out) {
     if (!catalog_read(import)) return false;
     for (uint32_t attempt = 0; attempt < SNAPSHOT_ATTEMPTS_MAX; attempt++) {
@@ -151,7 +152,7 @@ static bool import_define(struct import *import, const char *source, const char 
            channel_add_gtids(import, gtids) && progress_set_stage(import, STAGE_COPYING);
 }
 
-/* Brings the copied tables to the new snapshot's position, and empties the others (IMPORT-1). */
+/* Brings the copied tables to the new snapshot's position, and empties the others (TOOL-IMPORT-1). */
 static bool import_resume(struct import *import, const char *gtids) {
     const struct import_catalog *catalog = &import->catalog;
     uint32_t copied_count = 0;
@@ -286,7 +287,7 @@ static bool import_run_stages(struct import *import, const struct import_options
     progress.source = source;
     if (progress.stage == STAGE_DEFINING &&
         !(progress_drop_databases(import) && progress_remove(import)))
-        return false; /* IMPORT-2 */
+        return false; /* TOOL-IMPORT-2 */
     if (progress.stage < STAGE_COPYING && !import_check(import, source)) return false;
     if (options->only_checks) {
         printf("Nothing stands in the way of the import.\n");
