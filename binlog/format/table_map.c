@@ -278,7 +278,7 @@ static void read_items(struct reader *reader, enum option option, const struct s
     for (uint32_t i = 0; i < selection->count; i++) {
         struct binlog_column *column = selection->columns[i];
         if (option == OPTION_SIGNEDNESS || option == OPTION_VISIBILITY) {
-            bits = i % 8 == 0 ? reader_u8(reader) : (uint8_t)(bits << 1);
+            bits = (uint8_t)(i % 8 == 0 ? reader_u8(reader) : bits << 1);
             if (option == OPTION_VISIBILITY) column->is_invisible = bits < 0x80;
             if (option == OPTION_SIGNEDNESS)
                 column->is_unsigned = bits < 0x80 ? BINLOG_OFF : BINLOG_ON;

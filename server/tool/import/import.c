@@ -152,7 +152,7 @@ static bool import_define(struct import *import, const char *source, const char 
            channel_add_gtids(import, gtids) && progress_set_stage(import, STAGE_COPYING);
 }
 
-/* Brings the copied tables to the new snapshot's position, and empties the others (TOOL-IMPORT-1). */
+/* Brings the copied tables to the new position, and empties the others (TOOL-IMPORT-1). */
 static bool import_resume(struct import *import, const char *gtids) {
     const struct import_catalog *catalog = &import->catalog;
     uint32_t copied_count = 0;
