@@ -117,7 +117,7 @@ const struct replica_source *replica_client_source(const struct replica_client *
 
 static struct replica_step wait_in(struct replica_client *client, enum state state,
                                    struct replica_step step) {
-    machine_move(&client->machine, state);
+    machine_move(&client->machine, (uint8_t)state);
     client->waiting = step;
     return step;
 }
@@ -334,7 +334,7 @@ static struct replica_step send_command(struct replica_client *client, const str
     CHECK(!writer->failed);
     client->sequence = 0;
     send_payload(client, writer_written(writer));
-    machine_move(&client->machine, next);
+    machine_move(&client->machine, (uint8_t)next);
     return next == STREAM ? (struct replica_step){.kind = REPLICA_REQUESTED} : go_on;
 }
 

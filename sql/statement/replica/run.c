@@ -484,12 +484,13 @@ void sql_channel_run(struct sql_channel *run, struct waiter *waiter, struct sour
                      uint64_t connection_id) {
     const struct channel *channel = &run->channel;
     struct follower *follower = arena_new(&run->arena, struct follower);
-    *follower = (struct follower){.run = run,
-                                  .link = link,
-                                  .lock_name = channel_lock_name(channel->name, &run->arena),
-                                  .options = {.progress = FOREIGN_GTIDS_NAME,
-                                              .filter = channel->filter,
-                                              .until = channel->numbers[CHANNEL_UNTIL]}};
+    *follower = (struct follower){
+        .run = run,
+        .link = link,
+        .lock_name = channel_lock_name(channel->name, &run->arena),
+        .options = {.progress = FOREIGN_GTIDS_NAME,
+                    .filter = channel->filter,
+                    .until = (enum applier_until)channel->numbers[CHANNEL_UNTIL]}};
     follower->options.owner = follower->lock_name;
     /* START REPLICA has checked the text. */
     (void)!gtid_set_parse(channel->texts[CHANNEL_UNTIL_GTIDS], &run->arena,
