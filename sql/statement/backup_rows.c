@@ -99,7 +99,9 @@ static enum status reader_add_batch(struct table_reader *reader, const struct sc
     for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++)
         status = reader_add(reader, batch->rows[i].bytes);
     if (status != STATUS_OK || reader->bytes < reader->bytes_max) return status;
-    pack_u16(&reader->cursor, reader->spec.partition);
+    uint8_t partition[sizeof(uint16_t)];
+    store_le16(partition, reader->spec.partition);
+    buffer_append(&reader->cursor, slice_of(partition, sizeof partition));
     key_of_row(reader->table->index_keys[0], batch->rows[batch->count - 1].bytes, &reader->cursor);
     return STATUS_OK;
 }

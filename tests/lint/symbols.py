@@ -25,7 +25,7 @@ import tempfile
 
 import tidy
 
-PURE = ["base", "row", "wire", "storage", "meta", "cluster", "sql", "protocol"]
+PURE = ["base", "row", "wire", "storage", "meta", "cluster", "binlog", "sql", "protocol"]
 
 # Maps a library's name in docs/internals/modules.md to its shared objects and a pattern for its pure functions.
 LIBRARIES = {
