@@ -4,8 +4,9 @@
 criterion_dep = dependency('criterion', required: get_option('tests'))
 
 if criterion_dep.found()
-    add_test_setup('core', exclude_suites: ['extended', 'long'], is_default: true)
-    add_test_setup('all', exclude_suites: ['long'])
+    add_test_setup('core', exclude_suites: ['extended', 'full', 'sanitized', 'long'], is_default: true)
+    add_test_setup('all', exclude_suites: ['full', 'sanitized', 'long'])
+    add_test_setup('full', exclude_suites: ['sanitized', 'long'])
 
     # Debian's interpreter comes first, because only it sees the python3-* packages.
     python = find_program('/usr/bin/python3', 'python3')

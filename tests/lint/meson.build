@@ -14,4 +14,4 @@ test('symbols', python, args: [files('symbols.py'), meson.project_build_root()],
     depends: server_executables, suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
 
 test('clang-tidy', python, args: [files('clang_tidy.py'), meson.project_build_root()],
-    depends: server_executables, suite: ['lint', 'extended'], priority: 100, workdir: source_root, timeout: 600)
+    depends: server_executables, suite: ['lint', 'full'], priority: 100, workdir: source_root, timeout: 600)

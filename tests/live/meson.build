@@ -1,5 +1,6 @@
-# Each file of live tests is one test for meson, which runs it with pytest. A file may have two flags:
+# Each file of live tests is one test for meson, which runs it with pytest. A file may have these flags:
 #   extended  It is slow or needs etc/packages-test-all.txt, so only `./runtests --all` runs it.
+#   full      It is so slow that only `./runtests --full` runs it.
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 live_tests = {
     'binlog/schedule': ['extended'],
@@ -40,8 +41,8 @@ live_tests = {
     'cluster/tessera_command': [],
     'cluster/up_clients': [],
     'cluster/upgrade': [],
-    'cluster/upgrade_hosts': ['extended'],
-    'cluster/zones': ['extended'],
+    'cluster/upgrade_hosts': ['full'],
+    'cluster/zones': ['full'],
     'docs/user_pages': [],
     'failures/backup': [],
     'failures/directories': [],
@@ -54,16 +55,16 @@ live_tests = {
     'failures/redo_directory': [],
     'failures/replica_checksums': ['extended'],
     'failures/restart': [],
-    'failures/stalled_disk': ['extended', 'alone'],
+    'failures/stalled_disk': ['full', 'alone'],
     'hosts/addresses': ['extended'],
     'hosts/encryption': ['extended'],
     'hosts/etcd_leader': ['extended', 'alone'],
-    'hosts/partitions': ['extended'],
+    'hosts/partitions': ['full'],
     'hosts/power': ['extended'],
     'hosts/three_commands': ['extended'],
     'limits/account_memory': [],
     'limits/full_memory': [],
-    'limits/large_data': ['extended', 'alone'],
+    'limits/large_data': ['full', 'alone'],
     'limits/limits': [],
     'limits/long_values': ['extended'],
     'limits/quotas': [],
@@ -77,7 +78,7 @@ live_tests = {
     'schema/foreign_key_migrations': [],
     'schema/foreign_keys': ['extended'],
     'schema/instant_columns': [],
-    'schema/interrupted_changes': ['extended'],
+    'schema/interrupted_changes': ['full'],
     'schema/metadata_locks': [],
     'schema/metadata_waits': [],
     'schema/online_rebuild': [],
@@ -91,7 +92,7 @@ live_tests = {
     'security/logins': [],
     'security/privileges': [],
     'security/reload_tls': ['extended'],
-    'security/removed_hosts': ['extended'],
+    'security/removed_hosts': ['full'],
     'security/statement_privileges': [],
     'sql/differential': ['extended'],
     'sql/events': ['extended'],
@@ -121,7 +122,7 @@ pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
     test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
         depends: [server_executables, older_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
-        suite: 'extended' in flags ? ['live', 'extended'] : ['live'],
+        suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : []],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
 endforeach
 

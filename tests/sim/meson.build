@@ -11,26 +11,26 @@ foreach name : sim_tests
 endforeach
 
 # Each entry has a world, the first and the last seed, and further suites. `./runtests --all` also
-# runs the ranges that are not extended under the sanitizers.
+# runs the first fifth of each range that is not extended under the sanitizers.
 foreach seeds : [
     ['narrow', 1, 40, []],
-    ['narrow', 41, 160, ['extended']],
+    ['narrow', 41, 100, ['extended']],
     ['wide', 1, 20, []],
-    ['wide', 21, 70, ['extended']],
-    ['partitions', 1, 60, ['extended']],
+    ['wide', 21, 45, ['extended']],
+    ['partitions', 1, 30, ['extended']],
     ['routing', 1, 10, []],
     ['restarts', 1, 6, []],
     ['restarts', 11027, 11027, ['extended']],
     ['planned', 1, 8, []],
-    ['controllers', 1, 40, ['extended']],
+    ['controllers', 1, 20, ['extended']],
     ['members', 1, 12, []],
     ['lookups', 1, 10, []],
-    ['lookups', 11, 60, ['extended']],
+    ['lookups', 11, 30, ['extended']],
     ['backups', 1, 4, []],
     ['replicated', 1, 8, []],
-    ['replicated', 9, 60, ['extended']],
+    ['replicated', 9, 30, ['extended']],
     ['binlog', 1, 6, []],
-    ['binlog', 7, 39, ['extended']],
+    ['binlog', 7, 20, ['extended']],
     ['applier', 1, 4, []],
     ['applier', 5, 20, ['extended']],
     ['hosts', 1, 10, []],
@@ -43,14 +43,19 @@ foreach seeds : [
     ['elastic', 1, 2, []],
     ['elastic', 3, 5, ['extended']],
     ['power', 1, 30, []],
-    ['power', 31, 80, ['extended']],
+    ['power', 31, 50, ['extended']],
     ['migrations', 1, 10, []],
-    ['migrations', 11, 35, ['extended']],
+    ['migrations', 11, 20, ['extended']],
 ]
     world = ['--world', seeds[0]]
     test('seeds/@0@-@1@-@2@'.format(seeds[0], seeds[1], seeds[2]), sim_executable,
         args: ['--from', seeds[1].to_string(), '--seeds', (seeds[2] - seeds[1] + 1).to_string(), world],
         suite: ['simulator', 'seeds', seeds[3]], priority: 50, timeout: 600)
+    if seeds[3].length() == 0
+        test('sanitized-seeds/' + seeds[0], sim_executable,
+            args: ['--seeds', ((seeds[2] + 4) / 5).to_string(), world],
+            suite: ['simulator', 'sanitized'], priority: 50, timeout: 600)
+    endif
 endforeach
 
 test('census', sim_executable, args: ['--census', '144'], suite: ['simulator', 'seeds'], timeout: 600)

@@ -49,7 +49,8 @@ foreach module, names : sql_pool_tests
         test(module + '/' + name,
             executable('test_' + module + '_' + name, module / 'test_' + name + '.c',
                 link_with: sql_pool_lib, dependencies: [sim_dep, criterion_dep]),
-            suite: ['unit', 'sql'], timeout: 300)
+            # statement/atomic takes two minutes under the sanitizers, which skip the extended tests.
+            suite: ['unit', 'sql', name == 'atomic' ? ['extended'] : []], timeout: 300)
     endforeach
 endforeach
 

@@ -33,7 +33,7 @@ def sysbench(cluster, script, mode, action, seconds=1):
 
 
 @pytest.mark.parametrize("script", SCRIPTS)
-@pytest.mark.parametrize("mode", ["auto", "disable"])
+@pytest.mark.parametrize("mode", ["auto", pytest.param("disable", marks=pytest.mark.slow)])
 def test_script(cluster, script, mode, seconds):
     sysbench(cluster, script, mode, "prepare")
     text = sysbench(cluster, script, mode, "run", seconds)

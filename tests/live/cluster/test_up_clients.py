@@ -150,7 +150,7 @@ def test_a_mistyped_word_gets_a_suggestion(cluster, words, saying):
     fails(TOOL, *words, "--data", cluster.data, saying=saying)
 
 
-@pytest.mark.parametrize("line, offered", [("res", "reset-root restart resume"), ("up --bind", "--bind --bind-address"),
+@pytest.mark.parametrize("line, offered", [("res", "reset-root restart restore resume"), ("up --bind", "--bind --bind-address"),
                                            ("logs s", "sql1"), ("down s", ""), ("up --durability r", "replicated")])
 def test_the_shell_completes_commands_options_and_nodes(cluster, line, offered):
     script = f""". {ROOT}/etc/tessera.bash; COMP_WORDS=({TOOL} {line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
