@@ -143,6 +143,7 @@ def test_the_last_copy_does_not_leave():
             assert groups(cluster) == {"store1": 1, "store3": 2}
 
 
+@pytest.mark.slow
 def test_a_host_leaves_without_a_replacement_only_if_the_rows_fit():
     with Cluster("--storage", "2", "--replicas", "1", "--hosts", "2", "--memory", "128M") as cluster:
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) SHARD_RUN_LENGTH = 1")
@@ -159,6 +160,7 @@ def test_a_host_leaves_without_a_replacement_only_if_the_rows_fit():
         assert cluster.mysql("SELECT COUNT(*) FROM d.t", "-N") == "500\n"
 
 
+@pytest.mark.slow
 def test_more_replicas_take_the_daemons_of_another_group_and_fewer_form_one(check):
     with Cluster("--storage", "2", "--replicas", "1", "--hosts", "2", "--memory", "512M") as cluster:
         with load(cluster, check):

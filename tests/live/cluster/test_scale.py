@@ -8,6 +8,7 @@ import subprocess
 
 import ledger
 import pymysql
+import pytest
 from cluster.test_join import Machine
 from live import EMBEDDED, TOOL, Cluster, wait_until
 from queries import error_of, run
@@ -79,6 +80,7 @@ def test_a_cluster_grows_and_shrinks_under_load(check):
         assert is_healthy(cluster) and has_all_rows(cluster)
 
 
+@pytest.mark.slow
 def test_an_interrupted_change_is_withdrawn_or_completed():
     with Cluster("--replicas", "1", "--memory", "1G") as cluster:
         cluster.mysql(TABLES)
@@ -115,6 +117,7 @@ def test_a_surplus_sql_daemon_waits_for_its_transaction_unless_forced():
         assert cluster.mysql("SELECT COUNT(*) FROM ledger.pair", "-N") == "0\n"
 
 
+@pytest.mark.slow
 def test_an_interruption_while_daemons_start_ends_the_pause():
     with Cluster("--replicas", "1", "--storage", "1", "--memory", "1G") as cluster:
         with subprocess.Popen([TOOL, "scale", "--storage", "2", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as command:
@@ -135,6 +138,7 @@ def await_blocker(cluster, text):
     assert wait_until(lambda: text in cluster.tool("status"), 60), cluster.tool("status")
 
 
+@pytest.mark.slow
 def test_the_work_that_blocks_a_move_is_named_and_can_be_forced():
     with Cluster("--replicas", "1", "--storage", "1", "--memory", "1G") as cluster, contextlib.ExitStack() as stack:
         cluster.mysql(TABLES + "; CREATE USER guest; GRANT SELECT ON s.* TO guest")
@@ -159,6 +163,7 @@ def test_the_work_that_blocks_a_move_is_named_and_can_be_forced():
         assert has_all_rows(cluster) and all(run(idler, "SELECT 1") for idler in idlers)
 
 
+@pytest.mark.slow
 def test_a_daemon_admits_only_the_rows_that_its_next_start_can_recover():
     with Cluster("--memory", "256M", "--durability", "replicated") as cluster:
         cluster.mysql(NUMBERS + "CREATE TABLE big (id INT PRIMARY KEY, body MEDIUMBLOB); CREATE USER guest; GRANT ALL ON s.* TO guest")
@@ -174,6 +179,7 @@ def test_a_daemon_admits_only_the_rows_that_its_next_start_can_recover():
         assert cluster.mysql("SELECT COUNT(*) FROM s.big", "-N") == f"{count}\n"
 
 
+@pytest.mark.slow
 def test_rows_that_outgrow_the_plan_stay_where_they_have_room():
     def rebalancing():
         return next(node for node in cluster.status() if node["name"] == "meta1")["detail"]["meta"]["rebalancing"]
@@ -233,6 +239,7 @@ def test_an_embedded_server_becomes_a_replicated_cluster():
         assert has_all_rows(cluster)
 
 
+@pytest.mark.slow
 def test_a_host_grows_beyond_the_numbers_of_a_later_host():
     with Machine("first") as first, Machine("second") as second:
         invitation = first.found().invite()
