@@ -197,6 +197,8 @@ int tool_down(int argument_count, char **arguments) {
 
 /* ---- one node ---- */
 
+#define PAUSE_WAIT_MS 5000
+
 static int node_end(const struct node_call *call, int pid, enum supervisor_end way) {
     if (!supervisor_end(&call->deployment, &call->node, way)) {
         log_error("%s (pid %d) did not stop. Check with `ps` whether it hangs in disk I/O or "
@@ -209,12 +211,20 @@ static int node_end(const struct node_call *call, int pid, enum supervisor_end w
     return 0;
 }
 
+/* A process stops only when it next runs, which can be well after kill() has returned. */
+static void node_await_pause(int pid) {
+    const struct timespec pause = {.tv_nsec = 1000000};
+    for (uint32_t waited_ms = 0; waited_ms < PAUSE_WAIT_MS && !process_is_paused(pid); waited_ms++)
+        nanosleep(&pause, NULL);
+}
+
 static int node_signal(const struct node_call *call, int pid, int number, const char *what) {
     if (kill(pid, number) != 0) {
         log_error("cannot send a signal to %s (pid %d): %s. See `tessera status`.", call->node.name,
                   pid, strerror(errno));
         return 1;
     }
+    if (number == SIGSTOP) node_await_pause(pid);
     printf("%s (pid %d) is %s\n", call->node.name, pid, what);
     return 0;
 }
