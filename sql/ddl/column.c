@@ -7,7 +7,7 @@
 #include "base/grow.h"
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/ndb_comment.h"
 #include "sql/parse/ast_print.h"
 
 static enum status refuse_default(struct ddl_table *table, const struct column_definition *column) {
@@ -152,7 +152,7 @@ static enum status set_attributes(struct ddl_table *table, const struct ast_colu
         return diagnostics_error(table->diagnostics, ER_TOO_LONG_FIELD_COMMENT,
                                  ddl_text(table, ast->name), 1024ul);
     out->comment = arena_copy(table->arena, ast->comment);
-    return STATUS_OK;
+    return ndb_comment_check_column(table, out->comment);
 }
 
 enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,

@@ -131,9 +131,7 @@ void ddl_run_length_choose(struct session *session, struct table_definition *def
 /* Settles the run length of a definition whose shard key is final, and checks that it suits it. */
 MUST_USE enum status ddl_run_length_finish(struct ddl_table *table,
                                            struct table_definition *definition);
-/* Applies the option FULLY_REPLICATED of the table's new comment (replicated.c). */
-MUST_USE enum status ddl_replicated_option(struct ddl_table *table);
-/* Checks that a finished definition suits that option. */
+/* Checks that a finished definition suits the option FULLY_REPLICATED (replicated.c). */
 MUST_USE enum status ddl_replicated_check(struct ddl_table *table,
                                           const struct table_definition *definition);
 /* Checks ROW_FORMAT, TABLESPACE and the other options of MySQL's storage engines. */

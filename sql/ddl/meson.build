@@ -19,6 +19,7 @@ sources = files(
     'grant_show.c',
     'index.c',
     'invisible_key.c',
+    'ndb_comment.c',
     'partition.c',
     'partition_alter.c',
     'partition_exchange.c',

@@ -9,7 +9,7 @@
  */
 #include "sql/catalog/privilege.h"
 #include "sql/common/primary_key.h"
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/ndb_comment.h"
 
 #define TABLE_COMMENT_CHARS_MAX 2048
 
@@ -127,7 +127,7 @@ static enum status option_auto_id_cache(struct ddl_table *table, uint64_t size) 
 static enum status option_comment(struct ddl_table *table, struct slice comment) {
     struct table_definition *definition = &table->definition;
     definition->comment = arena_copy(table->arena, comment);
-    enum status status = ddl_replicated_option(table);
+    enum status status = ndb_comment_apply(table);
     if (status != STATUS_OK) return status;
     if (charset_length(CHARSET_UTF8MB4, definition->comment) <= TABLE_COMMENT_CHARS_MAX)
         return STATUS_OK;

@@ -1,0 +1,256 @@
+/* ndb_comment.c: parses the NDB_TABLE and NDB_COLUMN options of comments, and applies them.
+ *
+ * The two tables in this file list every option of MySQL NDB Cluster 8.4 and of RonDB. The options
+ * count for a table of any engine, because Tessera stores all tables in the same way.
+ *
+ *   (NDB-COMMENT-1) No option is ignored silently. An option that changes results either works or
+ *       is refused, and so is an unknown one. An option that only tunes NDB is checked and kept,
+ *       and a note says if Tessera behaves differently.
+ *   (NDB-COMMENT-2) The comment of a table names each option that is in force, so a dump restores
+ *       it. As in NDB, a new comment that does not mention such an option leaves it in force, and
+ *       the option is then added to that comment.
+ */
+#include "sql/ddl/ndb_comment.h"
+#include "base/text.h"
+
+#define TABLE_PREFIX     "NDB_TABLE="
+#define COLUMN_PREFIX    "NDB_COLUMN="
+#define OPTION_COUNT_MAX 8
+
+struct option_rule {
+    const char *name;
+    enum status (*apply)(struct ddl_table *table, const struct ndb_option *option);
+};
+/* The options that may follow one prefix. */
+struct option_list {
+    const char *prefix;
+    const struct option_rule *rules;
+    uint32_t count;
+};
+
+/* ---- values ---- */
+
+static bool value_is(const struct ndb_option *option, const char *word) {
+    return slice_equal_nocase(option->value, slice_of_text(word));
+}
+
+enum status ndb_option_refuse_value(struct ddl_table *table, const struct ndb_option *option,
+                                    const char *expected) {
+    return diagnostics_error_text(table->diagnostics, ER_WRONG_VALUE,
+                                  "Incorrect %s value: '%.128s'; use %s", option->name,
+                                  ddl_text(table, option->value), expected);
+}
+
+enum status ndb_option_switch(struct ddl_table *table, const struct ndb_option *option,
+                              bool *is_on_out) {
+    *is_on_out = value_is(option, "1") || value_is(option, "true");
+    if (*is_on_out || value_is(option, "0") || value_is(option, "false")) return STATUS_OK;
+    return ndb_option_refuse_value(table, option, "0 or 1");
+}
+
+static enum status refuse(struct ddl_table *table, const struct ndb_option *option,
+                          const char *advice) {
+    return diagnostics_error_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
+                                  "Tessera does not support %s=%.128s. %s", option->name,
+                                  ddl_text(table, option->value), advice);
+}
+
+static enum status note_unused(struct ddl_table *table, const struct ndb_option *option,
+                               const char *reason) {
+    const char *text = arena_printf(table->arena, "%s=%.64s is kept in the comment, but %s",
+                                    option->name, ddl_text(table, option->value), reason);
+    const struct condition note = {CONDITION_NOTE, ER_ILLEGAL_HA_CREATE_OPTION, "HY000",
+                                   slice_of_text(text)};
+    diagnostics_raise(table->diagnostics, &note);
+    return STATUS_OK;
+}
+
+/* ---- the options of tables ---- */
+
+/* NDB empties such a table when the cluster restarts, and applications may rely on that. */
+static enum status apply_nologging(struct ddl_table *table, const struct ndb_option *option) {
+    bool is_on = false;
+    enum status status = option->is_given ? ndb_option_switch(table, option, &is_on) : STATUS_OK;
+    if (status != STATUS_OK || !is_on) return status;
+    return refuse(table, option, "Every table is logged and survives a restart; remove the option");
+}
+
+/* The option allows NDB to read a backup replica, which has the same rows as the primary. */
+static enum status apply_read_backup(struct ddl_table *table, const struct ndb_option *option) {
+    bool is_on = false;
+    enum status status = option->is_given ? ndb_option_switch(table, option, &is_on) : STATUS_OK;
+    if (status != STATUS_OK || !is_on) return status;
+    return note_unused(table, option, "all reads go to the primary replica of a shard");
+}
+
+/* The option chooses the number of NDB's partitions. Its default, one primary partition for each
+ * thread that holds data, is what one fragment in each shard amounts to. */
+static enum status apply_partition_balance(struct ddl_table *table,
+                                           const struct ndb_option *option) {
+    static const char *const others[] = {"FOR_RA_BY_LDM",     "FOR_RP_BY_NODE",
+                                         "FOR_RA_BY_NODE",    "FOR_RA_BY_LDM_X_2",
+                                         "FOR_RA_BY_LDM_X_3", "FOR_RA_BY_LDM_X_4"};
+    if (!option->is_given || value_is(option, "FOR_RP_BY_LDM")) return STATUS_OK;
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
+        if (value_is(option, others[i]))
+            return note_unused(table, option, "the rows are spread evenly over all shards");
+    return ndb_option_refuse_value(table, option,
+                                   "FOR_RP_BY_LDM, FOR_RA_BY_LDM, FOR_RP_BY_NODE, FOR_RA_BY_NODE, "
+                                   "or FOR_RA_BY_LDM_X_2 to FOR_RA_BY_LDM_X_4");
+}
+
+/* RonDB spreads the rows of one partition key over several partitions. */
+static enum status apply_partition_hash(struct ddl_table *table, const struct ndb_option *option) {
+    if (!option->is_given) return STATUS_OK;
+    return refuse(table, option, "Remove the option, and name the shard key with PARTITION BY KEY");
+}
+
+static enum status apply_ttl(struct ddl_table *table, const struct ndb_option *option) {
+    if (!option->is_given || value_is(option, "OFF")) return STATUS_OK;
+    return refuse(table, option, "Remove the option, and delete old rows with an event");
+}
+
+/* RonDB turns the table into one ring buffer for each prefix of the primary key. */
+static enum status apply_max_rows_per_key(struct ddl_table *table,
+                                          const struct ndb_option *option) {
+    if (!option->is_given || value_is(option, "OFF")) return STATUS_OK;
+    return refuse(table, option, "Remove the option, and delete old rows with TTL or an event");
+}
+
+static const struct option_rule table_rules[] = {
+    {"NOLOGGING", apply_nologging},
+    {"READ_BACKUP", apply_read_backup},
+    {"FULLY_REPLICATED", ddl_replicated_option},
+    {"PARTITION_BALANCE", apply_partition_balance},
+    {"PARTITION_HASH", apply_partition_hash},
+    {"TTL", apply_ttl},
+    {"MAX_ROWS_PER_PK", apply_max_rows_per_key},
+};
+static_assert(ARRAY_COUNT(table_rules) <= OPTION_COUNT_MAX, "apply_list has room for each");
+
+/* ---- the options of columns, which size the parts into which NDB divides a BLOB ---- */
+
+#define BLOB_REASON "Tessera does not divide values into parts of that size"
+
+static enum status apply_blob_part_size(struct ddl_table *table, const struct ndb_option *option) {
+    bool is_on = false;
+    enum status status = option->is_given ? ndb_option_switch(table, option, &is_on) : STATUS_OK;
+    return status == STATUS_OK && is_on ? note_unused(table, option, BLOB_REASON) : status;
+}
+
+static enum status apply_blob_inline_size(struct ddl_table *table,
+                                          const struct ndb_option *option) {
+    uint64_t size;
+    if (!option->is_given) return STATUS_OK;
+    if (text_parse_u64(option->value, &size) != STATUS_OK)
+        return ndb_option_refuse_value(table, option, "a number of bytes");
+    return note_unused(table, option, BLOB_REASON);
+}
+
+static const struct option_rule column_rules[] = {
+    {"MAX_BLOB_PART_SIZE", apply_blob_part_size},
+    {"BLOB_INLINE_SIZE", apply_blob_inline_size},
+};
+
+/* ---- lists of options ---- */
+
+/* Returns the offset at which the list after `prefix` begins, or 0 if the comment has none. */
+static size_t list_offset(struct slice comment, struct slice prefix) {
+    for (size_t at = 0; at + prefix.size <= comment.size; at++)
+        if (slice_equal(slice_part(comment, at, prefix.size), prefix)) return at + prefix.size;
+    return 0;
+}
+
+/* Returns the offset of the first of the `stops` at or after `at`, or the size of the text. */
+static size_t offset_of_any(struct slice text, size_t at, struct slice stops) {
+    while (at < text.size && memchr(stops.data, text.data[at], stops.size) == NULL) at++;
+    return at;
+}
+
+static enum status refuse_unknown(struct ddl_table *table, const struct option_list *list,
+                                  struct slice name) {
+    struct buffer known = buffer_of(table->arena);
+    for (uint32_t i = 0; i < list->count; i++)
+        buffer_printf(&known, "%s%s", i == 0 ? "" : ", ", list->rules[i].name);
+    return diagnostics_error_text(
+        table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+        "Unknown option '%.64s' after %s in a comment; the options are %s", ddl_text(table, name),
+        list->prefix, ddl_text(table, buffer_slice(&known)));
+}
+
+/* Parses NAME or NAME=value into its entry of `options`. */
+static enum status parse_option(struct ddl_table *table, const struct option_list *list,
+                                struct slice text, struct ndb_option *options) {
+    const struct slice name = slice_part(text, 0, offset_of_any(text, 0, SLICE_LITERAL("=")));
+    uint32_t i = 0;
+    while (i < list->count && !slice_equal_nocase(name, slice_of_text(list->rules[i].name))) i++;
+    if (i == list->count) return refuse_unknown(table, list, name);
+    if (options[i].is_given)
+        return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+                                      "The option %s is given twice after %s in a comment",
+                                      options[i].name, list->prefix);
+    options[i].is_given = true;
+    options[i].value = name.size == text.size
+                           ? SLICE_LITERAL("1")
+                           : slice_part(text, name.size + 1, text.size - name.size - 1);
+    return STATUS_OK;
+}
+
+static enum status parse_list(struct ddl_table *table, const struct option_list *list,
+                              struct slice comment, struct ndb_option *options) {
+    const struct slice prefix = slice_of_text(list->prefix);
+    size_t at = list_offset(comment, prefix);
+    if (at == 0) return STATUS_OK;
+    const size_t list_end = offset_of_any(comment, at, SLICE_LITERAL(" \t\r\n"));
+    /* NDB reads only the first list, which would leave the options of a second one without effect.
+     */
+    if (at == list_end ||
+        list_offset(slice_part(comment, list_end, comment.size - list_end), prefix) != 0)
+        return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+                                      "A comment may have %s once, followed by its options with "
+                                      "commas and without spaces between them",
+                                      list->prefix);
+    enum status status = STATUS_OK;
+    while (at < list_end && status == STATUS_OK) {
+        const size_t end = offset_of_any(slice_part(comment, 0, list_end), at, SLICE_LITERAL(","));
+        status = parse_option(table, list, slice_part(comment, at, end - at), options);
+        at = end + 1;
+    }
+    return status;
+}
+
+static enum status apply_list(struct ddl_table *table, const struct option_list *list,
+                              struct slice comment) {
+    struct ndb_option options[OPTION_COUNT_MAX];
+    for (uint32_t i = 0; i < list->count; i++)
+        options[i] = (struct ndb_option){.name = list->rules[i].name};
+    enum status status = parse_list(table, list, comment, options);
+    for (uint32_t i = 0; i < list->count && status == STATUS_OK; i++)
+        status = list->rules[i].apply(table, &options[i]);
+    return status;
+}
+
+enum status ndb_comment_apply(struct ddl_table *table) {
+    static const struct option_list list = {TABLE_PREFIX, table_rules, ARRAY_COUNT(table_rules)};
+    return apply_list(table, &list, table->definition.comment);
+}
+
+enum status ndb_comment_check_column(struct ddl_table *table, struct slice comment) {
+    static const struct option_list list = {COLUMN_PREFIX, column_rules, ARRAY_COUNT(column_rules)};
+    return apply_list(table, &list, comment);
+}
+
+void ndb_comment_add(struct ddl_table *table, const char *name, struct slice value) {
+    const struct slice comment = table->definition.comment;
+    const size_t at = list_offset(comment, SLICE_LITERAL(TABLE_PREFIX));
+    struct buffer text = buffer_of(table->arena);
+    buffer_append(&text, at == 0 ? comment : slice_part(comment, 0, at));
+    if (at == 0) buffer_printf(&text, "%s" TABLE_PREFIX, comment.size > 0 ? " " : "");
+    buffer_printf(&text, "%s=", name);
+    buffer_append(&text, value);
+    if (at != 0) {
+        buffer_append_byte(&text, ',');
+        buffer_append(&text, slice_part(comment, at, comment.size - at));
+    }
+    table->definition.comment = buffer_slice(&text);
+}
