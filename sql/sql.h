@@ -18,6 +18,7 @@
 #include "cluster/cluster.h"
 #include "row/mysql_error.h"
 #include "row/type/value.h"
+#include "sql/common/key_batch.h"
 #include "sql/common/source_link.h"
 #include "sql/common/spill.h"
 
