@@ -53,11 +53,15 @@ RULES = {
     **prose.RULES,
 }
 
-WORLD = {"io", "server", "sim", "tests", "bench"}
+WORLD = {"io", "client", "server", "sim", "tests", "bench"}
 OPEN_HEADERS = {"base", "row", "wire", "binlog"}
 # The SQL layer uses MySQL's binlog format, and must not reach the storage nodes' code through it.
 NARROWED = {"sql/": re.compile(r"binlog/(?!format/)"), "binlog/format/": re.compile(r"(storage|wire)/")}
-EXTRA_HEADERS = {("sim", "storage/inspect.h")}  # how the simulator's checkers look in
+EXTRA_HEADERS = {
+    ("sim", "storage/inspect.h"),  # how the simulator's checkers look in
+    ("server", "client/tessera.h"),  # The header of libtessera has the name that it is installed under.
+    ("client", "protocol/lenenc.h"),  # It has only inline functions, so libtessera links nothing of the server.
+}
 
 C_HEADERS = {
     "assert.h", "ctype.h", "endian.h", "float.h", "inttypes.h", "limits.h", "math.h", "setjmp.h",
