@@ -520,6 +520,7 @@ void protocol_sent(struct protocol *protocol, size_t size);
 /* ---- Password hashes. These functions have no state, so any thread may call them. ---- */
 
 #define SCRAMBLE_STORED_BYTES_MAX ((size_t)80)
+#define SCRAMBLE_CACHE_BYTES      ((size_t)32)
 #define SCRAMBLE_SALT_BYTES       ((size_t)20)
 
 /* Checks a password against a caching_sha2_password hash, which takes about 1 ms of CPU. `stored`
@@ -532,5 +533,10 @@ MUST_USE enum status scramble_verify_stored(struct slice password, struct slice 
 struct slice scramble_make_stored(struct slice password, const uint8_t *salt_random, void *memory);
 /* Returns the mysql_native_password hash, which is "*" and 40 hexadecimal digits, in `memory`. */
 struct slice scramble_make_native(struct slice password, void *memory);
+/* Computes the quick hash that the fast-path cache holds. It has SCRAMBLE_CACHE_BYTES. */
+void scramble_cache_digest(struct slice password, uint8_t *digest_out);
+/* Returns a well-formed hash that matches no password. An unknown user's password is checked
+ * against it, so that the login takes the usual time. */
+struct slice scramble_decoy(void);
 
 #endif

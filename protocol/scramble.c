@@ -27,6 +27,7 @@
 static_assert(STORED_PREFIX_BYTES + SCRAMBLE_SALT_BYTES + CRYPT_TEXT_BYTES <=
                   SCRAMBLE_STORED_BYTES_MAX,
               "the stored form fits");
+static_assert(SCRAMBLE_CACHE_BYTES == DIGEST_SHA256_BYTES, "the cache holds a SHA-256");
 static_assert(SCRAMBLE_SALT_BYTES == PROTOCOL_NONCE_BYTES, "scramble_nonce makes salts too");
 
 struct slice scramble_plugin_name(enum scramble_plugin plugin) {

@@ -7,7 +7,6 @@
 #include "base/codec/digest.h"
 #include "protocol/protocol.h"
 
-#define SCRAMBLE_CACHE_BYTES  ((size_t)DIGEST_SHA256_BYTES)
 #define SCRAMBLE_NATIVE_BYTES ((size_t)DIGEST_SHA1_BYTES)
 /* The size of a caching_sha2_password response. */
 #define SCRAMBLE_RESPONSE_BYTES ((size_t)DIGEST_SHA256_BYTES)
@@ -26,12 +25,8 @@ bool scramble_check_native(struct slice response, const uint8_t *nonce, struct s
 /* Returns whether a caching_sha2_password response matches `digest`, the account's entry in the
  * fast-path cache. */
 bool scramble_check_cached(struct slice response, const uint8_t *nonce, const uint8_t *digest);
-void scramble_cache_digest(struct slice password, uint8_t *digest_out);
 /* Reverses the XOR with the nonce that a client applies to its password before the RSA encryption.
  */
 void scramble_unmask(uint8_t *bytes, size_t size, const uint8_t *nonce);
-/* Returns a well-formed hash that matches no password. An unknown user's password is checked
- * against it, so that the login takes the usual time. */
-struct slice scramble_decoy(void);
 
 #endif

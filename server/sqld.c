@@ -161,7 +161,8 @@ static void sqld_resume(void *context) {
     log_info("accepting clients again, because the rolling restart has not gone on");
     for (uint32_t i = 0; i < ARRAY_COUNT(sqld->own_addresses); i++)
         if (sqld->own_addresses[i][0] != '\0')
-            front_listen(sqld->front, socket_must_listen(sqld->own_addresses[i], SOCKET_EVERYBODY));
+            front_listen(sqld->front, socket_must_listen(sqld->own_addresses[i], SOCKET_EVERYBODY),
+                         &mysql_dialect);
     if (sqld->shared_listener == NULL) return;
     shared_listener_return(sqld->shared_listener);
     front_share(sqld->front, sqld->shared_listener);
@@ -290,8 +291,8 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
         .on_ready = sqld_on_ready,
         .context = sqld,
     });
-    front_listen(sqld->front, fds[0]);
-    if (fds[1] >= 0) front_listen(sqld->front, fds[1]);
+    front_listen(sqld->front, fds[0], &mysql_dialect);
+    if (fds[1] >= 0) front_listen(sqld->front, fds[1], &mysql_dialect);
     if (sqld->shared_listener != NULL) front_share(sqld->front, sqld->shared_listener);
 }
 

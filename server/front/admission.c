@@ -74,6 +74,11 @@ void admission_on_end(struct connection *connection) {
     connection->is_logged_in = false;
 }
 
+void admission_on_logout(struct connection *connection) {
+    admission_on_end(connection);
+    admission_on_connect(connection);
+}
+
 uint64_t admission_on_login(struct connection *connection) {
     struct front *front = connection->front;
     admission_on_end(connection); /* With COM_CHANGE_USER, the connection is already counted. */

@@ -23,7 +23,7 @@ struct admission_queue {
     struct list connections; /* The connections that have not logged in, oldest first. */
     uint32_t count;
     /* The host's password checks that wait for the worker thread, and the number already submitted
-     * to it. A queue for each host keeps one host from delaying all logins (CREDENTIAL-5). */
+     * to it. A queue for each host keeps one host from delaying all logins (FRONT-PASSWORD-3). */
     struct list jobs;
     uint32_t submitted_count;
 };
@@ -47,6 +47,8 @@ void admission_on_connect(struct connection *connection);
 /* Counts a client that has authenticated. Returns how many clients are logged in now, at all
  * daemons that share the listener. */
 uint64_t admission_on_login(struct connection *connection);
+/* Puts a connection that has lost its session back into its queue. */
+void admission_on_logout(struct connection *connection);
 /* Removes a connection from the counts. Repeated calls are harmless. */
 void admission_on_end(struct connection *connection);
 

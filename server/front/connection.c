@@ -1,4 +1,4 @@
-/* connection.c: moves bytes between a client's socket and its protocol machine, and runs its
+/* connection.c: moves bytes between a client's socket and its dialect (dialect.h), and runs its
  * commands on a fiber.
  *
  *            login step or command        task ends
@@ -8,8 +8,8 @@
  *       | timeout or KILL             v
  *       +------------------------> LEAVING --the session is closed--> freed
  *
- * An idle connection (IDLE) has no fiber and no stack. Received bytes go to the protocol machine at
- * once. When that machine has a login step or a command ready, the connection starts a task (a
+ * An idle connection (IDLE) has no fiber and no stack. Received bytes go to the dialect at
+ * once. When the dialect has a login step or a command ready, the connection starts a task (a
  * pooled fiber), which runs until no such work is left.
  *
  *   (FRONT-CONNECTION-1) A connection does one recv for each readiness event, and one send at the
@@ -22,17 +22,22 @@
  *       timer updates.
  *   (FRONT-CONNECTION-4) The last task of a connection clears its cancellation before it closes the
  *       session, so that the rollback can wait for the shards' replies.
+ *   (FRONT-CONNECTION-5) If the client speaks first, the end of its input cancels nothing. The
+ *       requests that have arrived still run, and the connection closes after them.
  */
 #include "server/front/connection.h"
 
 #include <stdlib.h>
 
+#include "server/front/password.h"
 #include "server/front/shared_listener.h"
 
 #define WRITE_TIMEOUT_US 60000000 /* MySQL's default net_write_timeout. */
 /* How long a closing connection may take to send its last bytes. */
 #define LINGER_US       1000000
 #define TLS_PIECE_BYTES ((size_t)128 * 1024)
+/* The first byte of a ClientHello (RFC 8446, 5.1). No request of RESP or HTTP begins with it. */
+#define TLS_HANDSHAKE_RECORD 22
 
 enum { IDLE, WORKING, LEAVING };
 
@@ -60,8 +65,8 @@ static void connection_watch(struct connection *connection, unsigned write_inter
         loop_watch_want(&connection->watch, write_interest);
         return;
     }
-    unsigned read_interest = protocol_wants_bytes(connection->protocol) ? LOOP_READ : LOOP_NOTHING;
-    loop_watch_want(&connection->watch, read_interest | write_interest);
+    bool reads = !connection->has_sent_all && connection->dialect->wants_bytes(connection);
+    loop_watch_want(&connection->watch, (reads ? LOOP_READ : LOOP_NOTHING) | write_interest);
 }
 
 /* ---- sending ---- */
@@ -70,13 +75,13 @@ static void connection_watch(struct connection *connection, unsigned write_inter
  * output. The piece is small because the connection's memory limit does not cover the buffers of
  * TLS. */
 static struct slice connection_unsent(struct connection *connection) {
-    struct slice unsent = protocol_unsent(connection->protocol);
+    struct slice unsent = connection->dialect->unsent(connection);
     if (connection->tls == NULL) return unsent;
     if (unsent.size > 0 && tls_is_established(connection->tls) &&
         tls_unsent(connection->tls).size == 0) {
         unsent.size = MIN(unsent.size, TLS_PIECE_BYTES);
         tls_write(connection->tls, unsent);
-        protocol_sent(connection->protocol, unsent.size);
+        connection->dialect->sent(connection, unsent.size);
     }
     return tls_unsent(connection->tls);
 }
@@ -89,7 +94,7 @@ static enum status connection_send(struct connection *connection) {
         status = socket_send(connection->watch.fd, unsent, &sent);
         connection->front->counters->bytes_sent += sent;
         if (connection->tls == NULL)
-            protocol_sent(connection->protocol, sent);
+            connection->dialect->sent(connection, sent);
         else
             tls_sent(connection->tls, sent);
         if (status == STATUS_OK && sent < unsent.size) status = STATUS_BUSY;
@@ -110,8 +115,10 @@ void connection_flush(struct connection *connection) {
 }
 
 static size_t connection_unsent_size(struct connection *connection) {
-    size_t size = protocol_unsent_size(connection->protocol);
-    return connection->tls == NULL ? size : size + tls_unsent(connection->tls).size;
+    size_t size = connection->dialect->unsent_size(connection);
+    if (connection->tls == NULL) return size;
+    /* During a handshake the dialect's output cannot be sent, so waiting for it would never end. */
+    return (tls_is_established(connection->tls) ? size : 0) + tls_unsent(connection->tls).size;
 }
 
 /* Suspends the fiber until at most `size_max` bytes are unsent. Returns STATUS_CANCELLED after
@@ -151,46 +158,18 @@ enum status connection_await(struct connection *connection) {
 
 /* ---- the task ---- */
 
-static void connection_start_tls(struct connection *connection, struct slice received) {
-    connection->tls = client_tls_accept(&connection->front->tls);
-    enum status status = tls_feed(connection->tls, received);
-    protocol_tls_started(connection->protocol);
-    connection_mark_dirty(connection);
-    if (status != STATUS_OK) protocol_end(connection->protocol, ER_NONE, SLICE_EMPTY);
-}
-
-static void connection_carry_out(struct connection *connection, struct task *task) {
-    const struct protocol_effect *effect = &connection->effect;
-    switch (effect->kind) {
-    case PROTOCOL_START_TLS: connection_start_tls(connection, effect->tls_bytes); return;
-    case PROTOCOL_NEED_CREDENTIAL: credential_give(connection, &effect->login); return;
-    case PROTOCOL_NEED_PUBLIC_KEY: credential_give_public_key(connection); return;
-    case PROTOCOL_NEED_DECRYPTION: credential_decrypt(connection, effect->encrypted); return;
-    case PROTOCOL_NEED_VERIFICATION: credential_verify(connection, &effect->verification); return;
-    case PROTOCOL_LOGIN: credential_log_in(connection, &effect->login); return;
-    case PROTOCOL_COMMAND: command_execute(connection, task, &effect->command); return;
-    /* The LOAD DATA LOCAL has failed, so the rest of its file is discarded. */
-    case PROTOCOL_INFILE_DATA: return;
-    case PROTOCOL_NOTHING:
-    case PROTOCOL_CLOSE: return;
-    }
-    UNREACHABLE();
-}
-
-static bool connection_goes_on(const struct connection *connection) {
-    return connection->machine.state == WORKING && connection->effect.kind != PROTOCOL_NOTHING &&
-           connection->effect.kind != PROTOCOL_CLOSE;
+void connection_close_session(struct connection *connection) {
+    if (connection->session == NULL) return;
+    if (connection->dialect->forget_session != NULL)
+        connection->dialect->forget_session(connection);
+    session_close(connection->session);
+    connection->session = NULL;
 }
 
 /* Closes the session (FRONT-CONNECTION-4), and then waits briefly for the last bytes to be sent. */
 static void connection_shut_down(struct connection *connection) {
     waiter_clear_cancel(&connection->waiter);
-    credential_note_end(connection);
-    if (connection->session != NULL) {
-        command_forget_statements(connection);
-        session_close(connection->session);
-        connection->session = NULL;
-    }
+    connection_close_session(connection);
     if (connection_push(connection, 0, LINGER_US) != STATUS_OK) return;
 }
 
@@ -198,14 +177,23 @@ static void connection_shut_down(struct connection *connection) {
  * and commands until none is ready (FRONT-CONNECTION-2). */
 static void connection_work(struct task *task, void *argument) {
     struct connection *connection = argument;
-    while (connection_goes_on(connection)) {
-        connection_carry_out(connection, task);
+    while (connection->machine.state == WORKING && connection->step == DIALECT_WORK) {
+        connection->dialect->work(connection, task);
         arena_reset(&task->arena);
-        protocol_next(connection->protocol, &connection->effect);
+        connection->step = connection->dialect->next(connection);
     }
-    if (connection->machine.state == WORKING && connection->effect.kind == PROTOCOL_CLOSE)
+    if (connection->machine.state == WORKING &&
+        (connection->step == DIALECT_CLOSE || connection->has_sent_all))
         machine_move(&connection->machine, LEAVING);
     if (connection->machine.state == LEAVING) connection_shut_down(connection);
+}
+
+static void connection_uncount(struct connection *connection) {
+    struct front *front = connection->front;
+    front->connection_count--;
+    if (front->shared_listener != NULL)
+        shared_listener_on_client_gone(front->shared_listener, connection->shared_listener_second);
+    front->counters->threads_connected = front->connection_count;
 }
 
 static void connection_free(struct connection *connection) {
@@ -215,16 +203,12 @@ static void connection_free(struct connection *connection) {
     deadline_disarm(&front->deadlines, &connection->deadline);
     loop_watch_close(&connection->watch);
     socket_close(connection->watch.fd);
-    protocol_close(connection->protocol);
+    connection->dialect->close(connection);
     if (connection->tls != NULL) tls_close(connection->tls);
     list_remove(&connection->link);
     if (list_holds(&connection->dirty)) list_remove(&connection->dirty);
     admission_on_end(connection);
-    front->connection_count--;
-    if (front->shared_listener != NULL)
-        shared_listener_on_client_gone(front->shared_listener, connection->shared_listener_second);
-    front->counters->threads_connected = front->connection_count;
-    map_close(&connection->statements);
+    if (connection->is_client) connection_uncount(connection);
     free(connection->login_bytes);
     free(connection);
 }
@@ -239,9 +223,9 @@ static uint64_t connection_timeout_us(const struct connection *connection) {
 /* Starts the idle period after a command. The timer is moved only if the command has shortened the
  * timeout (FRONT-CONNECTION-3). */
 static void connection_begin_idle(struct connection *connection) {
-    if (connection->session == NULL) return;
-    connection->active_us = connection->front->now_us;
-    uint64_t until_us = connection->active_us + connection_timeout_us(connection);
+    if (connection->session != NULL) connection->active_us = connection->front->now_us;
+    uint64_t until_us =
+        MIN(connection->active_us + connection_timeout_us(connection), connection->limit_us);
     if (until_us < connection->deadline.at_us)
         deadline_arm(&connection->front->deadlines, &connection->deadline, until_us);
 }
@@ -268,11 +252,11 @@ static void connection_start(struct connection *connection) {
     task_start(&connection->front->tasks, &connection->waiter, &entry);
 }
 
-/* Starts a task (a fiber from the pool) if the protocol state machine has a login request or a
+/* Starts a task (a fiber from the pool) if the dialect has a login request or a
  * command ready. */
 static void connection_proceed(struct connection *connection) {
-    protocol_next(connection->protocol, &connection->effect);
-    if (connection->effect.kind == PROTOCOL_NOTHING) {
+    connection->step = connection->dialect->next(connection);
+    if (connection->step == DIALECT_WAIT && !connection->has_sent_all) {
         connection_mark_dirty(connection);
         return;
     }
@@ -303,6 +287,12 @@ static void connection_leave(struct connection *connection, enum cancel_cause ca
 
 /* ---- receiving ---- */
 
+enum status connection_start_tls(struct connection *connection, struct slice received) {
+    connection->tls = client_tls_accept(&connection->front->tls);
+    connection_mark_dirty(connection);
+    return tls_feed(connection->tls, received);
+}
+
 static enum status connection_receive_tls(struct connection *connection, struct slice received) {
     uint8_t *scratch = connection->front->scratch;
     enum status status = tls_feed(connection->tls, received);
@@ -310,9 +300,26 @@ static enum status connection_receive_tls(struct connection *connection, struct 
     while (status == STATUS_OK) {
         size_t size = 0;
         status = tls_read(connection->tls, scratch, FRONT_SCRATCH_BYTES, &size);
-        if (status == STATUS_OK) protocol_receive(connection->protocol, slice_of(scratch, size));
+        if (status == STATUS_OK) connection->dialect->receive(connection, slice_of(scratch, size));
     }
     return status == STATUS_BUSY ? STATUS_OK : STATUS_END;
+}
+
+static enum status connection_receive(struct connection *connection, struct slice received) {
+    struct front *front = connection->front;
+    front->counters->bytes_received += received.size;
+    connection->active_us = front->now_us;
+    if (front->shared_listener != NULL && connection->is_client)
+        shared_listener_on_work(front->shared_listener, front->now_us,
+                                &connection->shared_listener_second);
+    if (connection->may_start_tls) {
+        connection->may_start_tls = false;
+        if (received.data[0] == TLS_HANDSHAKE_RECORD && client_tls_is_enabled(&front->tls))
+            connection->tls = client_tls_accept(&front->tls);
+    }
+    if (connection->tls != NULL) return connection_receive_tls(connection, received);
+    connection->dialect->receive(connection, received);
+    return STATUS_OK;
 }
 
 static void connection_on_readable(struct connection *connection) {
@@ -321,23 +328,16 @@ static void connection_on_readable(struct connection *connection) {
     enum status status =
         socket_receive(connection->watch.fd, front->scratch, FRONT_SCRATCH_BYTES, &size);
     if (status == STATUS_BUSY) return;
-    if (status == STATUS_OK) {
-        struct slice received = slice_of(front->scratch, size);
-        front->counters->bytes_received += size;
-        connection->active_us = front->now_us;
-        if (front->shared_listener != NULL)
-            shared_listener_on_work(front->shared_listener, front->now_us,
-                                    &connection->shared_listener_second);
-        if (connection->tls == NULL)
-            protocol_receive(connection->protocol, received);
-        else
-            status = connection_receive_tls(connection, received);
-    }
-    if (status != STATUS_OK) {
+    if (status == STATUS_OK)
+        status = connection_receive(connection, slice_of(front->scratch, size));
+    if (status != STATUS_OK && !connection->dialect->client_speaks_first) {
         if (connection->session != NULL && connection->machine.state == WORKING)
             front->counters->aborted_clients++;
         connection_leave(connection, CANCEL_CONNECTION);
-    } else if (connection->machine.state == IDLE) {
+        return;
+    }
+    if (status != STATUS_OK) connection->has_sent_all = true; /* FRONT-CONNECTION-5 */
+    if (connection->machine.state == IDLE) {
         connection_proceed(connection);
     } else {
         if (connection->waiter.reason == WAIT_CLIENT) waiter_wake(&connection->waiter);
@@ -362,22 +362,30 @@ static void connection_on_ready(struct loop_watch *watch, enum loop_interest wha
 
 void connection_on_deadline(struct connection *connection, uint64_t now_us) {
     /* The client may have been active since the timer was armed (FRONT-CONNECTION-3). */
-    uint64_t until_us = connection->active_us + connection_timeout_us(connection);
+    uint64_t until_us =
+        MIN(connection->active_us + connection_timeout_us(connection), connection->limit_us);
     bool is_busy = connection->machine.state == WORKING && connection->session != NULL;
     if (is_busy) until_us = now_us + connection_timeout_us(connection);
     if (until_us > now_us) {
         deadline_arm(&connection->front->deadlines, &connection->deadline, until_us);
         return;
     }
-    if (connection->session != NULL)
-        protocol_end(connection->protocol, ER_CLIENT_INTERACTION_TIMEOUT, SLICE_EMPTY);
-    else
-        connection->front->counters->aborted_connects++;
+    if (connection->session == NULL) {
+        connection_displace(connection);
+        return;
+    }
+    connection->dialect->end(connection, ER_CLIENT_INTERACTION_TIMEOUT);
     connection_leave(connection, CANCEL_CONNECTION);
 }
 
+void connection_set_limit(struct connection *connection, uint64_t limit_us) {
+    connection->limit_us = limit_us;
+    if (limit_us < connection->deadline.at_us)
+        deadline_arm(&connection->front->deadlines, &connection->deadline, limit_us);
+}
+
 void connection_displace(struct connection *connection) {
-    connection->front->counters->aborted_connects++;
+    if (connection->is_client) connection->front->counters->aborted_connects++;
     connection_leave(connection, CANCEL_CONNECTION);
 }
 
@@ -395,7 +403,7 @@ void connection_end_if_unused(struct connection *connection) {
     if (connection->session != NULL && session_has_work_open(connection->session)) return;
     /* The client may still be reading a result, which would get only LINGER_US. */
     if (connection_send(connection) == STATUS_BUSY) return;
-    protocol_end(connection->protocol, ER_SERVER_SHUTDOWN, SLICE_EMPTY);
+    connection->dialect->end(connection, ER_SERVER_SHUTDOWN);
     connection_leave(connection, CANCEL_CONNECTION);
 }
 
@@ -405,39 +413,10 @@ void connection_on_parked_wake(struct waiter *waiter) {
         connection_leave(connection, waiter->cancel);
 }
 
-static struct protocol *connection_protocol(struct connection *connection) {
+void connection_count_as_client(struct connection *connection) {
     struct front *front = connection->front;
-    struct protocol_options options = {
-        .connection_id = connection->id,
-        .offered = CAPABILITY_LOCAL_FILES | CAPABILITY_COMPRESS | CAPABILITY_ZSTD |
-                   CAPABILITY_EXPIRED_PASSWORDS |
-                   (client_tls_is_enabled(&front->tls) ? (uint32_t)CAPABILITY_SSL : 0),
-        .transport = connection->peer.is_local ? TRANSPORT_LOOPBACK : TRANSPORT_PLAIN,
-        .collation_id = 255,
-        .packet_bytes_max = 64 * MIB,
-        .server_version = SLICE_LITERAL(SERVER_VERSION),
-        .client_host = connection_host(connection),
-        .compressor = front->compressor,
-    };
-    entropy_fill(options.nonce_random, sizeof options.nonce_random);
-    return protocol_open(&connection->meter.source, &options);
-}
-
-void connection_open(struct front *front, int fd, const struct socket_peer *peer) {
-    struct connection *connection = calloc(1, sizeof *connection);
-    if (connection == NULL) die_no_memory("a connection");
-    connection->front = front;
-    connection->peer = *peer;
-    connection->id = front_next_connection_id(front);
-    connection->active_us = front->now_us;
-    machine_open(&connection->machine, states, IDLE);
-    tasks_waiter_open(&front->tasks, &connection->waiter);
-    meter_open(&connection->meter, front->options.source);
-    map_open(&connection->statements, &connection->meter.source);
-    result_open(&connection->result, connection);
-    loop_watch_open(&connection->watch, front->options.loop, fd, connection_on_ready);
-    list_push_last(&front->connections, &connection->link);
-    admission_on_connect(connection);
+    if (connection->is_client) return;
+    connection->is_client = true;
     front->connection_count++;
     if (front->shared_listener != NULL)
         shared_listener_on_client(front->shared_listener, front->now_us);
@@ -445,20 +424,36 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
     front->counters->threads_connected = front->connection_count;
     front->counters->max_used_connections =
         MAX(front->counters->max_used_connections, front->connection_count);
-    connection->protocol = connection_protocol(connection);
+}
+
+void connection_open(struct front *front, const struct dialect *dialect, int fd,
+                     const struct socket_peer *peer) {
+    struct connection *connection = calloc(1, sizeof *connection);
+    if (connection == NULL) die_no_memory("a connection");
+    connection->front = front;
+    connection->dialect = dialect;
+    connection->peer = *peer;
+    connection->id = front_next_connection_id(front);
+    connection->active_us = front->now_us;
+    connection->limit_us = UINT64_MAX;
+    connection->may_start_tls = dialect->client_speaks_first;
+    machine_open(&connection->machine, states, IDLE);
+    tasks_waiter_open(&front->tasks, &connection->waiter);
+    meter_open(&connection->meter, front->options.source);
+    loop_watch_open(&connection->watch, front->options.loop, fd, connection_on_ready);
+    list_push_last(&front->connections, &connection->link);
+    admission_on_connect(connection);
+    if (!dialect->serves_probes) connection_count_as_client(connection);
     deadline_arm(&front->deadlines, &connection->deadline,
                  connection->active_us + connection_timeout_us(connection));
+    dialect->open(connection);
     connection_mark_dirty(connection);
     connection_watch(connection, LOOP_NOTHING);
 }
 
 void connection_close(struct connection *connection) {
     task_abandon(&connection->front->tasks, &connection->waiter);
-    credential_abandon(connection);
-    if (connection->session != NULL) {
-        command_forget_statements(connection);
-        session_close(connection->session);
-        connection->session = NULL;
-    }
+    password_abandon(connection);
+    connection_close_session(connection);
     connection_free(connection);
 }

@@ -4,6 +4,7 @@
 
 #include "base/machine.h"
 #include "base/meter.h"
+#include "server/front/dialect.h"
 #include "server/front/private.h"
 #include "server/front/result.h"
 
@@ -15,15 +16,21 @@ struct connection {
     struct list_link link, dirty;
     struct admission_queue *admission_queue; /* NULL once the client has logged in. */
     struct list_link admission_link;
-    bool is_logged_in; /* The connection counts towards max_connections. */
+    bool is_logged_in;  /* The connection counts towards max_connections. */
+    bool is_client;     /* The connection counts in the daemon's load and in Threads_connected. */
+    bool may_start_tls; /* The next byte is the first, and tells whether the client uses TLS. */
+    bool has_sent_all;  /* The client has closed its half of the connection. */
     struct loop_watch watch;
     struct meter meter; /* Accounts for all memory of the connection and its session. */
-    struct protocol *protocol;
-    struct tls *tls; /* NULL if the connection is not encrypted. */
+    const struct dialect *dialect;
+    enum dialect_step step; /* The last result of dialect->next. */
+    struct tls *tls;        /* NULL if the connection is not encrypted. */
     struct waiter waiter;
     struct deadline deadline;
     /* When bytes last arrived or the last command ended. The idle timeout counts from here. */
     uint64_t active_us;
+    /* The connection is closed at this time unless it runs a command then, or UINT64_MAX. */
+    uint64_t limit_us;
     /* When the last command began that found no transaction or lock open in the session. */
     uint64_t work_since_us;
     /* The last second in which this client was counted as active. SQL daemons that share a port
@@ -31,22 +38,36 @@ struct connection {
     uint64_t shared_listener_second;
     uint64_t id;
     struct session *session; /* NULL before the login. */
-    struct protocol_effect effect;
-    struct result result;
-    /* Maps the id of a prepared statement to its struct statement (command.c). */
-    struct map statements;
     struct socket_peer peer;
-    uint16_t collation_id;
     /* Owns the strings of `account`. */
     uint8_t *login_bytes;
     /* The password check or RSA decryption that the login waits for, or NULL. */
     struct worker_request *worker_request;
     struct sql_account account;
+    union {
+        void *conversation; /* The state of a dialect other than MySQL's. */
+        struct {
+            struct protocol *protocol;
+            struct protocol_effect effect;
+            struct result result;
+            /* Maps the id of a prepared statement to its struct statement (command.c). */
+            struct map statements;
+            uint16_t collation_id;
+        };
+    };
 };
 
-/* Creates a connection that owns `fd`. The server's greeting is sent at the end of this event loop
- * iteration. */
-void connection_open(struct front *front, int fd, const struct socket_peer *peer);
+/* Creates a connection that owns `fd`. A greeting is sent at the end of this loop iteration. */
+void connection_open(struct front *front, const struct dialect *dialect, int fd,
+                     const struct socket_peer *peer);
+/* Counts the connection in the daemon's load and status variables, unless it is counted already. */
+void connection_count_as_client(struct connection *connection);
+/* (fiber) Closes the session, if there is one. */
+void connection_close_session(struct connection *connection);
+/* Encrypts all further bytes. `received` already belongs to the handshake. TLS must be enabled. */
+MUST_USE enum status connection_start_tls(struct connection *connection, struct slice received);
+/* Sets connection->limit_us, which, unlike the idle timeout, arriving bytes do not postpone. */
+void connection_set_limit(struct connection *connection, uint64_t limit_us);
 /* Frees the connection at once, abandoning any running command. The session is closed without
  * waiting for its rollback. */
 void connection_close(struct connection *connection);
@@ -76,6 +97,8 @@ void connection_on_parked_wake(struct waiter *waiter);
 /* Returns the client's host as a string, for the lookup of its account. */
 struct slice connection_host(const struct connection *connection);
 
+/* ---- the dialect of MySQL ---- */
+
 /* Each of these five functions handles one request of the protocol machine during a login. They run
  * on the connection's fiber (credential.c). */
 void credential_give(struct connection *connection, const struct login *login);
@@ -83,21 +106,9 @@ void credential_give_public_key(struct connection *connection);
 void credential_decrypt(struct connection *connection, struct slice encrypted);
 void credential_verify(struct connection *connection, const struct verification *verification);
 void credential_log_in(struct connection *connection, const struct login *login);
-/* Abandons the password check that the login is waiting for, if there is one. */
-void credential_abandon(struct connection *connection);
 /* Called when the connection ends. Counts a failed login for the account if the password was wrong.
  */
 void credential_note_end(struct connection *connection);
-/* Returns STATUS_OK if `password` matches the stored hash of this authentication plugin. */
-MUST_USE enum status credential_check_password(void *context, struct slice plugin,
-                                               struct slice password, struct slice stored);
-/* Computes the hash that is stored for a new password, in the arena. This is the callback
- * sql_server_options.password_make. */
-MUST_USE enum status credential_make_password(void *context, struct slice plugin,
-                                              struct slice password, struct arena *arena,
-                                              struct slice *stored_out);
-/* Wipes and frees the cache of password digests. */
-void credential_forget_all(struct front *front);
 
 /* Executes one command and writes its reply. It runs on the connection's fiber (command.c). */
 void command_execute(struct connection *connection, struct task *task,

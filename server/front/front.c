@@ -25,6 +25,7 @@
 #include "server/front/connection.h"
 #include "server/front/events.h"
 #include "server/front/open_work.h"
+#include "server/front/password.h"
 #include "server/front/readiness.h"
 #include "server/front/shared_listener.h"
 #include "server/front/side.h"
@@ -41,6 +42,7 @@
 
 struct listener {
     struct front *front;
+    const struct dialect *dialect;
     struct loop_watch watch;
     struct list_link link;
     bool is_shared;          /* All SQL daemons of this host accept clients on this socket. */
@@ -150,26 +152,6 @@ static void front_make_rsa(struct front *front) {
 
 /* ---- accepting clients ---- */
 
-static void client_refuse(int fd, enum mysql_error error, const char *message) {
-    uint8_t memory[512];
-    size_t sent;
-    struct slice refusal = protocol_refusal(error, message, memory, sizeof memory);
-    (void)!socket_send(fd, refusal, &sent);
-    socket_close(fd);
-}
-
-static void front_accept(struct front *front, int fd, const struct socket_peer *peer) {
-    char message[MYSQL_ERROR_TEXT_MAX];
-    /* While no account has a password, clients from other hosts are refused (FRONT-2). */
-    if (!peer->is_local && sql_server_is_open_to_all(front->server)) {
-        front->counters->aborted_connects++;
-        mysql_error_print(ER_HOST_NOT_PRIVILEGED, message, sizeof message, peer->host);
-        client_refuse(fd, ER_HOST_NOT_PRIVILEGED, message);
-    } else {
-        connection_open(front, fd, peer);
-    }
-}
-
 /* Stops watching the socket for a moment when no descriptor is free. The client stays in the listen
  * queue, so the event loop would otherwise report it again in every turn. */
 static void listener_back_off(struct listener *listener) {
@@ -188,7 +170,10 @@ static bool listener_take(struct listener *listener) {
     struct socket_peer peer;
     int fd;
     enum status status = socket_accept(listener->watch.fd, &fd, &peer);
-    if (status == STATUS_OK) front_accept(listener->front, fd, &peer);
+    const struct dialect *dialect = listener->dialect;
+    if (status == STATUS_OK &&
+        (dialect->refuse == NULL || !dialect->refuse(listener->front, fd, &peer)))
+        connection_open(listener->front, dialect, fd, &peer);
     if (status == STATUS_FULL) listener_back_off(listener);
     return status == STATUS_OK;
 }
@@ -223,17 +208,21 @@ static void front_recheck_listeners(struct front *front) {
     }
 }
 
-static struct listener *listener_open(struct front *front, int listening_fd) {
+static struct listener *listener_open(struct front *front, int listening_fd,
+                                      const struct dialect *dialect) {
     struct listener *listener = calloc(1, sizeof *listener);
     if (listener == NULL) die_no_memory("a listener");
     listener->front = front;
+    listener->dialect = dialect;
     loop_watch_open(&listener->watch, front->options.loop, listening_fd, listener_on_ready);
     list_push_last(&front->listeners, &listener->link);
-    if (front->is_ready) listener_arm(listener);
+    if (front->is_ready || dialect->serves_probes) listener_arm(listener);
     return listener;
 }
 
-void front_listen(struct front *front, int listening_fd) { listener_open(front, listening_fd); }
+void front_listen(struct front *front, int listening_fd, const struct dialect *dialect) {
+    listener_open(front, listening_fd, dialect);
+}
 
 void front_listen_http(struct front *front, int listening_fd) {
     front->readiness = readiness_open(front, listening_fd);
@@ -242,7 +231,8 @@ void front_listen_http(struct front *front, int listening_fd) {
 void front_share(struct front *front, struct shared_listener *shared_listener) {
     front->shared_listener = shared_listener;
     for (enum shared_listener_socket i = 0; i < SHARED_LISTENER_SOCKETS; i++)
-        listener_open(front, shared_listener_socket(shared_listener, i))->is_shared = true;
+        listener_open(front, shared_listener_socket(shared_listener, i), &mysql_dialect)
+            ->is_shared = true;
 }
 
 uint64_t front_next_connection_id(struct front *front) {
@@ -345,8 +335,8 @@ static struct sql_server *front_open_server(struct front *front) {
         .variable_values = values,
         .variable_count = options->variable_count,
         .zone_bytes = zone_read,
-        .password_make = credential_make_password,
-        .password_check = credential_check_password,
+        .password_make = password_make,
+        .password_check = password_check,
         .tls_reload = front_reload_tls,
         .tls_context = front,
         .clock_ns = clock_monotonic_ns,
@@ -471,7 +461,7 @@ void front_close(struct front *front) {
     tasks_close(&front->tasks);
     sql_server_close(front->server);
     if (front->spill_files != NULL) spill_files_close(front->spill_files);
-    credential_forget_all(front);
+    password_cache_clear(front);
     deadline_close(&front->deadlines);
     compressor_close(front->compressor);
     if (front->rsa != NULL) rsa_pair_close(front->rsa);

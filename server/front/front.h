@@ -8,6 +8,7 @@
 #define SERVER_FRONT_FRONT_H
 
 #include "server/driver/driver.h"
+#include "server/front/dialect.h"
 #include "sql/sql.h"
 
 struct shared_listener;
@@ -53,7 +54,7 @@ void front_stop(struct front *front);
 void front_retire(struct front *front);
 void front_close(struct front *front);
 /* Takes ownership of a listening socket, and accepts clients on it once the daemon is ready. */
-void front_listen(struct front *front, int listening_fd);
+void front_listen(struct front *front, int listening_fd, const struct dialect *dialect);
 /* Takes ownership of a listening socket, and answers GET /ready on it from now on. */
 void front_listen_http(struct front *front, int listening_fd);
 /* Takes ownership of the listening sockets that all SQL daemons of this host share, and accepts

@@ -27,7 +27,7 @@ struct front {
     struct client_tls tls;
     struct worker *worker;
     struct rsa_pair *rsa;       /* NULL until the worker has loaded or generated it. */
-    struct slice_map passwords; /* The cache of password digests for fast logins (credential.c). */
+    struct slice_map passwords; /* The cache of password digests for fast logins (password.c). */
     struct compressor *compressor;
     struct list listeners, connections, dirty;
     struct deadline_heap deadlines;  /* The login and idle timeouts of the connections. */

@@ -50,7 +50,7 @@ static void world_open(struct world *world, const char *connections_max) {
                                                       .variables = &limit,
                                                       .variable_count = 1});
     cr_assert_eq(socket_listen(world->address, SOCKET_EVERYBODY, &fd), STATUS_OK);
-    front_listen(world->front, fd);
+    front_listen(world->front, fd, &mysql_dialect);
 }
 
 static void world_close(struct world *world) {

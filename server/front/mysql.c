@@ -1,0 +1,115 @@
+/* mysql.c: the dialect of MySQL clients, which carries out the effects of protocol/protocol.h.
+ *
+ * credential.c answers the effects of a login, and command.c runs the commands.
+ */
+#include "server/front/connection.h"
+
+/* While no account has a password, clients from other hosts are refused (FRONT-2). */
+static bool mysql_refuse(struct front *front, int fd, const struct socket_peer *peer) {
+    char message[MYSQL_ERROR_TEXT_MAX];
+    uint8_t memory[512];
+    size_t sent;
+    if (peer->is_local || !sql_server_is_open_to_all(front->server)) return false;
+    front->counters->aborted_connects++;
+    mysql_error_print(ER_HOST_NOT_PRIVILEGED, message, sizeof message, peer->host);
+    struct slice refusal = protocol_refusal(ER_HOST_NOT_PRIVILEGED, message, memory, sizeof memory);
+    (void)!socket_send(fd, refusal, &sent);
+    socket_close(fd);
+    return true;
+}
+
+static void mysql_open(struct connection *connection) {
+    struct front *front = connection->front;
+    struct protocol_options options = {
+        .connection_id = connection->id,
+        .offered = CAPABILITY_LOCAL_FILES | CAPABILITY_COMPRESS | CAPABILITY_ZSTD |
+                   CAPABILITY_EXPIRED_PASSWORDS |
+                   (client_tls_is_enabled(&front->tls) ? (uint32_t)CAPABILITY_SSL : 0),
+        .transport = connection->peer.is_local ? TRANSPORT_LOOPBACK : TRANSPORT_PLAIN,
+        .collation_id = 255,
+        .packet_bytes_max = 64 * MIB,
+        .server_version = SLICE_LITERAL(SERVER_VERSION),
+        .client_host = connection_host(connection),
+        .compressor = front->compressor,
+    };
+    entropy_fill(options.nonce_random, sizeof options.nonce_random);
+    connection->protocol = protocol_open(&connection->meter.source, &options);
+    map_open(&connection->statements, &connection->meter.source);
+    result_open(&connection->result, connection);
+}
+
+static void mysql_close(struct connection *connection) {
+    protocol_close(connection->protocol);
+    map_close(&connection->statements);
+}
+
+static void mysql_receive(struct connection *connection, struct slice bytes) {
+    protocol_receive(connection->protocol, bytes);
+}
+
+static bool mysql_wants_bytes(const struct connection *connection) {
+    return protocol_wants_bytes(connection->protocol);
+}
+
+static struct slice mysql_unsent(struct connection *connection) {
+    return protocol_unsent(connection->protocol);
+}
+
+static size_t mysql_unsent_size(const struct connection *connection) {
+    return protocol_unsent_size(connection->protocol);
+}
+
+static void mysql_sent(struct connection *connection, size_t size) {
+    protocol_sent(connection->protocol, size);
+}
+
+static enum dialect_step mysql_next(struct connection *connection) {
+    protocol_next(connection->protocol, &connection->effect);
+    if (connection->effect.kind == PROTOCOL_NOTHING) return DIALECT_WAIT;
+    if (connection->effect.kind != PROTOCOL_CLOSE) return DIALECT_WORK;
+    credential_note_end(connection);
+    return DIALECT_CLOSE;
+}
+
+static void mysql_start_tls(struct connection *connection, struct slice received) {
+    enum status status = connection_start_tls(connection, received);
+    protocol_tls_started(connection->protocol);
+    if (status != STATUS_OK) protocol_end(connection->protocol, ER_NONE, SLICE_EMPTY);
+}
+
+static void mysql_work(struct connection *connection, struct task *task) {
+    const struct protocol_effect *effect = &connection->effect;
+    switch (effect->kind) {
+    case PROTOCOL_START_TLS: mysql_start_tls(connection, effect->tls_bytes); return;
+    case PROTOCOL_NEED_CREDENTIAL: credential_give(connection, &effect->login); return;
+    case PROTOCOL_NEED_PUBLIC_KEY: credential_give_public_key(connection); return;
+    case PROTOCOL_NEED_DECRYPTION: credential_decrypt(connection, effect->encrypted); return;
+    case PROTOCOL_NEED_VERIFICATION: credential_verify(connection, &effect->verification); return;
+    case PROTOCOL_LOGIN: credential_log_in(connection, &effect->login); return;
+    case PROTOCOL_COMMAND: command_execute(connection, task, &effect->command); return;
+    /* The LOAD DATA LOCAL has failed, so the rest of its file is discarded. */
+    case PROTOCOL_INFILE_DATA: return;
+    case PROTOCOL_NOTHING:
+    case PROTOCOL_CLOSE: break;
+    }
+    UNREACHABLE();
+}
+
+static void mysql_end(struct connection *connection, enum mysql_error error) {
+    protocol_end(connection->protocol, error, SLICE_EMPTY);
+}
+
+const struct dialect mysql_dialect = {
+    .refuse = mysql_refuse,
+    .open = mysql_open,
+    .close = mysql_close,
+    .receive = mysql_receive,
+    .wants_bytes = mysql_wants_bytes,
+    .unsent = mysql_unsent,
+    .unsent_size = mysql_unsent_size,
+    .sent = mysql_sent,
+    .next = mysql_next,
+    .work = mysql_work,
+    .end = mysql_end,
+    .forget_session = command_forget_statements,
+};
