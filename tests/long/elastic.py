@@ -168,9 +168,15 @@ def p99_ms(waits):
     return sorted(real for real, _ in waits)[len(waits) * 99 // 100] * 1000
 
 
+def share_moved(cluster):
+    """Returns the share of all buckets that have left the first shard."""
+    buckets = {replica["id"]: replica["buckets"] for node in cluster.status() for replica in replicas_of(node)}
+    return 1 - buckets[1] / sum(buckets.values())
+
+
 def move_a_gigabyte():
-    """Prints the rate at which half of 2 GB moves to a new node group, and the latency of transfers meanwhile."""
-    row_count = 480 * bank.ACCOUNT_COUNT
+    """Prints the rate at which one shard splits into four, and the latency of transfers meanwhile."""
+    row_count = 336 * bank.ACCOUNT_COUNT
     with Cluster("--storage", "2", "--shards", "1", "--sql", "1", "--memory", "8G") as cluster:
         def connect(**options):
             return pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True, **options)
@@ -185,7 +191,7 @@ def move_a_gigabyte():
             resting, start = load.take_waits(), time.monotonic()
             cluster.tool("scale", "--storage", "4", timeout=900)
             seconds, moving = time.monotonic() - start, load.take_waits()
-        megabytes = row_count / 2 / 1000
+        megabytes = row_count * share_moved(cluster) / 1000
         print(f"     {megabytes:.0f} MB in {seconds:.1f} s, or {megabytes / seconds:.0f} MB/s; "
               f"the p99 was {p99_ms(resting):.1f} ms at rest and {p99_ms(moving):.1f} ms during the move", flush=True)
         expect(not load.errors(), f"clients got errors: {load.errors()[:5]}")
