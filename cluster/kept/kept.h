@@ -45,6 +45,8 @@ MUST_USE enum status kept_renew(struct cluster *cluster, struct waiter *waiter,
                                 const struct kept_name *name, uint32_t lease_ms);
 /* Ends this daemon's lease on the snapshot, if it has one. */
 void kept_release(struct cluster *cluster, const struct kept_name *name);
+/* Returns how many of the snapshots that this daemon keeps are older than `timestamp`. */
+uint32_t kept_count_below(const struct cluster *cluster, uint64_t timestamp);
 
 /* Opens a read-only transaction at a snapshot, and renews the lease. Returns NULL unless this
  * daemon keeps the snapshot. The caller must end the transaction with txn_rollback. */

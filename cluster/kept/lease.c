@@ -81,6 +81,15 @@ void kept_release(struct cluster *cluster, const struct kept_name *name) {
     if (lease != NULL) lease_end(cluster, lease);
 }
 
+uint32_t kept_count_below(const struct cluster *cluster, uint64_t timestamp) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < KEPT_SNAPSHOTS_MAX; i++) {
+        const struct kept_lease *lease = &cluster->kept.items[i];
+        if (lease->state == KEPT_HELD && lease->name.snapshot < timestamp) count++;
+    }
+    return count;
+}
+
 void kept_leases_on_deadline(struct cluster *cluster) {
     cluster->kept.due_us = UINT64_MAX;
     for (uint32_t i = 0; i < KEPT_SNAPSHOTS_MAX; i++) {

@@ -63,4 +63,6 @@ void open_work_find_blockers(struct front *front, const struct admin *request,
         json_add(&list, NULL, &session.value);
     }
     json_add(json, "blockers", &list.value);
+    json_add_number(json, "blocking_backups",
+                    kept_count_below(front->options.cluster, search.snapshot_below));
 }

@@ -1,4 +1,4 @@
-/* tool/status_blockers.c: names the sessions and XA branches for which moves of buckets wait.
+/* tool/status_blockers.c: names the sessions, XA branches and backups for which moves wait.
  *
  *     the shards' status --numbers of transactions, a timestamp--> each SQL daemon --> sessions
  *
@@ -21,6 +21,7 @@ struct search {
     struct buffer names;
     const struct json *branches[BRANCHES_MAX];
     uint32_t branch_count;
+    bool has_backup;
     struct buffer text;
 };
 
@@ -64,6 +65,7 @@ static void search_ask(struct search *search, const struct node_state *daemon, s
                   .payload = buffer_slice(&search->names)}};
     const struct json *reply = NULL;
     if (request_json(&target, &query, &report->arena, &reply) != STATUS_OK) return;
+    if (json_as_number(json_get(reply, "blocking_backups")) > 0) search->has_backup = true;
     const struct json *sessions = json_get(reply, "blockers");
     for (uint32_t i = 0; i < json_array_length(sessions); i++) {
         const struct json *session = &sessions->items[i];
@@ -97,6 +99,9 @@ struct blockers report_blockers(struct status_report *report, enum blocker_actio
                 search_ask(&search, node, secret, action);
         if (secret.size > 0) secret_free(secret);
     }
-    return (struct blockers){arena_text(&report->arena, buffer_slice(&search.text)),
-                             search.text.size > branches_size};
+    const bool has_sessions = search.text.size > branches_size;
+    if (search.has_backup)
+        buffer_printf(&search.text, "  waiting for a backup: let it finish. An interrupted one "
+                                    "keeps its snapshot for the time of its --hold\n");
+    return (struct blockers){arena_text(&report->arena, buffer_slice(&search.text)), has_sessions};
 }

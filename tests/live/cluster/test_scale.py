@@ -164,6 +164,14 @@ def test_the_work_that_blocks_a_move_is_named_and_can_be_forced():
 
 
 @pytest.mark.slow
+def test_a_backup_that_blocks_a_move_is_named():
+    with Cluster("--replicas", "1", "--storage", "1", "--memory", "1G") as cluster:
+        cluster.mysql(TABLES + "; CALL mysql.tessera_backup_begin(600); UPDATE s.t SET u = -1 WHERE id = 0")
+        cluster.tool("scale", "--storage", "2", "--background")
+        await_blocker(cluster, "waiting for a backup")
+
+
+@pytest.mark.slow
 def test_a_daemon_admits_only_the_rows_that_its_next_start_can_recover():
     with Cluster("--memory", "256M", "--durability", "replicated") as cluster:
         cluster.mysql(NUMBERS + "CREATE TABLE big (id INT PRIMARY KEY, body MEDIUMBLOB); CREATE USER guest; GRANT ALL ON s.* TO guest")
