@@ -43,6 +43,12 @@
     S(CREATE_DATABASE, database, "CREATE DATABASE")                                                \
     S(ALTER_DATABASE, database, "ALTER DATABASE")                                                  \
     S(DROP_DATABASE, database, "DROP DATABASE")                                                    \
+    S(CREATE_TABLESPACE, tablespace, "CREATE TABLESPACE")                                          \
+    S(ALTER_TABLESPACE, tablespace, "ALTER TABLESPACE")                                            \
+    S(DROP_TABLESPACE, tablespace, "DROP TABLESPACE")                                              \
+    S(CREATE_LOGFILE_GROUP, tablespace, "CREATE LOGFILE GROUP")                                    \
+    S(ALTER_LOGFILE_GROUP, tablespace, "ALTER LOGFILE GROUP")                                      \
+    S(DROP_LOGFILE_GROUP, tablespace, "DROP LOGFILE GROUP")                                        \
     S(CREATE_USER, user, "CREATE USER")                                                            \
     S(ALTER_USER, user, "ALTER USER")                                                              \
     S(DROP_USER, user, "DROP USER")                                                                \
@@ -397,6 +403,7 @@ struct ast_statement {
         struct ast_create_view *create_view;
         struct ast_routine *routine;
         struct ast_database *database;
+        struct ast_tablespace *tablespace;
         struct ast_user *user;
         struct ast_rename_user *rename_user;
         struct ast_grant *grant;

@@ -365,4 +365,28 @@ struct ast_database {
     struct ast_options options; /* The options CHARACTER SET, COLLATE, ENCRYPTION and READ ONLY. */
 };
 
+/* The sizes that a statement may give a tablespace, a log file group or one of their files. */
+enum ast_file_size {
+    AST_SIZE_INITIAL,
+    AST_SIZE_MAX,
+    AST_SIZE_AUTOEXTEND,
+    AST_SIZE_EXTENT,
+    AST_SIZE_FILE_BLOCK,
+    AST_SIZE_UNDO_BUFFER,
+    AST_SIZE_REDO_BUFFER,
+    AST_SIZE_COUNT,
+};
+enum ast_file_action { AST_FILE_NONE, AST_FILE_ADD, AST_FILE_DROP };
+
+/* CREATE, ALTER or DROP of a tablespace or a log file group. Clauses that are absent are empty. */
+struct ast_tablespace {
+    struct slice name;
+    enum ast_file_action action;
+    struct slice file;     /* The name after DATAFILE or UNDOFILE. */
+    struct slice group;    /* The name after USE LOGFILE GROUP. */
+    struct slice new_name; /* The name after RENAME TO. */
+    struct slice engine, encryption, engine_attribute;
+    uint64_t sizes[AST_SIZE_COUNT]; /* In bytes. */
+};
+
 #endif
