@@ -20,8 +20,10 @@ enum format_level {
     FORMAT_LEVEL_ELASTIC = 3,
     /* The cluster may have a binlog (S2 to S7), backups (B1) and replication channels (A1). */
     FORMAT_LEVEL_BINLOG = 4,
+    /* Tables may be declared as for NDB, with any parts of the primary key as their shard key. */
+    FORMAT_LEVEL_KEYS = 5,
 };
-#define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_BINLOG
+#define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_KEYS
 
 /* The COLLATION_WEIGHTS_VERSION of a placement or a directory that names none. */
 #define FORMAT_WEIGHTS_FIRST 14

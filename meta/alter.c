@@ -106,6 +106,7 @@ enum status alter_check(const struct table_definition *now, const struct table_d
     const struct index_definition *to = table_primary(target);
     if (from.part_count != to->part_count ||
         now->partition_part_count != target->partition_part_count ||
+        now->skipped_key_parts != target->skipped_key_parts ||
         now->shard_run_bits != target->shard_run_bits)
         return STATUS_UNSUPPORTED;
     return memcmp(from.parts, to->parts, from.part_count * sizeof *from.parts) == 0

@@ -86,9 +86,14 @@ struct key_layout *key_layout_of_index(const struct table_definition *table, uin
 
 struct key_layout *key_layout_of_partition(const struct table_definition *table,
                                            const struct row_layout *row, struct arena *arena) {
-    struct key_layout *layout = key_layout_of_index(table, 0, row, KEY_INDEX_PARTS, arena);
-    CHECK(table->partition_part_count >= 1 && table->partition_part_count <= layout->part_count);
-    layout = layout_new(row, layout->parts, table->partition_part_count, arena);
+    const struct key_layout *primary = key_layout_of_index(table, 0, row, KEY_INDEX_PARTS, arena);
+    const uint32_t count = table->partition_part_count;
+    CHECK(count >= 1 && count <= primary->part_count);
+    struct key_part *parts = arena_array(arena, struct key_part, count);
+    for (uint32_t i = 0; i < count; i++)
+        parts[i] = primary->parts[table_shard_key_part(table, i) - table_primary(table)->parts];
+    struct key_layout *layout = layout_new(row, parts, count, arena);
+    if (table->skipped_key_parts != 0) layout->primary = primary;
     layout->run_bits = table->shard_run_bits;
     return layout;
 }

@@ -32,6 +32,9 @@ struct key_layout {
     const struct key_part *parts;
     /* For a shard key, the table's shard_run_bits (shard_key.h). It is 0 in other layouts. */
     uint8_t run_bits;
+    /* For a shard key that is not a prefix of the primary key, the layout of that key. It is NULL in
+     * other layouts. */
+    const struct key_layout *primary;
 };
 
 /* key_layout_of_index builds the key layout of a table's index; `row` is the table's row layout.
@@ -128,7 +131,7 @@ MUST_USE enum status key_range_like(const struct key_layout *layout, const struc
 /* --- buckets --- */
 
 /* Builds the layout of the sharding key, which chooses a row's bucket and so its shard. It consists
- * of the first partition_part_count parts of the primary key. */
+ * of partition_part_count parts of the primary key (table_shard_key_part). */
 struct key_layout *key_layout_of_partition(const struct table_definition *table,
                                            const struct row_layout *row, struct arena *arena);
 /* Hashes bytes to a bucket, from 0 to BUCKET_COUNT - 1. Use shard_key_bucket for the bucket of a

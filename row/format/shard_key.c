@@ -16,6 +16,10 @@
 
 #include "row/format/row_private.h"
 
+/* Only this many bytes count in a shard key that is not a prefix of the primary key, so that a
+ * shard can assemble it on the stack. The number is part of the stored format. */
+#define SCATTERED_BYTES_MAX 1024
+
 /* Reads `width` bytes at offset `at` as a big-endian number. Bytes after the end of `key` are 0. */
 static uint64_t number_at(struct slice key, size_t at, uint32_t width) {
     uint64_t number = 0;
@@ -28,13 +32,34 @@ static uint64_t number_at(struct slice key, size_t at, uint32_t width) {
  * part. Runs therefore start at multiples of their length, also among negative numbers. */
 uint32_t shard_key_bucket(const struct key_layout *layout, struct slice key) {
     const uint32_t width = layout->fixed_bytes;
+    if (layout->primary != NULL) key = slice_part(key, 0, SCATTERED_BYTES_MAX);
     if (layout->run_bits == 0 || key.size != width) return key_bucket(key);
     uint8_t bytes[8];
     store_be64(bytes, number_at(key, 0, width) >> layout->run_bits << layout->run_bits);
     return key_bucket(slice_of(bytes + sizeof bytes - width, width));
 }
 
+/* Picks the parts of the shard key out of a primary key. Both have them in the same order. */
+static uint32_t bucket_of_scattered(const struct key_layout *layout, struct slice key) {
+    const struct key_layout *primary = layout->primary;
+    uint8_t bytes[SCATTERED_BYTES_MAX];
+    size_t size = 0;
+    for (uint32_t i = 0, found = 0; found < layout->part_count; i++) {
+        const size_t part_size = key_part_size(primary, i, key);
+        if (part_size == 0) break;
+        if (primary->parts[i].column == layout->parts[found].column) {
+            const size_t copied = MIN(part_size, sizeof bytes - size);
+            memcpy(bytes + size, key.data, copied);
+            size += copied;
+            found++;
+        }
+        key = slice_part(key, part_size, key.size);
+    }
+    return size == 0 ? 0 : shard_key_bucket(layout, slice_of(bytes, size));
+}
+
 uint32_t shard_key_bucket_of_primary(const struct key_layout *layout, struct slice key) {
+    if (layout->primary != NULL) return bucket_of_scattered(layout, key);
     size_t size = MIN((size_t)layout->fixed_bytes, key.size);
     for (uint32_t i = 0; layout->fixed_bytes == 0 && i < layout->part_count && size < key.size; i++)
         size += key_part_size(layout, i, slice_part(key, size, key.size));

@@ -1,9 +1,10 @@
 /* shard_key.h: maps rows, index keys and index ranges to hash buckets (K1, K2).
  *
- * The shard key of a table is a prefix of its primary key (key_layout_of_partition). Its hash
- * selects one of BUCKET_COUNT buckets, and each bucket belongs to one shard. If the shard key is
- * one integer column, the table may leave its low bits out of the hash. The consecutive values that
- * differ only in those bits are a "run", and share a bucket.
+ * The shard key of a table consists of parts of its primary key (key_layout_of_partition). They are
+ * a prefix of it, except in an NDB table. The hash of the shard key selects one of BUCKET_COUNT
+ * buckets, and each bucket belongs to one shard. If the shard key is one integer column, the table
+ * may leave its low bits out of the hash. The consecutive values that differ only in those bits are
+ * a "run", and share a bucket.
  *
  *   (SHARD-KEY-1) The buckets of a range include the bucket of every key that could lie in it,
  *       whether a row has that key or not. Range locks in those buckets' shards therefore block
@@ -17,8 +18,8 @@
 /* Returns the bucket of the rows with this shard key. `layout` comes from key_layout_of_partition.
  * The result is part of the stored format, so it must never change. */
 uint32_t shard_key_bucket(const struct key_layout *layout, struct slice key);
-/* Like shard_key_bucket, for bytes that begin with the shard key, such as a primary key. Bytes that
- * end earlier get an arbitrary bucket. */
+/* Like shard_key_bucket, for a primary key. Bytes that end before the last part of the shard key get
+ * an arbitrary bucket. */
 uint32_t shard_key_bucket_of_primary(const struct key_layout *layout, struct slice key);
 
 /* Finds the shard key in the keys of one index. */

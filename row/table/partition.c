@@ -354,5 +354,5 @@ struct partition_set partition_set_of(const struct partitioning *partitioning, c
     uint32_t count = 0;
     for (uint32_t i = 0; i < partitioning->count; i++)
         if (marks == NULL || marks[i] != 0) places[count++] = (uint16_t)i;
-    return (struct partition_set){places, count};
+    return (struct partition_set){.places = places, .count = count};
 }

@@ -68,6 +68,10 @@ int32_t partition_of_index_key(const struct partition_rule *rule,
 struct partition_set {
     const uint16_t *places;
     uint32_t count;
+    /* An NDB table has no partitions, and is pruned by its shard key instead. The set then has the
+     * count 1 and no places, and lists the buckets that may hold rows. */
+    uint32_t bucket_count;
+    const uint16_t *buckets;
 };
 /* Sets marks[i] for each partition i that may hold a key from `lower` up to but not including
  * *upper. An empty *upper is unbounded. If `upper` is NULL, `lower` is a single complete key. */

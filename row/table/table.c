@@ -66,13 +66,31 @@ int32_t table_row_id_column(const struct table_definition *table) {
     return is_row_id ? table->column_count - 1 : -1;
 }
 
+static uint32_t shard_key_position(const struct table_definition *table, uint32_t part) {
+    for (uint32_t at = 0;; at++)
+        if (((uint64_t)table->skipped_key_parts >> at & 1) == 0 && part-- == 0) return at;
+}
+
+const struct index_part *table_shard_key_part(const struct table_definition *table, uint32_t part) {
+    return &table_primary(table)->parts[shard_key_position(table, part)];
+}
+
 bool table_may_have_runs(const struct table_definition *table) {
-    const uint16_t column = table_primary(table)->parts[0].column;
+    const uint16_t column = table_shard_key_part(table, 0)->column;
     return table->partition_part_count == 1 &&
            column_kind_is_integer(table->columns[column].type.kind);
 }
 
+static bool has_ndb_attributes(const struct table_definition *table) {
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (table->columns[i].hints != 0) return true;
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].names_hash) return true;
+    return table->is_ndb || table->skipped_key_parts != 0 || table->shard_clause != NULL;
+}
+
 uint32_t table_format_level(const struct table_definition *table) {
+    if (has_ndb_attributes(table)) return FORMAT_LEVEL_KEYS;
     if (table_is_replicated(table)) return FORMAT_LEVEL_ELASTIC;
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].is_global) return FORMAT_LEVEL_ROUTING;
@@ -155,6 +173,7 @@ void table_add_row_id(struct table_definition *table, struct arena *arena) {
     table->indexes = indexes;
     table->index_count++;
     table->partition_part_count = 1;
+    table->skipped_key_parts = 0;
 }
 
 struct table_definition table_with_spatial_keys(const struct table_definition *table,
@@ -467,9 +486,21 @@ static bool partitioning_legal(const struct table_definition *table) {
     return table_stored_count(table) <= TABLE_STORED_MAX;
 }
 
+static bool shard_clause_legal(const struct table_definition *table) {
+    const struct shard_clause *clause = table->shard_clause;
+    if (clause == NULL) return true;
+    for (uint32_t i = 0; i < clause->column_count; i++)
+        if (!name_legal(clause->columns[i])) return false;
+    return table->is_ndb && table->partitioning == NULL && clause->count > 0;
+}
+
 static bool shard_key_legal(const struct table_definition *table) {
     if (table->partition_part_count < 1 ||
         table->partition_part_count > table_primary(table)->part_count)
+        return false;
+    const uint32_t last = shard_key_position(table, table->partition_part_count - 1u);
+    if (last >= table_primary(table)->part_count || table->skipped_key_parts >> last != 0 ||
+        !shard_clause_legal(table))
         return false;
     return table->shard_run_bits == 0 ||
            (table->shard_run_bits <= TABLE_RUN_BITS_MAX && table_may_have_runs(table));

@@ -58,12 +58,22 @@ enum column_option {
     COLUMN_UNSTORED = 128,
 };
 #define COLUMN_GENERATED (COLUMN_GENERATED_STORED | COLUMN_GENERATED_VIRTUAL)
+/* The attributes COLUMN_FORMAT and STORAGE, which tell NDB how to store a column. They are only
+ * kept for SHOW CREATE TABLE. */
+enum column_hint {
+    COLUMN_HINT_FIXED = 1,
+    COLUMN_HINT_DYNAMIC = 2,
+    COLUMN_HINT_DISK = 4,
+    COLUMN_HINT_MEMORY = 8,
+};
+#define COLUMN_HINTS_ALL 15
 
 struct column_definition {
     struct slice name; /* in utf8mb4, spelled as declared */
     struct column_type type;
     uint8_t default_kind; /* enum default_kind */
     uint8_t options;      /* enum column_option */
+    uint8_t hints;        /* enum column_hint */
     /* Identifies the column while ALTER TABLE renames it, moves it or rebuilds the table. 0 stands
      * for the column's position plus one, so read it with table_column_id. */
     uint32_t id;
@@ -135,6 +145,7 @@ struct index_definition {
     uint8_t state;     /* enum index_state */
     uint8_t is_invisible;
     uint8_t names_btree; /* declared with USING BTREE, which SHOW CREATE TABLE repeats */
+    uint8_t names_hash;  /* the same for USING HASH, which only an NDB table keeps */
     uint8_t is_implicit; /* created for a foreign key, and dropped when another index serves it */
     /* An ORDERED index that was declared GLOBAL. It has an internal table, like a UNIQUE one (K3).
      */
@@ -285,6 +296,15 @@ static inline uint32_t partitioning_width(const struct partitioning *partitionin
  * NULL. */
 bool partitioning_has_column(const struct partitioning *partitioning, uint32_t column);
 
+/* The PARTITION BY KEY clause of an NDB table. It creates no partitions, and only chooses the shard
+ * key (sql/ddl/shard_clause.c). The layers below SQL do not read it. */
+struct shard_clause {
+    uint8_t flags;  /* enum partitioning_flag */
+    uint16_t count; /* the declared number of partitions */
+    uint16_t column_count;
+    const struct slice *columns; /* by name, because ALTER TABLE cannot rename them */
+};
+
 /* The most row versions (struct table_slots) that a table may add to its first one, as in InnoDB.
  */
 #define TABLE_ROW_VERSIONS_MAX 64
@@ -372,9 +392,11 @@ struct table_definition {
     uint16_t collation_weights_version;
     uint16_t column_count;
     uint16_t index_count;
-    /* The number of leading primary key parts that choose a row's bucket, and so its shard. It is
-     * at least 1. */
+    /* The number of primary key parts that choose a row's bucket, and so its shard. It is at least
+     * 1. They are the first parts that have no bit in `skipped_key_parts` (table_shard_key_part). */
     uint16_t partition_part_count;
+    uint16_t skipped_key_parts;
+    uint8_t is_ndb; /* declared with ENGINE=NDB */
     /* The number of low bits that the hash of the shard key leaves out, so that runs of consecutive
      * values share a shard (K2). It is 0 unless table_may_have_runs. */
     uint8_t shard_run_bits;
@@ -391,6 +413,7 @@ struct table_definition {
     const struct check_definition *checks;
     const struct foreign_key_definition *foreign_keys;
     const struct partitioning *partitioning; /* NULL if the table is not partitioned */
+    const struct shard_clause *shard_clause; /* NULL unless an NDB table has PARTITION BY KEY */
     const struct table_slots *slots; /* NULL if the rows store the columns in their logical order */
     const struct table_successor *successor; /* NULL unless the table is being rebuilt online */
 };
@@ -450,11 +473,12 @@ int32_t table_row_id_column(const struct table_definition *table);
 static inline const struct index_definition *table_primary(const struct table_definition *table) {
     return &table->indexes[0];
 }
+/* Returns the part of the primary key that is part number `part` of the shard key. */
+const struct index_part *table_shard_key_part(const struct table_definition *table, uint32_t part);
 /* Returns whether the shard key is one integer column, which shard_run_bits requires. */
 bool table_may_have_runs(const struct table_definition *table);
-/* Returns the lowest format level of a cluster that may store this definition (E7). It is 3 for a
- * fully replicated table, 2 if the table has runs of ids, the option SHARD_RUN_LENGTH or a GLOBAL
- * index, and otherwise 1. */
+/* Returns the lowest format level of a cluster that may store this definition (E7).
+ * base/format_level.h lists the features of each level. */
 uint32_t table_format_level(const struct table_definition *table);
 /* Returns the number of columns that are not COLUMN_HIDDEN. They come first in `columns`, and
  * include INVISIBLE ones. */

@@ -11,9 +11,10 @@
 #include "row/format/row_private.h"
 
 /* The newest format number. Format 5 added storage options. Format 6 added the run length of the
- * shard key and GLOBAL indexes. A table is written in the oldest format that can hold it, so that
- * the programs of an earlier format level can read every table that uses nothing newer (E7). */
-#define TABLE_FORMAT        6
+ * shard key and GLOBAL indexes. Format 7 added what NDB tables declare. A table is written in the
+ * oldest format that can hold it, so that the programs of an earlier format level can read every
+ * table that uses nothing newer (E7). */
+#define TABLE_FORMAT        7
 #define TABLE_FORMAT_OLDEST 4
 /* This bit in the serialised table options says that the physical order of the columns follows
  * them (struct table_slots). */
@@ -27,6 +28,8 @@
 #define STATE_UNIT 16u
 /* A column's id shares one varint with its default_kind: id * COLUMN_ID_UNIT + default_kind. */
 #define COLUMN_ID_UNIT 256u
+/* A column's hints share one varint with its options: hints * COLUMN_HINT_UNIT + options. */
+#define COLUMN_HINT_UNIT 256u
 /* This bit in the serialised table options says that a successor follows the partitions. */
 #define HAS_SUCCESSOR (1u << 20)
 
@@ -41,7 +44,7 @@ static void put_column(struct buffer *out, const struct column_definition *colum
     put_text(out, column->name);
     column_type_encode(&column->type, out);
     put_varint(out, (uint64_t)column->id * COLUMN_ID_UNIT + column->default_kind);
-    put_varint(out, column->options);
+    put_varint(out, column->hints * COLUMN_HINT_UNIT + column->options);
     value_encode(&column->default_value, out);
     value_encode(&column->absent_value, out);
     put_text(out, column->default_text);
@@ -68,7 +71,7 @@ static void put_index(struct buffer *out, const struct index_definition *index) 
     put_varint(out, index->kind);
     put_varint(out, index->state);
     put_varint(out, index->is_invisible + 2u * index->names_btree + 4u * index->is_implicit +
-                        8u * index->is_global);
+                        8u * index->is_global + 16u * index->names_hash);
     put_varint(out, index->index_table_id);
     put_text(out, index->comment);
     put_varint(out, index->part_count);
@@ -148,8 +151,20 @@ static void put_successor(struct buffer *out, const struct table_successor *succ
     put_text(out, successor->conversion);
 }
 
+static void put_ndb(struct buffer *out, const struct table_definition *table) {
+    const struct shard_clause *clause = table->shard_clause;
+    put_varint(out, table->is_ndb);
+    put_varint(out, table->skipped_key_parts);
+    put_varint(out, clause == NULL ? 0 : clause->count);
+    if (clause == NULL) return;
+    put_varint(out, clause->flags);
+    put_varint(out, clause->column_count);
+    for (uint32_t i = 0; i < clause->column_count; i++) put_text(out, clause->columns[i]);
+}
+
 static uint32_t format_of(const struct table_definition *table) {
-    if (table_format_level(table) >= FORMAT_LEVEL_ROUTING) return 6;
+    const uint32_t level = table_format_level(table);
+    if (level >= FORMAT_LEVEL_ROUTING) return level >= FORMAT_LEVEL_KEYS ? 7 : 6;
     return table->storage_options.size > 0 ? 5 : TABLE_FORMAT_OLDEST;
 }
 
@@ -181,6 +196,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     for (uint32_t i = 0; i < table->index_count; i++) put_index(out, &table->indexes[i]);
     for (uint32_t i = 0; i < table->spatial_key_count; i++) put_index(out, &table->spatial_keys[i]);
     put_partitioning(out, table);
+    if (format >= 7) put_ndb(out, table);
     put_successor(out, table->successor);
     if (table->auto_id_cache != 0) put_varint(out, table->auto_id_cache);
 }
@@ -224,7 +240,9 @@ static void take_column(struct decoder *decoder, struct column_definition *colum
     uint64_t number = take_number(decoder, (uint64_t)UINT32_MAX * COLUMN_ID_UNIT + UINT8_MAX);
     column->id = (uint32_t)(number / COLUMN_ID_UNIT);
     column->default_kind = (uint8_t)(number % COLUMN_ID_UNIT);
-    column->options = (uint8_t)take_number(decoder, UINT8_MAX);
+    number = take_number(decoder, COLUMN_HINTS_ALL * COLUMN_HINT_UNIT + UINT8_MAX);
+    column->hints = (uint8_t)(number / COLUMN_HINT_UNIT);
+    column->options = (uint8_t)(number % COLUMN_HINT_UNIT);
     column->default_value = take_value(decoder);
     column->absent_value = take_value(decoder);
     column->default_text = take_text(decoder);
@@ -262,11 +280,12 @@ static void take_index(struct decoder *decoder, struct index_definition *index) 
     index->id = (uint32_t)take_number(decoder, UINT32_MAX);
     index->kind = (uint8_t)take_number(decoder, UINT8_MAX);
     index->state = (uint8_t)take_number(decoder, UINT8_MAX);
-    uint64_t flags = take_number(decoder, 15);
+    uint64_t flags = take_number(decoder, 31);
     index->is_invisible = (flags & 1) != 0;
     index->names_btree = (flags & 2) != 0;
     index->is_implicit = (flags & 4) != 0;
     index->is_global = (flags & 8) != 0;
+    index->names_hash = (flags & 16) != 0;
     index->index_table_id = take_number(decoder, UINT64_MAX);
     index->comment = take_text(decoder);
     index->part_count = take_count(decoder, INDEX_PART_COUNT_MAX);
@@ -384,6 +403,21 @@ static void take_partitioning(struct decoder *decoder, struct table_definition *
         take_partition(decoder, table, items, i);
 }
 
+static void take_ndb(struct decoder *decoder, struct table_definition *table) {
+    table->is_ndb = (uint8_t)take_number(decoder, 1);
+    table->skipped_key_parts = (uint16_t)take_number(decoder, UINT16_MAX);
+    const uint16_t count = (uint16_t)take_number(decoder, PARTITION_COUNT_MAX);
+    if (count == 0) return;
+    struct shard_clause *clause = arena_new(decoder->arena, struct shard_clause);
+    clause->count = count;
+    clause->flags = (uint8_t)take_number(decoder, UINT8_MAX);
+    clause->column_count = take_count(decoder, INDEX_PART_COUNT_MAX);
+    struct slice *columns = arena_array(decoder->arena, struct slice, clause->column_count);
+    for (uint32_t i = 0; i < clause->column_count; i++) columns[i] = take_text(decoder);
+    clause->columns = columns;
+    table->shard_clause = clause;
+}
+
 static void take_successor(struct decoder *decoder, struct table_definition *table) {
     if ((table->options & HAS_SUCCESSOR) == 0) return;
     struct table_successor *successor = arena_new(decoder->arena, struct table_successor);
@@ -486,6 +520,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     table->indexes = indexes;
     table->spatial_keys = indexes + table->index_count;
     take_partitioning(&decoder, table);
+    if (format >= 7) take_ndb(&decoder, table);
     take_successor(&decoder, table);
     take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;

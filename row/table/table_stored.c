@@ -84,6 +84,7 @@ static struct slice stored_form(const struct table_definition *table, struct are
     struct table_definition form = {.collation_weights_version = table->collation_weights_version,
                                     .bucket_map_version = table->bucket_map_version,
                                     .partition_part_count = table->partition_part_count,
+                                    .skipped_key_parts = table->skipped_key_parts,
                                     .shard_run_bits = table->shard_run_bits,
                                     .options = table->options & TABLE_REPLICATED,
                                     .column_count = table->column_count,
@@ -104,7 +105,7 @@ static struct slice stored_form(const struct table_definition *table, struct are
     }
     for (uint32_t i = 0; i < form.index_count; i++) {
         indexes[i] = table->indexes[i];
-        indexes[i].index_table_id = indexes[i].is_invisible = 0;
+        indexes[i].index_table_id = indexes[i].is_invisible = indexes[i].names_hash = 0;
         indexes[i].comment = SLICE_EMPTY;
     }
     for (uint32_t i = 0; i < form.check_count; i++)

@@ -72,7 +72,7 @@ static enum status chunk_add(struct rebuild_step *step, struct chunk *chunk,
 
 static enum status chunk_lock_rows(struct rebuild_step *step, struct chunk *chunk,
                                    enum wait_policy wait_policy) {
-    const struct partition_set partition = {&chunk->keys[0].partition, 1};
+    const struct partition_set partition = {.places = &chunk->keys[0].partition, .count = 1};
     struct buffer points = buffer_of(step->arena);
     for (uint32_t i = 0; i < chunk->key_count; i++) scan_add_point(&points, chunk->keys[i].key);
     const struct scan_spec spec = {.table = step->old,

@@ -101,7 +101,7 @@ static enum status scan_visit(struct rebuild_step *step, const struct rebuild_sc
 }
 
 enum status rebuild_scan_run(struct rebuild_step *step, const struct rebuild_scan *wanted) {
-    const struct partition_set partition = {&wanted->partition, 1};
+    const struct partition_set partition = {.places = &wanted->partition, .count = 1};
     const uint8_t lower = wanted->after.size == 0 ? RANGE_LOWER_NONE : RANGE_LOWER_OPEN;
     struct buffer range = buffer_of(step->arena);
     scan_add_range(&range,

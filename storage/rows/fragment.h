@@ -103,7 +103,7 @@ struct fragment_schema {
     /* Whether the rows follow their buckets to other shards (E3). */
     bool is_movable;
     bool is_index_table;                /* see fragment_is_index_table */
-    const struct key_layout *shard_key; /* the prefix of the primary key that selects the bucket */
+    const struct key_layout *shard_key; /* the parts of the primary key that select the bucket */
 };
 /* Returns the bucket of the row with this primary key. The key of a long value's part has the
  * bucket of its row. The bytes need not be a valid key. */

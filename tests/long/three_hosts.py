@@ -918,7 +918,7 @@ def upgrade_and_back(day):
             expect(day.status()["format_level"] == 1, "the level has risen by itself")
     with day.open_transaction(day.members[0]):
         day.members[2].tool("upgrade", "--finish")
-    expect(day.status()["format_level"] == 4, "the level has not risen")
+    expect(day.status()["format_level"] == 5, "the level has not risen")
     day.is_spent = True  # The other situations expect one node group.
 
 

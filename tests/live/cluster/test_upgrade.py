@@ -48,7 +48,7 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             assert "meta1, store2, sql1, sql2" in cluster.tool("upgrade", "--finish", check=False)
             output = cluster.tool("upgrade", timeout=300)
             assert "store1 already runs" in output and "(4 of 4)" in output
-            assert levels(cluster) == (1, {4}) and not outdated_commands(programs(cluster))
+            assert levels(cluster) == (1, {5}) and not outdated_commands(programs(cluster))
             assert "tessera upgrade --finish" in cluster.tool("status")
             assert "tessera upgrade --finish" in cluster.mysql(NEW_TABLE, check=False)
             cluster.mysql("CREATE TABLE d.serial (id INT AUTO_INCREMENT PRIMARY KEY); INSERT INTO d.serial VALUES (), ()")
@@ -64,8 +64,8 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             cluster.tool("stop", "store2")
             assert "down and could come back with the old programs: store2" in cluster.tool("upgrade", "--finish", check=False)
             cluster.tool("start")
-            assert "is now 4" in cluster.tool("upgrade", "--finish")
-            assert "is already 4" in cluster.tool("upgrade", "--finish")
+            assert "is now 5" in cluster.tool("upgrade", "--finish")
+            assert "is already 5" in cluster.tool("upgrade", "--finish")
             assert report(cluster)["upgrade"] == ""
             cluster.mysql(NEW_TABLE)
 
@@ -73,11 +73,11 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             assert "nothing was restarted" in cluster.tool("upgrade", check=False)
             cluster.tool("stop", "store1")
             before = files_of(f"{cluster.data}/store1")
-            assert "has format level 4" in cluster.tool("start", check=False)
+            assert "has format level 5" in cluster.tool("start", check=False)
             assert files_of(f"{cluster.data}/store1") == before
             # Without the file, the controller refuses the daemon.
             os.remove(f"{cluster.data}/store1/format-level")
-            assert "the cluster has format level 4" in cluster.tool("start", check=False)
+            assert "the cluster has format level 5" in cluster.tool("start", check=False)
             install(NEW, programs(cluster))
             cluster.tool("start")
 
@@ -93,7 +93,7 @@ def test_old_programs_refuse_an_embedded_server_unless_it_began_lower():
         cluster.tool("down")
         install(OLD, programs(cluster))
         os.remove(f"{cluster.data}/sql1/format-level")
-        assert "the cluster has format level 4" in cluster.tool("up", "--background", check=False)
+        assert "the cluster has format level 5" in cluster.tool("up", "--background", check=False)
 
 
 def test_other_collation_weights_are_refused():

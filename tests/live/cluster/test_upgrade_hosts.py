@@ -28,7 +28,7 @@ def test_one_command_at_a_time_restarts_daemons():
                 first.kill()
         cluster.tool("start")
         assert "meta1 already runs" in cluster.tool("upgrade", timeout=300)
-        assert levels(cluster) == (1, {4})
+        assert levels(cluster) == (1, {5})
 
 
 @needs_etcd
@@ -42,9 +42,9 @@ def test_three_hosts_upgrade_from_one_of_them():
         install(NEW, programs(first))
         install(NEW, programs(second))
         assert "still run other programs than this command: meta3" in second.tool("upgrade", timeout=300, check=False)
-        assert "do not read level 4: meta3" in first.tool("upgrade", "--finish", check=False)
+        assert "do not read level 5: meta3" in first.tool("upgrade", "--finish", check=False)
         install(NEW, programs(third))
         second.tool("upgrade", timeout=300)
         assert not [command for machine in machines for command in outdated_commands(programs(machine))]
         third.tool("upgrade", "--finish")
-        assert levels(first) == (4, {4})
+        assert levels(first) == (5, {5})
