@@ -11,6 +11,7 @@ sources = files(
     'mirror.c',
     'modify.c',
     'partition.c',
+    'pushdown.c',
     'foreign_key.c',
     'foreign_key_action.c',
     'foreign_key_lookup.c',
@@ -20,4 +21,5 @@ sources = files(
     'on_duplicate.c',
     'source.c',
     'trigger.c',
+    'update_row.c',
 )

@@ -1,14 +1,10 @@
 /* modify.c: UPDATE and DELETE, on one table or on a join.
  *
- * A simple change is pushed down to the shards as a program. Otherwise the SQL daemon reads the
- * rows, computes the new ones and writes them back:
+ * A simple change is pushed down to the shards (pushdown.c). Otherwise the SQL daemon reads the
+ * rows, computes the new ones (update_row.c) and writes them back:
  *
- *     pushed down:  txn_change(positions, program)
- *     otherwise:    source rows --> assignments --> encoded row --> one dml_batch per table
+ *     source rows --> assignments --> encoded row --> one dml_batch per table
  *
- *   (DML-MODIFY-1) An UPDATE is pushed down only in strict mode. If a shard finds that a value does
- *       not fit, the statement runs again in the SQL daemon, which can name the row and the value
- *       in the error.
  *   (DML-MODIFY-2) All rows are read before any is written if the scan could meet a changed row
  *       again (plan_modify.moves_rows). This is the Halloween problem.
  *   (DML-MODIFY-5) All rows are also read first if foreign keys connect the targets or lead back to
@@ -27,9 +23,7 @@
  *       values of other tables. So `SET a.x = b.x, b.x = a.x` swaps the two values.
  */
 #include "base/yielding_copy.h"
-#include "binlog/format/rows.h"
 #include "row/text/collation.h"
-#include "row/type/convert.h"
 #include "sql/dml/foreign_key.h"
 
 #define CLIENT_FOUND_ROWS 2
@@ -68,121 +62,6 @@ struct modification {
 
 /* ---- one row ---- */
 
-static enum status assign(struct execution *execution, struct dml_update *update,
-                          const struct bound_assignment *assignment) {
-    const struct column_definition *column =
-        &update->table->base->definition->columns[assignment->column];
-    struct value *own = &update->values[assignment->column];
-    enum status status;
-    /* Only DEFAULT can be assigned to a generated column, and that changes nothing. */
-    if (column->options & COLUMN_GENERATED) return STATUS_OK;
-    if (assignment->value->kind == EXPR_DEFAULT) {
-        status = dml_default(execution, column, NULL, own);
-    } else {
-        enum dml_null on_null = dml_has_triggers(execution) ? DML_NULL_LATER : update->on_null;
-        status = dml_compute(execution, column, on_null, assignment->value, own);
-    }
-    /* Later assignments see this one, as in MySQL. */
-    const struct bound_column *bound = assignment->column < update->table->column_count
-                                           ? update->table->columns[assignment->column]
-                                           : NULL;
-    if (status == STATUS_OK && bound != NULL) execution->slots[bound->slot] = *own;
-    return status;
-}
-
-static bool is_assigned(const struct dml_update *update, uint32_t column) {
-    for (uint32_t i = 0; i < update->assignment_count; i++) {
-        if (update->assignments[i].column == column) return true;
-    }
-    return false;
-}
-
-/* Applies ON UPDATE CURRENT_TIMESTAMP to the columns that the statement does not assign, and
- * returns whether there were any. It is called only for a row that has changed. */
-static bool touch_times(struct execution *execution, struct dml_update *update) {
-    const struct table_definition *table = update->table->base->definition;
-    bool is_touched = false;
-    for (uint32_t i = 0; i < table->column_count; i++) {
-        bool is_due = (table->columns[i].options & COLUMN_ON_UPDATE_NOW) != 0;
-        if (!is_due || is_assigned(update, i)) continue;
-        update->values[i] = dml_now(execution, &table->columns[i]);
-        is_touched = true;
-    }
-    return is_touched;
-}
-
-static enum status encode(struct execution *execution, struct dml_update *update) {
-    const struct table *table = update->table->base;
-    enum status generated = dml_generate(execution, table->definition, update->generated,
-                                         update->on_null, update->values);
-    if (generated != STATUS_OK) return generated;
-    if (update->generated->all_count > 0)
-        generated = dml_arrays_complete(table, update->values, execution->eval->arena);
-    if (generated != STATUS_OK) return exec_report_failure(execution, generated);
-    enum status status = dml_encode_row(execution, table,
-                                        dml_stored_values(execution, update->table, update->values),
-                                        update->arena, &update->row);
-    return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
-}
-
-/* Handles the NOT NULL columns that were assigned NULL and are still NULL after the BEFORE
- * triggers. */
-static enum status check_nulls(struct execution *execution, struct dml_update *update) {
-    const struct table_definition *definition = update->table->base->definition;
-    const struct value null = value_null();
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < update->assignment_count && status == STATUS_OK; i++) {
-        const struct column_definition *column =
-            &definition->columns[update->assignments[i].column];
-        struct value *own = &update->values[update->assignments[i].column];
-        if (value_is_null(own) && (column->options & COLUMN_GENERATED) == 0)
-            status = dml_convert(execution, column, update->on_null, &null, own);
-    }
-    return status;
-}
-
-static enum status fire_before(struct execution *execution, struct dml_update *update) {
-    const struct table *table = update->table->base;
-    if (!dml_has_triggers(execution)) return STATUS_OK;
-    struct arena *arena = execution->eval->arena;
-    struct value *old = arena_array(arena, struct value, table->layout->column_count);
-    const struct trigger_row row = {.table = table,
-                                    .time = AST_BEFORE,
-                                    .event = AST_ON_UPDATE,
-                                    .old = old,
-                                    .new = update->values,
-                                    .arena = arena};
-    enum status status = dml_decode(execution, update->table, update->old_row, old);
-    if (status == STATUS_OK)
-        status = dml_generate(execution, table->definition, update->generated, DML_NULL_LATER,
-                              update->values);
-    if (status == STATUS_OK) status = dml_fire(execution, &row);
-    return status == STATUS_OK ? check_nulls(execution, update) : status;
-}
-
-enum status dml_update_row(struct execution *execution, struct dml_update *update) {
-    for (uint32_t i = 0; i < update->assignment_count; i++) {
-        enum status status = STATUS_OK;
-        if (update->applies[i] != NULL) status = exec_apply(execution, update->applies[i]);
-        if (status == STATUS_OK) status = assign(execution, update, &update->assignments[i]);
-        if (status != STATUS_OK) return status;
-    }
-    enum status status = fire_before(execution, update);
-    if (status == STATUS_OK) status = encode(execution, update);
-    if (status != STATUS_OK) return status;
-    update->is_changed = !row_equal(update->table->base->layout, update->row, update->old_row,
-                                    execution->context->waiter, execution->eval->arena);
-    if (!update->is_changed) return STATUS_OK;
-    if (touch_times(execution, update)) status = encode(execution, update);
-    if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);
-    if (status == STATUS_OK)
-        status = dml_check_row(execution, update->table->base, update->checks, update->values);
-    if (status == STATUS_OK) status = dml_check_partition(execution, update->table, update->row);
-    if (status != STATUS_END) return status;
-    update->is_changed = false;
-    return STATUS_OK;
-}
-
 /* Returns whether `seen`, the hash table of the target rows that the join has produced, may take
  * another key. With several targets it always may, because only a join with one target can spill to
  * files (DML-MODIFY-6). */
@@ -218,7 +97,7 @@ static void note_counter(struct modification *modification, uint32_t target,
                          const struct dml_update *update) {
     int32_t column = table_auto_increment_column(update->table->base->definition);
     uint64_t *raise_to = &modification->raises_to[modification->first_aliases[target]], number;
-    if (column < 0 || !is_assigned(update, (uint32_t)column)) return;
+    if (column < 0 || !dml_update_assigns(update, (uint32_t)column)) return;
     const struct value *value = &update->values[column];
     bool is_positive =
         !(value->kind == VALUE_INT && value->i <= 0) && value_to_uint(value, &number) == STATUS_OK;
@@ -524,146 +403,6 @@ static enum status modify_rows(struct modification *modification) {
     return status == STATUS_END ? flush_all(modification) : status;
 }
 
-/* ---- changes that are pushed down to the shards ---- */
-
-/* Evaluates the keys, partitions, limit and parameters of a pushed-down change. Returns END if it
- * is already clear that no row can match. */
-static enum status change_spec_fill(struct execution *execution, const struct plan_change *plan,
-                                    struct change_spec *spec) {
-    struct access_positions positions;
-    bool passes;
-    enum status status =
-        exec_conditions(execution, plan->gate.conditions, plan->gate.count, &passes);
-    if (status != STATUS_OK || !passes) return status == STATUS_OK ? STATUS_END : status;
-    status = access_positions(plan->path, execution->eval, execution->arena, &positions);
-    if (status != STATUS_OK) return status;
-    const struct partition_set *partitions;
-    status =
-        exec_partitions(execution, plan->bound, plan->partitions, execution->arena, &partitions);
-    if (status != STATUS_OK) return status;
-    uint64_t limit;
-    status = exec_count(execution, plan->limit, UINT64_MAX, &limit);
-    if (status != STATUS_OK) return status;
-    bool is_nowhere = partitions != NULL && partitions->count == 0;
-    if (positions.count == 0 || limit == 0 || is_nowhere) return STATUS_END;
-    bool is_delete = execution->context->plan->modify->bound->is_delete;
-    *spec = (struct change_spec){.table = plan->path->table,
-                                 .index = plan->path->index,
-                                 .kind = is_delete ? CHANGE_DELETE : CHANGE_UPDATE,
-                                 .position_kind = positions.kind,
-                                 .positions = positions.packed,
-                                 .position_count = positions.count,
-                                 .partitions = partitions,
-                                 .program = plan->program,
-                                 .extent = execution->context->is_autocommit ? WRITE_WHOLE_STATEMENT
-                                                                             : WRITE_PART,
-                                 .row_limit = limit < UINT32_MAX ? (uint32_t)limit : 0};
-    return exec_parameters(execution, plan->parameters, plan->parameter_count, &spec->parameters);
-}
-
-/* Returns whether the status means that a shard could not compute or store a value (DML-MODIFY-1).
- */
-static bool is_value_error(enum status status) {
-    return status == STATUS_OUT_OF_RANGE || status == STATUS_TOO_LARGE ||
-           status == STATUS_INVALID || status == STATUS_TRUNCATED ||
-           status == STATUS_DIVISION_BY_ZERO || status == STATUS_UNSUPPORTED;
-}
-
-/* Handles a pushed-down UPDATE in which a shard could not compute or store a value. Normally it
- * returns UNSUPPORTED, so that the statement runs again in the SQL daemon, which can name the row
- * and the value (DML-MODIFY-1). If the failure has ended the transaction, it reports an error that
- * names only the column. */
-static enum status value_refused(struct modification *modification, enum status status) {
-    struct execution *execution = modification->execution;
-    struct txn *txn = execution->context->txn;
-    if (!txn_is_over(txn)) return STATUS_UNSUPPORTED;
-    const struct table_definition *table =
-        modification->plan->bound->targets[0].table->base->definition;
-    uint32_t column = txn_error(txn)->column;
-    if (column >= table->column_count) return exec_report_failure(execution, status);
-    return dml_refused_value(execution, &table->columns[column], status);
-}
-
-/* Returns whether a shard would store the same temporal value as this session. Shards do not know
- * the sql_mode, so they accept zero dates and round fractional seconds. */
-static bool is_stored_alike(struct eval_context *eval, const struct expr *expr,
-                            const struct column_type *type) {
-    if ((expr->flags & EXPR_STATEMENT_CONSTANT) == 0)
-        return expr->type.kind == type->kind && expr->type.scale <= type->scale;
-    const struct convert_options options = {.temporal_flags = eval->temporal_flags};
-    struct value given, here, there;
-    if (expr_eval(expr, eval, &given) != STATUS_OK) return false;
-    return value_convert(&given, type, &options, eval->arena, &here) == STATUS_OK &&
-           value_convert(&given, type, NULL, eval->arena, &there) == STATUS_OK && here.i == there.i;
-}
-
-static bool dates_are_stored_alike(struct eval_context *eval, const struct bound_target *target) {
-    for (uint32_t i = 0; i < target->assignment_count; i++) {
-        const struct bound_assignment *set = &target->assignments[i];
-        const struct column_type *type =
-            &target->table->base->definition->columns[set->column].type;
-        if (column_kind_is_temporal(type->kind) && !is_stored_alike(eval, set->value, type))
-            return false;
-    }
-    return true;
-}
-
-static bool assigns_referenced(const struct execution *execution,
-                               const struct bound_target *target) {
-    for (uint32_t i = 0; i < target->assignment_count; i++)
-        if (dml_is_referenced(execution, target->table->base, target->assignments[i].column))
-            return true;
-    return false;
-}
-
-/* Returns whether the new rows may exceed the binlog's limits, which a shard does not check. */
-static bool may_exceed_binlog(const struct execution *execution,
-                              const struct bound_target *target) {
-    const struct table *table = target->table->base;
-    for (uint32_t i = 0; i < target->assignment_count; i++) {
-        const struct column_type *type =
-            &table->definition->columns[target->assignments[i].column].type;
-        if (type->kind == COLUMN_JSON || (column_kind_is_blob(type->kind) &&
-                                          column_type_bytes_max(type) > BINLOG_ROW_BYTES_SAFE))
-            return dml_is_in_binlog(execution, table);
-    }
-    return false;
-}
-
-/* Runs the change in the shards. Returns UNSUPPORTED if the caller must run it in the SQL daemon
- * instead. */
-static enum status modify_pushed(struct modification *modification) {
-    struct execution *execution = modification->execution;
-    const struct plan_change *plan = modification->plan->change;
-    bool is_strict =
-        (execution->eval->mode & EVAL_STRICT) != 0 || modification->plan->bound->is_delete;
-    if (plan == NULL || !is_strict || dml_has_triggers(execution)) return STATUS_UNSUPPORTED;
-    if (!dates_are_stored_alike(execution->eval, &modification->plan->bound->targets[0]))
-        return STATUS_UNSUPPORTED;
-    if (may_exceed_binlog(execution, &modification->plan->bound->targets[0]))
-        return STATUS_UNSUPPORTED;
-    if (plan->assigns_parent_index &&
-        assigns_referenced(execution, &modification->plan->bound->targets[0]))
-        return STATUS_UNSUPPORTED;
-    struct change_spec spec;
-    enum status status = change_spec_fill(execution, plan, &spec);
-    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    /* Evaluating a parameter or a range bound may have raised a warning that strict mode turns into
-     * an error. Fail before sending the change, because under autocommit the shard would commit it
-     * at once. */
-    if (exec_has_deferred_error(execution)) return STATUS_INVALID;
-    struct change_result changed;
-    status = txn_change(execution->context->txn, &spec, execution->arena, &changed);
-    if (is_value_error(status)) return value_refused(modification, status);
-    if (status != STATUS_OK) return exec_report_failure(execution, status);
-    modification->matched = changed.matched;
-    modification->changed = changed.changed;
-    exec_count_read(execution, plan->path, spec.position_count);
-    dml_count_rows(execution, spec.kind == CHANGE_DELETE ? ROW_DELETE : ROW_UPDATE,
-                   changed.changed);
-    return STATUS_OK;
-}
-
 /* ---- the statement ---- */
 
 static void modification_result(const struct modification *modification,
@@ -707,7 +446,10 @@ enum status dml_modify(struct execution *execution, struct exec_result *result) 
     enum status safe = check_safe(execution);
     if (safe != STATUS_OK) return safe;
     if (execution->context->plan->modify->bound->is_ignore) execution->eval->mode |= EVAL_IGNORE;
-    enum status status = modify_pushed(&modification);
+    struct change_result pushed = {0};
+    enum status status = dml_push_down(execution, &pushed);
+    modification.matched = pushed.matched;
+    modification.changed = pushed.changed;
     if (status == STATUS_UNSUPPORTED) {
         exec_free_temporaries(execution); /* Frees the evaluated parameters, which may be long. */
         status = modify_rows(&modification);

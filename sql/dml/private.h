@@ -8,6 +8,9 @@
 
 MUST_USE enum status dml_insert(struct execution *execution, struct exec_result *result);
 MUST_USE enum status dml_modify(struct execution *execution, struct exec_result *result);
+/* Runs an UPDATE or DELETE in the shards. Sets *result_out only if rows were looked for. Returns
+ * UNSUPPORTED, and changes nothing, if the caller must run the statement in the SQL daemon. */
+MUST_USE enum status dml_push_down(struct execution *execution, struct change_result *result_out);
 
 /* ---- values of columns (dml/row.c) ---- */
 
@@ -109,6 +112,7 @@ struct dml_update {
 /* Computes the updated version of one row, whose old columns must be in the slots. It runs the
  * assignments, the BEFORE triggers and the checks, but writes nothing. */
 MUST_USE enum status dml_update_row(struct execution *execution, struct dml_update *update);
+bool dml_update_assigns(const struct dml_update *update, uint32_t column);
 
 /* Fails with ER_CHECK_CONSTRAINT_VIOLATED (3819) if the row violates a CHECK constraint. Under
  * IGNORE it warns and returns END instead. `values` is indexed by column. */
