@@ -10,6 +10,7 @@ base_sources = files(
     'deadline.c',
     'fiber.c',
     'fiber_switch.S',
+    'float_digits.c',
     'hash_index.c',
     'abbreviated_sort.c',
     'yielding_copy.c',
@@ -27,6 +28,13 @@ base_sources = files(
     'wait.c',
 )
 
+# Generates the powers of ten for float_digits.c.
+float_powers = custom_target('float_powers',
+    output: 'float_powers.c',
+    command: [find_program('python3'), files('float_powers.py')],
+    depend_files: files('float_powers.py'),
+    capture: true)
+
 # xxhash is inlined (XXH_INLINE_ALL), so the build needs its header but not its library.
 cc.has_header('xxhash.h', required: true)
 base_below = [
@@ -43,7 +51,7 @@ if base_sources.length() > 0
     level_max = get_option('format_level_max')
     level_lib = static_library('tessera_level', 'format_level.c', dependencies: root_dep,
         c_args: level_max == 0 ? [] : ['-DFORMAT_LEVEL_MAX=@0@'.format(level_max)])
-    base_lib = static_library('tessera_base', base_sources, link_whole: level_lib,
+    base_lib = static_library('tessera_base', base_sources, float_powers, link_whole: level_lib,
         c_args: frame_args, dependencies: base_below)
     base_dep = declare_dependency(link_with: base_lib, dependencies: base_below)
 endif

@@ -1,10 +1,7 @@
 /* text.c: the number formats of MySQL's text protocol.
  *
- * MySQL prints a double with the fewest digits that parse back to the same value. This file asks
- * the C library for 15, 16 and 17 correctly rounded digits, and takes the first result that parses
- * back. An integer below 10^15 needs no such search. At some powers of two, a shorter string that
- * is not correctly rounded would also parse back, so Tessera prints one digit more than MySQL
- * there.
+ * MySQL prints a double with the fewest digits that parse back to the same value. float_digits.c
+ * finds those digits, and this file arranges them.
  *
  *   (TEXT-1) Let the value be d1.d2..dn * 10^e. It is printed without an exponent if -15 <= e <=
  *       14, or if e is larger and digits remain after the decimal point. Otherwise it is printed as
@@ -14,8 +11,9 @@
 
 #include <float.h>
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
+
+#include "base/float_digits.h"
 
 enum { PLAIN_EXPONENT_MIN = -15, PLAIN_EXPONENT_MAX = 14 };
 
@@ -52,40 +50,16 @@ size_t text_format_i64(char out[static TEXT_I64_BYTES_MAX], int64_t value) {
 
 /* The decimal digits and exponent of a finite, positive number. */
 struct decimal_digits {
-    char digits[20]; /* Trailing zeros are removed. */
+    char digits[TEXT_U64_BYTES_MAX]; /* Trailing zeros are removed. */
     int count;
     int exponent; /* The power of ten of the first digit. */
 };
 
-/* Rounds the value correctly to `count` significant digits, and removes trailing zeros. */
-static void digits_round(struct decimal_digits *out, double value, int count) {
-    char text[40]; /* It receives the form d.ddddde-xxx. */
-    CHECK(count >= 1 && count <= 17);
-    snprintf(text, sizeof(text), "%.*e", count - 1, value);
-    const char *mark = strchr(text, 'e');
-    CHECK(mark != NULL);
-    out->exponent = atoi(mark + 1);
-    out->count = 0;
-    for (const char *at = text; at < mark; at++)
-        if (*at >= '0' && *at <= '9') out->digits[out->count++] = *at;
-    while (out->count > 1 && out->digits[out->count - 1] == '0') out->count--;
-}
-
-static double digits_value(const struct decimal_digits *digits) {
-    char text[40];
-    snprintf(text, sizeof(text), "%.*se%d", digits->count, digits->digits,
-             digits->exponent - (digits->count - 1));
-    return strtod(text, NULL);
-}
-
-static void digits_shortest(struct decimal_digits *out, double value) {
-    /* A subnormal number has less precision, so fewer digits may identify it. */
-    int count = value < DBL_MIN ? 1 : DBL_DIG;
-    for (; count <= 17; count++) {
-        digits_round(out, value, count);
-        if (digits_value(out) == value) return;
-    }
-    UNREACHABLE(); /* 17 digits identify every double. */
+static struct decimal_digits digits_of(struct float_digits number) {
+    struct decimal_digits digits;
+    digits.count = (int)text_format_u64(digits.digits, number.significand);
+    digits.exponent = number.exponent + digits.count - 1;
+    return digits;
 }
 
 static void put_zeros(struct writer *out, int count) {
@@ -140,15 +114,14 @@ size_t text_format_double(char out[static TEXT_DOUBLE_BYTES_MAX], double value) 
         size_t sign = signbit(value) != 0;
         return sign + text_format_u64(out + sign, (uint64_t)magnitude);
     }
-    struct decimal_digits digits;
-    digits_shortest(&digits, magnitude);
+    const struct decimal_digits digits = digits_of(float_digits_shortest(magnitude));
     return put_digits(out, &digits, value);
 }
 
 size_t text_format_float(char out[static TEXT_DOUBLE_BYTES_MAX], float value) {
     CHECK(isfinite(value));
-    struct decimal_digits digits;
-    digits_round(&digits, fabs((double)value), FLT_DIG);
+    if (value == 0) return text_format_double(out, (double)value);
+    const struct decimal_digits digits = digits_of(float_digits_of_float(fabsf(value)));
     return put_digits(out, &digits, (double)value);
 }
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/float_digits.h"
 #include "base/text.h"
 #include "row/type/value.h"
 
@@ -27,14 +28,7 @@ size_t int_to_text(int64_t integer, uint8_t *memory) {
 /* Returns the number of decimal places in the shortest representation of the number. An integer has
  * 0. */
 static int places_of(double number) {
-    char text[40];
-    for (int places = 0; places < DBL_DECIMAL_DIG; places++) {
-        int size = snprintf(text, sizeof(text), "%.*e", places, number);
-        double back;
-        if (text_parse_double(slice_of(text, (size_t)size), &back) != STATUS_OK) break;
-        if (back == number) return MAX(0, places - (int)floor(log10(fabs(number))));
-    }
-    return DECIMAL_SCALE_MAX;
+    return MAX(0, -float_digits_shortest(fabs(number)).exponent);
 }
 
 /* Prints a double with `scale` decimal places. If the scale exceeds a double's precision, the

@@ -9,6 +9,7 @@ base_tests = [
     'deadline',
     'codec/digest',
     'fiber',
+    'float_digits',
     'hash',
     'hash_index',
     'abbreviated_sort',

@@ -52,6 +52,8 @@ Test(text, doubles_are_written_as_mysql_writes_them) {
     cr_assert_str_eq(text_of_double(DBL_MAX), "1.7976931348623157e308");
     cr_assert_str_eq(text_of_double(-DBL_MIN), "-2.2250738585072014e-308");
     cr_assert_str_eq(text_of_double(5e-324), "5e-324");
+    cr_assert_str_eq(text_of_double(0x1p-24), "0.00000005960464477539063");
+    cr_assert_str_eq(text_of_double(1e23), "1e23");
 }
 
 Test(text, floats_are_written_with_six_digits) {
