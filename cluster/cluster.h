@@ -328,6 +328,11 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
 void txn_set_origin(struct txn *txn, uint32_t server_id);
 /* Takes the snapshot now (START TRANSACTION WITH CONSISTENT SNAPSHOT). */
 MUST_USE enum status txn_take_snapshot(struct txn *txn);
+/* Opens a read-only transaction at the snapshot of `from`, which must have one. It keeps that
+ * snapshot after `from` has ended, until the caller ends it with txn_rollback. */
+struct txn *txn_open_reader(struct txn *from);
+/* Makes the current statement read at the snapshot of `from`, unless `txn` has a snapshot. */
+void txn_share_snapshot(struct txn *txn, struct txn *from);
 /* Begins a SQL statement. The caller ends a successful statement with txn_end_statement, and a
  * failed one with txn_fail_statement. */
 void txn_begin_statement(struct txn *txn);
@@ -550,7 +555,8 @@ enum scan_extent {
 };
 
 /* These functions append a key or a key range to the list of those that a scan will read
- * (scan_spec.positions). Add them in key order. */
+ * (scan_spec.positions). Add them in key order. Only points of the primary key that are read
+ * without locks in SCAN_ANY_ORDER may come in any order, and may repeat. */
 void scan_add_point(struct buffer *positions, struct slice key);
 void scan_add_range(struct buffer *positions, const struct pack_range *range);
 

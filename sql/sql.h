@@ -86,6 +86,12 @@ struct sql_server_options {
     /* Enables a deliberate bug that the simulator must detect: the applier commits its progress
      * after the rows, in another transaction (A1). */
     uint8_t commits_progress_apart;
+    /* Enables a deliberate bug that the simulator must detect: each read of a key batch has its own
+     * snapshot (KEY-BATCH-2). */
+    uint8_t splits_key_reads;
+    /* Enables a deliberate bug that the simulator must detect: of the pipelined reads that overlap,
+     * only the scans that were sent ahead use the shared snapshot (READ-GROUP-2). */
+    uint8_t splits_read_groups;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);
@@ -344,6 +350,32 @@ void session_refuse_for_memory(struct session *session, struct result_sink *sink
 /* Closes the statement's cursor, for COM_STMT_RESET. */
 void session_statement_reset(struct session *session, struct prepared_statement *prepared);
 void session_statement_close(struct session *session, uint32_t statement_id);
+
+/* ---- pipelined reads (sql/query/read_group.h) ---- */
+
+/* A COM_QUERY or COM_STMT_EXECUTE that has arrived after the running command. */
+struct pipelined_command {
+    struct slice text;                   /* The SQL text, if `prepared` is NULL. */
+    struct prepared_statement *prepared; /* The statement to execute without a cursor. */
+    const struct value *values;
+};
+/* The commands that wait in a connection's input. A session that runs a plain read looks ahead at
+ * them, and queues those that are plain reads too, so that their requests overlap. */
+struct pipeline {
+    /* Returns whether the input has any byte after the running command. */
+    bool (*has_input)(struct pipeline *pipeline);
+    /* Decodes the command at *offset_io, which is 0 for the first one, into `arena`, and advances
+     * the offset past it. Returns false if that command is incomplete or of another kind. */
+    bool (*peek)(struct pipeline *pipeline, size_t *offset_io, struct arena *arena,
+                 struct pipelined_command *command_out);
+};
+/* Lets the session look ahead in `pipeline`, which must outlive it. */
+void session_set_pipeline(struct session *session, struct pipeline *pipeline);
+/* Returns whether the session has queued the connection's next command. The caller must then run
+ * that command with session_run_queued on the same fiber, or else close the session. */
+bool session_has_queued(const struct session *session);
+/* (fiber) Executes the oldest queued command, as session_query or session_execute would. */
+void session_run_queued(struct session *session, struct result_sink *sink);
 
 /* (fiber) Sends the table's columns whose names match `wildcard`, for COM_FIELD_LIST. */
 void session_field_list(struct session *session, struct slice table, struct slice wildcard,

@@ -238,6 +238,23 @@ void txn_set_origin(struct txn *txn, uint32_t server_id) {
 
 enum status txn_take_snapshot(struct txn *txn) { return txn_need_snapshot(txn); }
 
+struct txn *txn_open_reader(struct txn *from) {
+    struct txn_options options = from->options;
+    options.isolation = ISOLATION_REPEATABLE_READ;
+    options.kind = TXN_AUTOCOMMIT;
+    options.access = TXN_READ_ONLY;
+    struct txn *txn = txn_open(from->cluster, from->waiter, &options);
+    txn->incarnation = from->incarnation;
+    txn_begin_statement(txn);
+    txn->reads_nearest = from->reads_nearest;
+    snapshot_share(txn, from);
+    return txn;
+}
+
+void txn_share_snapshot(struct txn *txn, struct txn *from) {
+    if (txn->snapshot == 0 && from->snapshot != 0) snapshot_share(txn, from);
+}
+
 /* ---- statements ---- */
 
 static uint32_t txn_next_number(struct txn *txn) {

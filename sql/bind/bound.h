@@ -568,6 +568,8 @@ struct bound_statement {
     uint8_t has_triggers; /* A changed table has triggers for the kind of change that is made. */
     uint8_t has_delete_triggers;
     uint8_t has_table_routine; /* The statement calls a stored function that may use tables. */
+    /* It calls a function that waits, reads the session's state, or differs from call to call. */
+    uint8_t has_volatile_call;
     uint8_t assigns_variables; /* The statement contains @x := value. */
     /* ONLY_FULL_GROUP_BY is off, and a grouped block reads a column that is not a group key. */
     uint8_t has_ungrouped_columns;

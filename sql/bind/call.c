@@ -69,6 +69,9 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     expr->function = function;
     expr->eval = function->eval;
     set_flags(expr, function);
+    const uint32_t is_volatile =
+        FUNCTION_NOT_DETERMINISTIC | FUNCTION_WAITS | FUNCTION_READS_SESSION;
+    if ((function->flags & is_volatile) != 0) binder->statement->has_volatile_call = 1;
     number_state(binder, expr);
     struct function_call call = bind_call_of(binder, expr);
     *out = expr;

@@ -45,6 +45,12 @@ struct id_memo {
     bool is_replayed; /* the statement has restarted */
 };
 
+/* The first scan of a query, which was opened before the query runs (exec/scan.c). */
+struct early_scan {
+    const struct plan_node *node;
+    struct scan *scan; /* NULL if there is none, or once an execution has taken it over */
+};
+
 struct exec_context {
     const struct plan *plan;
     struct txn *txn;
@@ -87,7 +93,8 @@ struct exec_context {
     /* the bytes in all arenas of the execution at the last check of the memory budget */
     uint64_t held_bytes;
     struct spill *spills;
-    struct exec_counts *counts; /* the server's counters, or NULL */
+    struct early_scan *early_scan; /* the first scan, if exec_start_early has opened it; or NULL */
+    struct exec_counts *counts;    /* the server's counters, or NULL */
     struct measure *measures;   /* one per node for EXPLAIN ANALYZE (measure.h); otherwise NULL */
     uint64_t (*clock_ns)(void); /* the clock for `measures`; NULL uses the waiter's time */
 };
@@ -105,6 +112,10 @@ struct exec_result {
 /* Runs a query and sends its columns and rows to context->sink. The caller ends the result set.
  * Errors are reported in the diagnostics. INSERT, UPDATE and DELETE are run by sql/dml/dml.h. */
 MUST_USE enum status exec_query(struct exec_context *context, struct exec_result *result_out);
+/* Opens the scan with which the query begins, so that its requests leave now. It does nothing if
+ * the plan has no such scan, or if anything fails or warns. The scan lives in context->arena, and a
+ * later execution with the same plan, parameters, time and snapshot takes it over. */
+void exec_start_early(struct exec_context *context, struct early_scan *early_out);
 /* Frees an execution's arenas and spill files. It also works if the execution's fiber was discarded
  * in the middle of the statement. */
 void exec_abandon(struct exec_context *context);

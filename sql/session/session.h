@@ -125,6 +125,7 @@ struct session {
         temp_tables_version; /* Changes whenever a temporary table's name or definition does. */
     struct prepared_list *prepared;  /* The prepared statements (sql/statement/prepared.c). */
     struct open_tables *open_tables; /* The tables of HANDLER .. OPEN (sql/statement/handler.c). */
+    struct read_group *read_group; /* The pipelined reads that overlap (sql/query/read_group.c). */
     /* Converts results for the client (sql/query/charset_sink.c). */
     struct charset_sink *charset_sink;
     /* The session's own table locks (sql/query/table_lock.c). */
