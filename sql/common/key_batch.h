@@ -12,7 +12,8 @@
  *   (KEY-BATCH-4) A batch that is a whole transaction is repeated after a failover, a deadlock or a
  *       schema change, because its caller has seen no result yet.
  *
- * Text is in utf8mb4 in both directions. Dates and times are in the session's time zone.
+ * Text is in utf8mb4 in both directions. Dates and times are in the session's time zone. A session
+ * that runs batches keeps the SQL mode, isolation level and autocommit that they need.
  */
 #ifndef SQL_COMMON_KEY_BATCH_H
 #define SQL_COMMON_KEY_BATCH_H
@@ -33,8 +34,8 @@ struct key_error {
 
 struct key_column {
     struct slice name;
-    struct column_type type;
-    bool is_key; /* The column is part of the primary key. */
+    struct column_type type; /* It does not list the members of an ENUM or SET. */
+    bool is_key;             /* The column is part of the primary key. */
     bool is_generated;
 };
 
@@ -43,8 +44,9 @@ struct key_column {
  * it may be a constant. */
 struct key_target {
     struct slice database, table;
-    /* The columns that a read returns or a write sets. If `columns` is NULL, they are those of
-     * SELECT *. A read with `columns` set and a count of 0 only tells whether the row exists. */
+    /* The columns that a read returns or a write sets. If `columns` is NULL, a read returns
+     * those of SELECT *, and a write sets none. A read with `columns` set and a count of 0 only
+     * tells whether the row exists. */
     const struct slice *columns;
     uint32_t column_count;
     /* The number of values in each key. It must be that of the primary key's columns, unless
@@ -64,7 +66,7 @@ enum key_operation_kind {
     KEY_READ_SHARED,     /* .. FOR SHARE, which also locks a key that has no row */
     KEY_READ_FOR_UPDATE, /* .. FOR UPDATE, likewise */
     KEY_INSERT,          /* INSERT (key, columns) */
-    KEY_UPSERT,          /* INSERT (key, columns) ON DUPLICATE KEY UPDATE columns */
+    KEY_UPSERT,          /* KEY_UPDATE if the key has a row, and otherwise KEY_INSERT */
     KEY_UPDATE,          /* UPDATE SET columns WHERE key */
     KEY_DELETE,          /* DELETE WHERE key */
     /* Any SELECT, INSERT, REPLACE, UPDATE or DELETE, for work that has no key, such as a scan. */
@@ -91,7 +93,8 @@ struct key_operation {
     };
     /* `key` has target->key_count values, and `values` has one for each column that a write sets.
      * They are converted to the columns' types as by INSERT, so a number may be given as text. A
-     * binary string counts as utf8mb4 text unless its column is binary. */
+     * binary string counts as utf8mb4 text unless its column is binary. A key that is NULL, or that
+     * its columns cannot hold exactly, is an error. */
     const struct value *key, *values;
 
     /* The batch sets the remaining fields. They point into its arena. */

@@ -127,7 +127,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u8(&writer, session->settings->division_scale);
     writer_u64(&writer, rules_off_of(session));
     writer_u8(&writer, session_auto_is_null_id(session) != 0);
-    for (uint32_t i = 0; i < value_count; i++) {
+    for (uint32_t i = 0; i < value_count && !query->only_stores_parameters; i++) {
         writer_u8(&writer, query->parameters[i].kind);
         if (query->parameters[i].kind == VALUE_STRING)
             writer_u16(&writer, query->parameters[i].collation);
@@ -177,7 +177,7 @@ static enum status entry_parse(struct session *session, const struct query *quer
 struct bind_input query_bind_input(const struct query *query, struct arena *arena,
                                    const struct catalog *catalog) {
     struct bind_input input = catalog_bind_input(catalog, arena);
-    input.parameters = query->parameters;
+    input.parameters = query->only_stores_parameters ? NULL : query->parameters;
     input.literal_count = query->literal_count;
     input.parameter_count = query->parameter_count;
     input.parameter_types = query->parameter_types;

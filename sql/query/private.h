@@ -8,10 +8,6 @@
 
 /* ---- entry.c ---- */
 
-/* Finds or builds the statement's plan, and checks privileges and table locks. On success the
- * caller must release the entry with plan_cache_release. */
-MUST_USE enum status entry_open(struct session *session, const struct query *query,
-                                struct plan_entry **entry_out);
 struct bind_input query_bind_input(const struct query *query, struct arena *arena,
                                    const struct catalog *catalog);
 

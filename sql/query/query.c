@@ -320,8 +320,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
     return status;
 }
 
-/* Sleeps briefly before a retry, so that a newer dictionary or a new primary has time to arrive. */
-static enum status wait_before_repeat(struct session *session) {
+enum status query_wait_before_repeat(struct session *session) {
     struct waiter *waiter = session->waiter;
     uint64_t before = waiter->deadline_us;
     waiter->deadline_us = waiter->now_us + REPEAT_US;
@@ -450,7 +449,7 @@ static enum status query_attempts(struct session *session, const struct query *q
         transaction_repeat(session);
         diagnostics_clear(session->frame->diagnostics);
         if (status == STATUS_OLD_SCHEMA) session->wait_state = WAITING_FOR_TABLE;
-        status = wait_before_repeat(session);
+        status = query_wait_before_repeat(session);
         session->wait_state = NULL;
         if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
         session_renew_schema(session);

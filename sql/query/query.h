@@ -48,6 +48,11 @@ struct query {
     uint8_t is_expression;
     /* Strict mode is off, so a value that does not fit is adjusted with a warning. */
     uint8_t is_lenient;
+    /* Each parameter is a whole value of a VALUES list. INSERT converts such a value when it runs,
+     * so one plan serves values of all kinds, and NULLs in any places. */
+    uint8_t only_stores_parameters;
+    /* A client has sent the statement, so it may overlap with those after it (read_group.h). */
+    uint8_t may_overlap;
     /* Row events that are applied in place of the statement's rows (sql/dml/replay.h), or NULL. */
     const struct replay *replay;
 };
@@ -92,6 +97,17 @@ MUST_USE enum status query_eval(struct session *session, const struct ast_expr *
 /* Puts the error of a failed parse_statement into the diagnostics, with passwords redacted. */
 MUST_USE enum status query_parse_error(struct session *session, enum status status,
                                        const struct parse_error *error);
+
+/* Sleeps briefly before a retry, so that a newer dictionary or a new primary has time to arrive.
+ * Returns OK or CANCELLED. */
+MUST_USE enum status query_wait_before_repeat(struct session *session);
+
+/* ---- entry.c ---- */
+
+/* Finds or builds the statement's plan, and checks privileges and table locks. On success the
+ * caller must release the entry with plan_cache_release. */
+MUST_USE enum status entry_open(struct session *session, const struct query *query,
+                                struct plan_entry **entry_out);
 
 /* ---- into.c ---- */
 

@@ -42,6 +42,7 @@ sql_pool_tests = {
     'catalog': ['account'],
     'plan': ['access', 'plan', 'push', 'rules'],
     'exec': ['exec', 'spill'],
+    'keys': ['batch'],
     'statement': ['atomic', 'kill', 'prepared', 'table_lock'],
 }
 foreach module, names : sql_pool_tests

@@ -1,0 +1,7 @@
+sources = files(
+    'batch.c',
+    'read.c',
+    'statement.c',
+    'target.c',
+    'write.c',
+)
