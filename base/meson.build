@@ -2,6 +2,7 @@ base_sources = files(
     'arena.c',
     'bytes.c',
     'check.c',
+    'codec/base64.c',
     'codec/cipher.c',
     'codec/compress.c',
     'codec/crc32c.c',

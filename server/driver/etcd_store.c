@@ -19,8 +19,9 @@
 #include "server/driver/etcd_store.h"
 
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
+
+#include "base/codec/base64.h"
 
 struct etcd_store {
     struct config_store interface;
@@ -43,20 +44,16 @@ struct etcd_job {
 /* ---- Base64, in which the gateway takes and returns keys and values ---- */
 
 static void json_add_bytes(struct json_builder *json, const char *key, struct slice bytes) {
-    uint8_t *digits = arena_alloc(json->arena, (bytes.size + 2) / 3 * 4 + 1);
-    int size = EVP_EncodeBlock(digits, bytes.data, (int)bytes.size);
-    json_add(json, key,
-             &(struct json){.kind = JSON_STRING, .text = slice_of(digits, (size_t)size)});
+    struct buffer digits = buffer_of(json->arena);
+    base64_append(bytes, &digits);
+    json_add(json, key, &(struct json){.kind = JSON_STRING, .text = buffer_slice(&digits)});
 }
 
 /* Returns an empty slice if the value is not Base64. */
 static struct slice json_as_bytes(struct arena *arena, const struct json *value) {
-    if (value == NULL || value->kind != JSON_STRING || value->text.size < 4) return SLICE_EMPTY;
-    struct slice digits = value->text;
-    uint8_t *bytes = arena_alloc(arena, digits.size);
-    int size = EVP_DecodeBlock(bytes, digits.data, (int)digits.size);
-    size -= (digits.data[digits.size - 1] == '=') + (digits.data[digits.size - 2] == '=');
-    return size > 0 ? slice_of(bytes, (size_t)size) : SLICE_EMPTY;
+    struct slice bytes;
+    if (value == NULL || value->kind != JSON_STRING) return SLICE_EMPTY;
+    return base64_decode(value->text, arena, &bytes) ? bytes : SLICE_EMPTY;
 }
 
 /* ---- jobs ---- */
