@@ -15,7 +15,6 @@
 #include "io/distrust.h"
 #include "io/entropy.h"
 #include "io/file.h"
-#include "io/http.h"
 #include "io/http_client.h"
 #include "io/liveness.h"
 #include "io/log.h"

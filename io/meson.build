@@ -7,7 +7,6 @@ io_sources = files(
     'distrust.c',
     'entropy.c',
     'file.c',
-    'http.c',
     'http_client.c',
     'key_pair.c',
     'liveness.c',

@@ -2,6 +2,8 @@ protocol_sources = files(
     'command.c',
     'connection.c',
     'handshake.c',
+    'http.c',
+    'http_head.c',
     'login.c',
     'packet.c',
     'parameter.c',

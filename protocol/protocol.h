@@ -25,6 +25,7 @@
 #include "base/codec/compress.h"
 #include "base/limits.h"
 #include "base/status.h"
+#include "protocol/http.h"
 #include "protocol/replica_client.h"
 #include "row/mysql_error.h"
 #include "row/type/type.h"

@@ -40,6 +40,7 @@ server_sources = files(
     'front/shared_listener.c',
     'front/events.c',
     'front/front.c',
+    'front/http_dialect.c',
     'front/login.c',
     'front/mysql.c',
     'front/open_work.c',

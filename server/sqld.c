@@ -18,7 +18,15 @@ static const char usage[] =
     "\n"
     "Runs a SQL daemon, which serves MySQL clients. It stores no rows unless --embedded is given.";
 
-enum { OWN_SETTING_COUNT = 13, SHARED_SETTING_COUNT = 3, VARIABLE_COUNT = 12 };
+enum { OWN_SETTING_COUNT = 13, SHARED_SETTING_COUNT = 3, PORT_SETTING_COUNT = 4 };
+
+/* The protocol that clients speak at each kind of socket, whether it is shared or not. */
+static const struct dialect *const dialects[SHARED_LISTENER_SOCKETS] = {
+    [SHARED_LISTENER_UNIX] = &mysql_dialect,
+    [SHARED_LISTENER_TCP] = &mysql_dialect,
+    [SHARED_LISTENER_REDIS] = NULL /* &redis_dialect */,
+    [SHARED_LISTENER_HTTP] = &http_dialect,
+};
 
 static const char *const event_scheduler_states[] = {"ON", "OFF", "DISABLED"};
 
@@ -26,26 +34,45 @@ struct sqld {
     struct daemon_options options;
     char *bind_address, *socket, *tls_directory, *shared_socket;
     uint64_t port, port_fd, shared_port, shared_port_fd, connections_max, connect_timeout_s,
-        durability, format_level, event_scheduler, statement_bytes, http_port;
+        durability, format_level, event_scheduler, statement_bytes;
+    uint64_t redis_port, http_port, shared_redis_port, shared_http_port; /* 0 means none. */
     bool is_embedded, is_ready, skip_networking, is_safe_mode;
     struct daemon daemon;
     struct shared_listener *shared_listener; /* NULL if this daemon shares no port with others. */
     struct front *front;
     char tls_path[4096], socket_path[4096], socket_address[SOCKET_ADDRESS_BYTES_MAX];
     char tcp_address[SOCKET_ADDRESS_BYTES_MAX], host_name[256];
-    /* The addresses that this daemon shares with no other. The second one may be empty. */
-    char own_addresses[2][SOCKET_ADDRESS_BYTES_MAX];
-    char port_text[24], connections_text[24], timeout_text[24];
+    /* The addresses that this daemon shares with no other. All but the first may be empty. */
+    char own_addresses[SHARED_LISTENER_SOCKETS][SOCKET_ADDRESS_BYTES_MAX];
+    char port_text[24], redis_text[24], http_text[24], connections_text[24], timeout_text[24];
 };
 
-static struct setting sqld_http_setting(struct sqld *sqld) {
-    return (struct setting){.name = "http-port",
+static struct setting port_setting(const char *name, uint64_t *port, const char *help) {
+    return (struct setting){.name = name,
                             .kind = SETTING_NUMBER,
-                            .value = &sqld->http_port,
+                            .value = port,
                             .greatest = 65535,
                             .what = "NUMBER",
-                            .help = "Answer GET /ready on this port of --bind-address, for load "
-                                    "balancers. Default: 0, which opens no port."};
+                            .help = help};
+}
+
+/* Defines the ports of the protocols that are off by default. */
+static void sqld_port_settings(struct sqld *sqld, struct setting *rows_out) {
+    const struct setting rows[PORT_SETTING_COUNT] = {
+        port_setting("redis-port", &sqld->redis_port,
+                     "Serve Redis clients on this port of --bind-address. Default: 0, which opens "
+                     "no port."),
+        port_setting("http-port", &sqld->http_port,
+                     "Serve the REST interface and GET /ready on this port of --bind-address. "
+                     "Default: 0, which opens no port."),
+        port_setting("shared-redis-port", &sqld->shared_redis_port,
+                     "A Redis port that all SQL daemons of this host share. Requires "
+                     "--shared-port."),
+        port_setting("shared-http-port", &sqld->shared_http_port,
+                     "An HTTP port that all SQL daemons of this host share. Requires "
+                     "--shared-port."),
+    };
+    memcpy(rows_out, rows, sizeof rows);
 }
 
 static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
@@ -159,18 +186,35 @@ static void sqld_resume(void *context) {
     struct sqld *sqld = context;
     if (!front_resume(sqld->front)) return;
     log_info("accepting clients again, because the rolling restart has not gone on");
-    for (uint32_t i = 0; i < ARRAY_COUNT(sqld->own_addresses); i++)
-        if (sqld->own_addresses[i][0] != '\0')
-            front_listen(sqld->front, socket_must_listen(sqld->own_addresses[i], SOCKET_EVERYBODY),
-                         &mysql_dialect);
+    for (uint32_t i = 0; i < ARRAY_COUNT(sqld->own_addresses); i++) {
+        const char *address = sqld->own_addresses[i];
+        if (address[0] != '\0' && !dialects[i]->serves_probes)
+            front_listen(sqld->front, socket_must_listen(address, SOCKET_EVERYBODY), dialects[i]);
+    }
     if (sqld->shared_listener == NULL) return;
     shared_listener_return(sqld->shared_listener);
-    front_share(sqld->front, sqld->shared_listener);
+    front_share(sqld->front, sqld->shared_listener, dialects);
 }
 
-/* Opens the Unix and TCP sockets for clients. This happens early in the start, so that clients wait
- * in the listen queue instead of being refused. */
-static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
+static void sqld_address(const struct sqld *sqld, uint64_t port,
+                         char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX, "%.60s:%lu", sqld->bind_address,
+             (unsigned long)port);
+}
+
+/* Returns the socket of a protocol that is off by default, or -1 if `port` is 0. */
+static int sqld_listen_optional(struct sqld *sqld, enum shared_listener_socket which, uint64_t port,
+                                const char *protocol) {
+    if (port == 0) return -1;
+    sqld_address(sqld, port, sqld->own_addresses[which]);
+    int fd = socket_must_listen(sqld->own_addresses[which], SOCKET_EVERYBODY);
+    log_info("listening for %s clients on %s", protocol, sqld->own_addresses[which]);
+    return fd;
+}
+
+/* Opens this daemon's own sockets for clients. This happens early in the start, so that clients
+ * wait in the listen queue instead of being refused. */
+static void sqld_listen(struct sqld *sqld, int fds_out[SHARED_LISTENER_SOCKETS]) {
     const char *path = sqld->socket;
     if (path == NULL) {
         daemon_path(&sqld->daemon, "mysql.sock", sqld->socket_path);
@@ -179,16 +223,21 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
     if (strlen(path) > 100)
         die("the path %s is too long for a Unix socket. Choose a shorter --socket.", path);
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", path);
-    fds_out[0] = socket_must_listen(sqld->socket_address, SOCKET_EVERYBODY);
-    memcpy(sqld->own_addresses[0], sqld->socket_address, sizeof sqld->socket_address);
-    fds_out[1] = -1;
+    fds_out[SHARED_LISTENER_UNIX] = socket_must_listen(sqld->socket_address, SOCKET_EVERYBODY);
+    memcpy(sqld->own_addresses[SHARED_LISTENER_UNIX], sqld->socket_address,
+           sizeof sqld->socket_address);
+    fds_out[SHARED_LISTENER_REDIS] =
+        sqld_listen_optional(sqld, SHARED_LISTENER_REDIS, sqld->redis_port, "Redis");
+    fds_out[SHARED_LISTENER_HTTP] =
+        sqld_listen_optional(sqld, SHARED_LISTENER_HTTP, sqld->http_port, "HTTP");
+    fds_out[SHARED_LISTENER_TCP] = -1;
     if (sqld->skip_networking) return;
-    snprintf(sqld->tcp_address, sizeof sqld->tcp_address, "%.60s:%lu", sqld->bind_address,
-             (unsigned long)sqld->port);
-    fds_out[1] = sqld->port_fd != 0 ? (int)sqld->port_fd
-                                    : socket_must_listen(sqld->tcp_address, SOCKET_EVERYBODY);
-    socket_bound_address(fds_out[1], sqld->tcp_address);
-    memcpy(sqld->own_addresses[1], sqld->tcp_address, sizeof sqld->tcp_address);
+    sqld_address(sqld, sqld->port, sqld->tcp_address);
+    int fd = sqld->port_fd != 0 ? (int)sqld->port_fd
+                                : socket_must_listen(sqld->tcp_address, SOCKET_EVERYBODY);
+    fds_out[SHARED_LISTENER_TCP] = fd;
+    socket_bound_address(fd, sqld->tcp_address);
+    memcpy(sqld->own_addresses[SHARED_LISTENER_TCP], sqld->tcp_address, sizeof sqld->tcp_address);
     const char *colon = strrchr(sqld->tcp_address, ':');
     snprintf(sqld->port_text, sizeof sqld->port_text, "%s", colon + 1);
     log_info("listening for clients on %s", sqld->tcp_address);
@@ -200,16 +249,23 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
 static void sqld_open_shared_listener(struct sqld *sqld) {
     if (sqld->shared_socket == NULL) return;
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", sqld->shared_socket);
-    snprintf(sqld->tcp_address, sizeof sqld->tcp_address, "%.60s:%lu", sqld->bind_address,
-             (unsigned long)sqld->shared_port);
+    sqld_address(sqld, sqld->shared_port, sqld->tcp_address);
     snprintf(sqld->port_text, sizeof sqld->port_text, "%lu", (unsigned long)sqld->shared_port);
-    sqld->shared_listener = shared_listener_open(&(struct shared_listener_options){
+    struct shared_listener_options options = {
         .loop = sqld->daemon.loop,
         .path = sqld->shared_socket,
-        .address = sqld->tcp_address,
         .port_fd = sqld->shared_port_fd == 0 ? -1 : (int)sqld->shared_port_fd,
         .place = (uint32_t)sqld->options.node - NODE_SQL_FIRST,
-    });
+    };
+    const uint64_t ports[SHARED_LISTENER_SOCKETS] = {
+        [SHARED_LISTENER_TCP] = sqld->shared_port,
+        [SHARED_LISTENER_REDIS] = sqld->shared_redis_port,
+        [SHARED_LISTENER_HTTP] = sqld->shared_http_port};
+    snprintf(options.addresses[SHARED_LISTENER_UNIX], SOCKET_ADDRESS_BYTES_MAX, "unix:%.107s",
+             sqld->shared_socket);
+    for (size_t i = 0; i < ARRAY_COUNT(ports); i++)
+        if (ports[i] != 0) sqld_address(sqld, ports[i], options.addresses[i]);
+    sqld->shared_listener = shared_listener_open(&options);
 }
 
 /* Adds the stream node to an embedded server, which then runs it until the process ends. */
@@ -250,7 +306,12 @@ static void sqld_open_machines(struct sqld *sqld) {
     if (file_exists(directory)) sqld_open_stream(sqld);
 }
 
-static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
+static const char *port_text(char text[24], uint64_t shared_port, uint64_t own_port) {
+    snprintf(text, 24, "%lu", (unsigned long)(shared_port != 0 ? shared_port : own_port));
+    return text;
+}
+
+static void sqld_open_front(struct sqld *sqld, const int fds[SHARED_LISTENER_SOCKETS]) {
     struct driven *driven;
     struct cluster *cluster = machines_open_cluster(&sqld->daemon, sqld->options.name,
                                                     (uint16_t)sqld->options.node, &driven);
@@ -259,9 +320,12 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
     snprintf(sqld->timeout_text, sizeof sqld->timeout_text, "%lu",
              (unsigned long)sqld->connect_timeout_s);
     if (gethostname(sqld->host_name, sizeof sqld->host_name - 1) != 0) sqld->host_name[0] = '\0';
-    const struct front_variable variables[VARIABLE_COUNT] = {
+    const struct front_variable variables[] = {
         {"port", sqld->port_text[0] == '\0' ? "0" : sqld->port_text},
         {"socket", sqld->socket_address + strlen("unix:")},
+        {"tessera_redis_port",
+         port_text(sqld->redis_text, sqld->shared_redis_port, sqld->redis_port)},
+        {"tessera_http_port", port_text(sqld->http_text, sqld->shared_http_port, sqld->http_port)},
         {"datadir", sqld->options.data},
         {"hostname", sqld->host_name},
         {"bind_address", sqld->bind_address},
@@ -287,22 +351,13 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
         .host_certificate_directory = sqld->options.certificates,
         .data_directory = sqld->options.data,
         .variables = variables,
-        .variable_count = VARIABLE_COUNT,
+        .variable_count = ARRAY_COUNT(variables),
         .on_ready = sqld_on_ready,
         .context = sqld,
     });
-    front_listen(sqld->front, fds[0], &mysql_dialect);
-    if (fds[1] >= 0) front_listen(sqld->front, fds[1], &mysql_dialect);
-    if (sqld->shared_listener != NULL) front_share(sqld->front, sqld->shared_listener);
-}
-
-static void sqld_open_http(struct sqld *sqld) {
-    char address[SOCKET_ADDRESS_BYTES_MAX];
-    if (sqld->http_port == 0) return;
-    snprintf(address, sizeof address, "%.60s:%lu", sqld->bind_address,
-             (unsigned long)sqld->http_port);
-    front_listen_http(sqld->front, socket_must_listen(address, SOCKET_EVERYBODY));
-    log_info("answering GET /ready on %s", address);
+    for (size_t i = 0; i < SHARED_LISTENER_SOCKETS; i++)
+        if (fds[i] >= 0) front_listen(sqld->front, fds[i], dialects[i]);
+    if (sqld->shared_listener != NULL) front_share(sqld->front, sqld->shared_listener, dialects);
 }
 
 static void sqld_check(struct sqld *sqld) {
@@ -312,13 +367,18 @@ static void sqld_check(struct sqld *sqld) {
         die("give either --embedded, or --meta ADDRESS and --secret-file FILE. See --help.");
     if ((sqld->shared_socket == NULL) != (sqld->shared_port == 0))
         die("--shared-port and --shared-socket must be given together");
+    const bool shares_more = sqld->shared_redis_port != 0 || sqld->shared_http_port != 0;
+    if (shares_more && sqld->shared_port == 0)
+        die("--shared-redis-port and --shared-http-port need --shared-port");
+    if (sqld->skip_networking && (shares_more || sqld->redis_port != 0 || sqld->http_port != 0))
+        die("--skip-networking cannot be combined with a Redis or HTTP port. Omit one of them.");
     if (options->node < NODE_SQL_FIRST || options->node >= NODE_SQL_FIRST + SQL_NODES_MAX)
         die("--node of a SQL daemon must be from %u to %u", NODE_SQL_FIRST,
             NODE_SQL_FIRST + SQL_NODES_MAX - 1);
 }
 
 static int sqld_serve(struct sqld *sqld) {
-    int fds[2];
+    int fds[SHARED_LISTENER_SOCKETS];
     daemon_open(&sqld->daemon, &sqld->options, ROLE_SQL);
     sqld_listen(sqld, fds);
     sqld_open_shared_listener(sqld);
@@ -334,7 +394,6 @@ static int sqld_serve(struct sqld *sqld) {
         log_warning("starting in safe mode, which runs no events and ignores persisted variables");
     sqld_open_machines(sqld);
     sqld_open_front(sqld, fds);
-    sqld_open_http(sqld);
     /* The clients of an embedded server have no other daemon to go to. */
     if (!sqld->is_embedded) sqld->daemon.drain = sqld_drain;
     sqld->daemon.resume = sqld_resume;
@@ -353,12 +412,14 @@ int main(int argument_count, char **arguments) {
         .connections_max = 10000,
         .connect_timeout_s = 10,
     };
-    struct setting settings[OWN_SETTING_COUNT + SHARED_SETTING_COUNT + DAEMON_SETTING_COUNT + 2];
+    struct setting settings[OWN_SETTING_COUNT + SHARED_SETTING_COUNT + DAEMON_SETTING_COUNT +
+                            PORT_SETTING_COUNT + 1];
     sqld_settings(&sqld, settings);
     sqld_shared_settings(&sqld, settings + OWN_SETTING_COUNT);
-    daemon_settings(&sqld.options, settings + OWN_SETTING_COUNT + SHARED_SETTING_COUNT);
-    settings[ARRAY_COUNT(settings) - 2] = directory_level_setting(&sqld.format_level);
-    settings[ARRAY_COUNT(settings) - 1] = sqld_http_setting(&sqld);
+    struct setting *next = settings + OWN_SETTING_COUNT + SHARED_SETTING_COUNT;
+    sqld_port_settings(&sqld, next);
+    daemon_settings(&sqld.options, next + PORT_SETTING_COUNT);
+    settings[ARRAY_COUNT(settings) - 1] = directory_level_setting(&sqld.format_level);
     struct program_options program = {.name = "tessera-sqld",
                                       .group = "sqld",
                                       .usage = usage,

@@ -60,5 +60,6 @@ struct dialect {
 };
 
 extern const struct dialect mysql_dialect;
+extern const struct dialect http_dialect;
 
 #endif

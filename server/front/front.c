@@ -3,7 +3,7 @@
  *     socket callbacks -> ready fibers -> messages to shards -> ... -> one send for each client
  *
  *   (FRONT-1) Clients are accepted only after a startup task has found the cluster ready and the
- *       accounts created. Until then they wait in the listen queue.
+ *       accounts created. Until then they wait in the listen queue. The HTTP port answers at once.
  *   (FRONT-2) While no account has a password, only clients on this host are served.
  *   (FRONT-3) At a shared listener (shared_listener.c), a daemon leaves a new client to a less busy
  *       daemon. If the client is still waiting a moment later, the daemon accepts it after all.
@@ -86,7 +86,8 @@ static void front_get_ready(struct task *task, void *argument) {
 }
 
 static void listener_arm(struct listener *listener) {
-    loop_watch_want(&listener->watch, LOOP_READ);
+    if (listener->front->is_ready || listener->dialect->serves_probes) /* FRONT-1 */
+        loop_watch_want(&listener->watch, LOOP_READ);
 }
 
 static void front_answer_sql_peers(struct task *task, void *argument) {
@@ -100,6 +101,7 @@ static void front_on_sql_peers_over(void *argument) { (void)argument; }
 static void front_on_ready(void *argument) {
     struct front *front = argument;
     front->is_ready = true;
+    if (front->shared_listener != NULL) shared_listener_on_ready(front->shared_listener);
     LIST_EACH(link, &front->listeners) listener_arm(CONTAINER_OF(link, struct listener, link));
     front->events = front_events_open(front);
     front->channels = front_channels_open(front);
@@ -178,13 +180,19 @@ static bool listener_take(struct listener *listener) {
     return status == STATUS_OK;
 }
 
+/* A daemon that is still starting answers the probes at a shared port only if no other can. */
+static bool front_should_accept(struct front *front, uint64_t now_us) {
+    return front->is_ready ? shared_listener_should_accept(front->shared_listener, now_us)
+                           : !shared_listener_has_ready_daemon(front->shared_listener);
+}
+
 static void listener_on_ready(struct loop_watch *watch, enum loop_interest what) {
     (void)what;
     struct listener *listener = CONTAINER_OF(watch, struct listener, watch);
     struct front *front = listener->front;
     /* front->now_us is stale if the daemon has been idle. */
     uint64_t now_us = clock_monotonic_us();
-    if (!listener->is_shared || shared_listener_should_accept(front->shared_listener, now_us)) {
+    if (!listener->is_shared || front_should_accept(front, now_us)) {
         listener_take(listener);
         return;
     }
@@ -200,7 +208,7 @@ static void front_recheck_listeners(struct front *front) {
     LIST_EACH(link, &front->listeners) {
         struct listener *listener = CONTAINER_OF(link, struct listener, link);
         if (listener->watch.interest != LOOP_NOTHING) continue;
-        if (listener->is_shared &&
+        if (listener->is_shared && front->is_ready &&
             !shared_listener_should_accept(front->shared_listener, front->now_us) &&
             listener_take(listener))
             shared_listener_on_missed_accept(front->shared_listener);
@@ -216,7 +224,7 @@ static struct listener *listener_open(struct front *front, int listening_fd,
     listener->dialect = dialect;
     loop_watch_open(&listener->watch, front->options.loop, listening_fd, listener_on_ready);
     list_push_last(&front->listeners, &listener->link);
-    if (front->is_ready || dialect->serves_probes) listener_arm(listener);
+    listener_arm(listener);
     return listener;
 }
 
@@ -224,15 +232,13 @@ void front_listen(struct front *front, int listening_fd, const struct dialect *d
     listener_open(front, listening_fd, dialect);
 }
 
-void front_listen_http(struct front *front, int listening_fd) {
-    front->readiness = readiness_open(front, listening_fd);
-}
-
-void front_share(struct front *front, struct shared_listener *shared_listener) {
+void front_share(struct front *front, struct shared_listener *shared_listener,
+                 const struct dialect *const *dialects) {
     front->shared_listener = shared_listener;
-    for (enum shared_listener_socket i = 0; i < SHARED_LISTENER_SOCKETS; i++)
-        listener_open(front, shared_listener_socket(shared_listener, i), &mysql_dialect)
-            ->is_shared = true;
+    for (enum shared_listener_socket i = 0; i < SHARED_LISTENER_SOCKETS; i++) {
+        int fd = shared_listener_socket(shared_listener, i);
+        if (fd >= 0) listener_open(front, fd, dialects[i])->is_shared = true;
+    }
 }
 
 uint64_t front_next_connection_id(struct front *front) {
@@ -380,6 +386,7 @@ struct front *front_open(const struct front_options *options) {
     front->counters = sql_server_counters(front->server);
     front->counters->started_wall_us = clock_wall_us();
     front_prepare_login(front);
+    front->readiness = readiness_open(front);
     tasks_waiter_open(&front->tasks, &front->starter);
     const struct task_entry entry = {front_get_ready, front_on_ready, front};
     task_start(&front->tasks, &front->starter, &entry);
@@ -392,13 +399,11 @@ struct front *front_open(const struct front_options *options) {
     return front;
 }
 
-static void front_close_listeners(struct front *front) {
-    for (struct list_link *link; (link = list_pop_first(&front->listeners)) != NULL;) {
-        struct listener *listener = CONTAINER_OF(link, struct listener, link);
-        loop_watch_close(&listener->watch);
-        socket_close(listener->watch.fd);
-        free(listener);
-    }
+static void listener_close(struct listener *listener) {
+    list_remove(&listener->link);
+    loop_watch_close(&listener->watch);
+    socket_close(listener->watch.fd);
+    free(listener);
 }
 
 bool front_drain(struct front *front) {
@@ -406,7 +411,10 @@ bool front_drain(struct front *front) {
         front->is_draining = true;
         log_info("accepting no more clients, because this daemon is going to stop");
         if (front->shared_listener != NULL) shared_listener_leave(front->shared_listener);
-        front_close_listeners(front);
+        LIST_EACH(link, &front->listeners) {
+            struct listener *listener = CONTAINER_OF(link, struct listener, link);
+            if (listener->is_shared || !listener->dialect->serves_probes) listener_close(listener);
+        }
         LIST_EACH(link, &front->connections)
         connection_end_if_unused(CONTAINER_OF(link, struct connection, link));
     }
@@ -448,14 +456,14 @@ void front_stop(struct front *front) {
 
 void front_close(struct front *front) {
     driver_set_guest(front->options.driver, &(struct driver_guest){0});
-    front_close_listeners(front);
+    LIST_EACH(link, &front->listeners) listener_close(CONTAINER_OF(link, struct listener, link));
     LIST_EACH(link, &front->connections)
     connection_close(CONTAINER_OF(link, struct connection, link));
     task_abandon(&front->tasks, &front->starter);
     if (front->is_ready) task_abandon(&front->tasks, &front->sql_peers);
     if (front->events != NULL) front_events_close(front->events);
     if (front->channels != NULL) front_channels_close(front->channels);
-    if (front->readiness != NULL) readiness_close(front->readiness);
+    readiness_close(front->readiness);
     worker_close(front->worker);
     side_close(front->tasks.queue.side);
     tasks_close(&front->tasks);

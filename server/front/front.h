@@ -53,12 +53,12 @@ void front_stop(struct front *front);
  * only briefly. The process must exit afterwards. */
 void front_retire(struct front *front);
 void front_close(struct front *front);
-/* Takes ownership of a listening socket, and accepts clients on it once the daemon is ready. */
+/* Takes ownership of a listening socket, and accepts clients on it once the daemon is ready. A
+ * dialect that serves probes is accepted at once, and its socket also stays open during a drain. */
 void front_listen(struct front *front, int listening_fd, const struct dialect *dialect);
-/* Takes ownership of a listening socket, and answers GET /ready on it from now on. */
-void front_listen_http(struct front *front, int listening_fd);
 /* Takes ownership of the listening sockets that all SQL daemons of this host share, and accepts
- * this daemon's share of their clients. */
-void front_share(struct front *front, struct shared_listener *shared_listener);
+ * this daemon's share of their clients. `dialects` has an entry for each of those sockets. */
+void front_share(struct front *front, struct shared_listener *shared_listener,
+                 const struct dialect *const *dialects);
 
 #endif

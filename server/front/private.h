@@ -38,7 +38,7 @@ struct front {
     struct waiter sql_peers;
     /* NULL if this daemon shares no port with others. */
     struct shared_listener *shared_listener;
-    struct readiness *readiness; /* Answers GET /ready. NULL if there is no HTTP port. */
+    struct readiness *readiness; /* The state of the health check, GET /ready. */
     /* When to check for clients that were left to a less busy daemon, or UINT64_MAX. */
     uint64_t recheck_us;
     uint32_t connection_serial; /* The low bits of the last connection id. */

@@ -1,4 +1,4 @@
-/* readiness.c: GET /ready, which answers 200 if this daemon can reach all data, and otherwise 503.
+/* readiness.c: finds out whether this daemon can reach all data.
  *
  *   (READINESS-1) Only a request starts a probe of the shards, so an idle cluster stays idle.
  *   (READINESS-2) One probe runs at a time, and its result answers all requests until FRESH_US
@@ -14,15 +14,18 @@
 #define PROBE_TIMEOUT_MS 1500
 #define FRESH_US         100000
 
+/* A request that waits for the running probe. It lives on the stack of its fiber. */
+struct asker {
+    struct list_link link;
+    struct waiter *waiter;
+};
+
 struct readiness {
     struct front *front;
-    struct http *http;
-    struct waiter waiter;
-    /* The requests that wait for the running probe, oldest first. It runs if there are any. */
-    struct http_request *waiting[HTTP_CONNECTIONS_MAX];
-    uint32_t waiting_count;
+    struct waiter waiter; /* It has a task while a probe runs. */
+    struct list askers;
     /* The result of the last probe. */
-    enum http_code code;
+    bool is_ready;
     char line[64 + sizeof(struct cluster_reason)];
     uint64_t fresh_until_us;
 };
@@ -32,7 +35,7 @@ static void readiness_probe(struct task *task, void *argument) {
     uint16_t shard;
     enum status status =
         cluster_probe(readiness->front->options.cluster, task->waiter, PROBE_TIMEOUT_MS, &shard);
-    readiness->code = status == STATUS_OK ? HTTP_CODE_OK : HTTP_CODE_UNAVAILABLE;
+    readiness->is_ready = status == STATUS_OK;
     struct cluster_reason reason;
     if (status == STATUS_OK)
         snprintf(readiness->line, sizeof readiness->line, "ready");
@@ -47,54 +50,43 @@ static void readiness_probe(struct task *task, void *argument) {
     readiness->fresh_until_us = task->waiter->now_us + FRESH_US;
 }
 
-static void readiness_reply_to_all(void *argument) {
+static void readiness_wake_all(void *argument) {
     struct readiness *readiness = argument;
-    for (uint32_t i = 0; i < readiness->waiting_count; i++)
-        http_reply(readiness->waiting[i], readiness->code, readiness->line);
-    readiness->waiting_count = 0;
+    for (struct list_link *link; (link = list_pop_first(&readiness->askers)) != NULL;)
+        waiter_wake(CONTAINER_OF(link, struct asker, link)->waiter);
 }
 
-static void readiness_await_probe(struct readiness *readiness, struct http_request *request) {
-    if (readiness->waiting_count == 0) {
-        const struct task_entry entry = {readiness_probe, readiness_reply_to_all, readiness};
-        task_start(&readiness->front->tasks, &readiness->waiter, &entry);
+static void readiness_await_probe(struct readiness *readiness, struct waiter *waiter) {
+    struct tasks *tasks = &readiness->front->tasks;
+    struct asker asker = {.waiter = waiter};
+    if (tasks_waiter_is_parked(tasks, &readiness->waiter)) {
+        const struct task_entry entry = {readiness_probe, readiness_wake_all, readiness};
+        task_start(tasks, &readiness->waiter, &entry);
     }
-    if (readiness->waiting_count == HTTP_CONNECTIONS_MAX) {
-        /* There are more requests than connections, so at least one client has been displaced. */
-        http_reply(readiness->waiting[0], readiness->code, readiness->line);
-        readiness->waiting_count--;
-        for (uint32_t i = 0; i < readiness->waiting_count; i++)
-            readiness->waiting[i] = readiness->waiting[i + 1];
-    }
-    readiness->waiting[readiness->waiting_count++] = request;
+    list_push_last(&readiness->askers, &asker.link);
+    while (list_holds(&asker.link))
+        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_CANCELLED && list_holds(&asker.link))
+            list_remove(&asker.link);
 }
 
-static void readiness_on_request(void *context, struct http_request *request, const char *path) {
-    struct readiness *readiness = context;
-    if (strcmp(path, "/ready") != 0)
-        http_reply(request, HTTP_CODE_NOT_FOUND, "not found: the only path is /ready");
-    else if (readiness->front->is_draining)
-        http_reply(request, HTTP_CODE_UNAVAILABLE, "not ready: stopping");
-    else if (!readiness->front->is_ready || clock_monotonic_us() < readiness->fresh_until_us)
-        http_reply(request, readiness->code, readiness->line);
-    else
-        readiness_await_probe(readiness, request);
+bool readiness_check(struct readiness *readiness, struct waiter *waiter, const char **line_out) {
+    const struct front *front = readiness->front;
+    if (front->is_ready && !front->is_draining && waiter->now_us >= readiness->fresh_until_us)
+        readiness_await_probe(readiness, waiter);
+    *line_out = front->is_draining ? "not ready: stopping" : readiness->line;
+    return readiness->is_ready && !front->is_draining;
 }
 
-struct readiness *readiness_open(struct front *front, int listening_fd) {
-    struct readiness *readiness = calloc(1, sizeof *readiness);
-    if (readiness == NULL) die_no_memory("the HTTP server");
-    *readiness = (struct readiness){
-        .front = front, .code = HTTP_CODE_UNAVAILABLE, .line = "not ready: starting"};
+struct readiness *readiness_open(struct front *front) {
+    struct readiness *readiness = malloc(sizeof *readiness);
+    if (readiness == NULL) die_no_memory("the health check");
+    *readiness = (struct readiness){.front = front, .line = "not ready: starting"};
     tasks_waiter_open(&front->tasks, &readiness->waiter);
-    readiness->http = http_open(
-        &(struct http_options){front->options.loop, listening_fd, readiness_on_request, readiness});
+    list_open(&readiness->askers);
     return readiness;
 }
 
 void readiness_close(struct readiness *readiness) {
     task_abandon(&readiness->front->tasks, &readiness->waiter);
-    readiness_reply_to_all(readiness);
-    http_close(readiness->http);
     free(readiness);
 }

@@ -4,7 +4,7 @@
  * others wait for 1 ms. PATH is the path of the Unix socket:
  *
  *     PATH.load   the shared page, with one load word for each daemon
- *     PATH.NNN    a socket on which daemon NNN passes both descriptors to a starting daemon
+ *     PATH.NNN    a socket on which daemon NNN passes the descriptors to a starting daemon
  *     PATH.lock   locked while a daemon fetches or creates the sockets
  *
  *   (SHARED-LISTENER-1) The listen queue exists as long as any daemon holds the sockets, so no
@@ -51,6 +51,7 @@ struct shared_listener_page {
     /* Each daemon's published client counts (its load word), or 0 if it accepts no clients. */
     _Atomic uint64_t words[SQL_NODES_MAX];
     _Atomic uint32_t logged_in_counts[SQL_NODES_MAX];
+    _Atomic bool has_started[SQL_NODES_MAX];
 };
 
 /* Counts how often a daemon has failed to accept a client while its published load stayed the same.
@@ -180,6 +181,19 @@ static bool shared_listener_is_alive(const struct shared_listener *shared_listen
     return fcntl(shared_listener->page_fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
+void shared_listener_on_ready(struct shared_listener *shared_listener) {
+    atomic_store(&shared_listener->page->has_started[shared_listener->options.place], true);
+}
+
+bool shared_listener_has_ready_daemon(const struct shared_listener *shared_listener) {
+    for (uint32_t i = 0; i < SQL_NODES_MAX; i++)
+        if (atomic_load(&shared_listener->page->has_started[i]) &&
+            shared_listener_word(shared_listener, i) != 0 &&
+            shared_listener_is_alive(shared_listener, i))
+            return true;
+    return false;
+}
+
 void shared_listener_set_logged_in_count(struct shared_listener *shared_listener, uint32_t count) {
     atomic_store(&shared_listener->page->logged_in_counts[shared_listener->options.place], count);
 }
@@ -201,30 +215,45 @@ uint64_t shared_listener_logged_in_count(const struct shared_listener *shared_li
 
 /* ---- the sockets ---- */
 
+static_assert(SHARED_LISTENER_SOCKETS <= SOCKET_FDS_MAX, "one message passes all sockets");
+
+/* Lists the sockets that have an address, and returns their number. Only those are passed on. */
+static uint32_t shared_listener_wanted(const struct shared_listener *shared_listener,
+                                       enum shared_listener_socket *wanted_out) {
+    uint32_t count = 0;
+    for (enum shared_listener_socket i = 0; i < SHARED_LISTENER_SOCKETS; i++)
+        if (shared_listener->options.addresses[i][0] != '\0') wanted_out[count++] = i;
+    return count;
+}
+
 /* Fetches the listening sockets from any running daemon (SHARED-LISTENER-1). Returns false if none
  * provides them. */
 static bool shared_listener_take(struct shared_listener *shared_listener, uint32_t timeout_ms) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
+    enum shared_listener_socket wanted[SHARED_LISTENER_SOCKETS];
+    int fds[SHARED_LISTENER_SOCKETS];
+    const uint32_t count = shared_listener_wanted(shared_listener, wanted);
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
         if (i == shared_listener->options.place || shared_listener->page->words[i] == 0) continue;
         shared_listener_handover_address(shared_listener, i, address);
-        if (socket_take(address, timeout_ms, shared_listener->fds, SHARED_LISTENER_SOCKETS) ==
-            STATUS_OK)
-            return true;
+        if (socket_take(address, timeout_ms, fds, count) != STATUS_OK) continue;
+        for (uint32_t k = 0; k < count; k++) shared_listener->fds[wanted[k]] = fds[k];
+        return true;
     }
     return false;
 }
 
 static void shared_listener_make(struct shared_listener *shared_listener) {
-    char address[SOCKET_ADDRESS_BYTES_MAX];
     const struct shared_listener_options *options = &shared_listener->options;
-    snprintf(address, sizeof address, "unix:%.107s", options->path);
-    shared_listener->fds[SHARED_LISTENER_UNIX] = socket_must_listen(address, SOCKET_EVERYBODY);
-    shared_listener->fds[SHARED_LISTENER_TCP] =
-        options->port_fd >= 0 ? dup(options->port_fd)
-                              : socket_must_listen(options->address, SOCKET_EVERYBODY);
-    if (shared_listener->fds[SHARED_LISTENER_TCP] < 0)
-        die_errno("cannot duplicate the shared TCP socket");
+    enum shared_listener_socket wanted[SHARED_LISTENER_SOCKETS];
+    const uint32_t count = shared_listener_wanted(shared_listener, wanted);
+    for (uint32_t k = 0; k < count; k++) {
+        bool is_inherited = wanted[k] == SHARED_LISTENER_TCP && options->port_fd >= 0;
+        int fd = is_inherited ? dup(options->port_fd)
+                              : socket_must_listen(options->addresses[wanted[k]], SOCKET_EVERYBODY);
+        if (fd < 0) die_errno("cannot duplicate the shared TCP socket");
+        shared_listener->fds[wanted[k]] = fd;
+    }
 }
 
 static void shared_listener_map(struct shared_listener *shared_listener) {
@@ -248,9 +277,12 @@ static void shared_listener_on_handover(struct loop_watch *watch, enum loop_inte
     (void)what;
     struct shared_listener *shared_listener = CONTAINER_OF(watch, struct shared_listener, handover);
     struct socket_peer peer;
-    int fd;
+    enum shared_listener_socket wanted[SHARED_LISTENER_SOCKETS];
+    int fd, fds[SHARED_LISTENER_SOCKETS];
     if (socket_accept(watch->fd, &fd, &peer) != STATUS_OK) return;
-    if (socket_give(fd, shared_listener->fds, SHARED_LISTENER_SOCKETS) != STATUS_OK)
+    const uint32_t count = shared_listener_wanted(shared_listener, wanted);
+    for (uint32_t k = 0; k < count; k++) fds[k] = shared_listener->fds[wanted[k]];
+    if (socket_give(fd, fds, count) != STATUS_OK)
         log_info("a SQL daemon disconnected before it received the shared sockets");
     socket_close(fd);
 }
@@ -274,6 +306,7 @@ static void shared_listener_enter(struct shared_listener *shared_listener) {
     if (shared_listener->page == NULL) {
         shared_listener_map(shared_listener);
         shared_listener_set_logged_in_count(shared_listener, 0);
+        atomic_store(&shared_listener->page->has_started[shared_listener->options.place], false);
     }
     if (!shared_listener_take(shared_listener, TAKE_TIMEOUT_MS) &&
         !shared_listener_take(shared_listener, LATE_TIMEOUT_MS))
@@ -312,5 +345,5 @@ void shared_listener_leave(struct shared_listener *shared_listener) {
 
 int shared_listener_socket(const struct shared_listener *shared_listener,
                            enum shared_listener_socket which) {
-    return shared_listener->fds[which];
+    return shared_listener->options.addresses[which][0] == '\0' ? -1 : shared_listener->fds[which];
 }

@@ -11,28 +11,43 @@
 
 struct shared_listener;
 
+/* The listening sockets. The first two are those of MySQL clients, and always exist. */
+enum shared_listener_socket {
+    SHARED_LISTENER_UNIX,
+    SHARED_LISTENER_TCP,
+    SHARED_LISTENER_REDIS,
+    SHARED_LISTENER_HTTP,
+    SHARED_LISTENER_SOCKETS
+};
+
 struct shared_listener_options {
     struct loop *loop;
     const char *path; /* The path of the Unix socket. The listener's other files are next to it. */
-    const char *address; /* The TCP address, as "host:port". */
-    int port_fd;         /* The TCP socket if this process has inherited it, or -1. */
-    uint32_t place;      /* This daemon's index among the SQL daemons, below SQL_NODES_MAX. */
+    /* The address of each socket, such as "host:port", or an empty string if it is not wanted. All
+     * daemons of the host must give the same ones. */
+    char addresses[SHARED_LISTENER_SOCKETS][SOCKET_ADDRESS_BYTES_MAX];
+    int port_fd;    /* The socket SHARED_LISTENER_TCP if this process has inherited it, or -1. */
+    uint32_t place; /* This daemon's index among the SQL daemons, below SQL_NODES_MAX. */
 };
 
 /* Gets the listening sockets from a running daemon, or creates them if there is none. The process
  * exits if both fail. The listener is never freed. */
 struct shared_listener *shared_listener_open(const struct shared_listener_options *options);
 
-/* The two listening sockets. The caller of shared_listener_socket owns the descriptor. */
-enum shared_listener_socket { SHARED_LISTENER_UNIX, SHARED_LISTENER_TCP, SHARED_LISTENER_SOCKETS };
+/* Returns a socket, which the caller then owns, or -1 if it has no address. */
 int shared_listener_socket(const struct shared_listener *shared_listener,
                            enum shared_listener_socket which);
 
-/* Tells the other daemons that this one accepts no more clients. The caller then closes both
+/* Tells the other daemons that this one accepts no more clients. The caller then closes the
  * sockets. */
 void shared_listener_leave(struct shared_listener *shared_listener);
-/* Fetches or creates both sockets again after shared_listener_leave. */
+/* Fetches or creates the sockets again after shared_listener_leave. */
 void shared_listener_return(struct shared_listener *shared_listener);
+
+/* Tells the other daemons that this one has finished its start. */
+void shared_listener_on_ready(struct shared_listener *shared_listener);
+/* Returns whether another daemon has finished its start, and still accepts clients. */
+bool shared_listener_has_ready_daemon(const struct shared_listener *shared_listener);
 
 /* These update the daemon's published load when a client connects, disconnects or sends data. The
  * caller keeps the variable `second` for each client, starting at 0. It records when the client was

@@ -243,6 +243,19 @@ void deployment_client_socket(const struct deployment *deployment,
         deployment_socket(deployment, node, "mysql.sock", path_out);
 }
 
+/* Daemons that share the MySQL port also share the given ports. Each then gets one of the following
+ * HTTP ports too, so that it can be checked by itself. Other daemons get consecutive ports. */
+struct optional_ports deployment_optional_ports(const struct deployment *deployment,
+                                                const struct deployment_node *node) {
+    const struct optional_ports given = {deployment->clients.redis_port,
+                                         deployment->clients.http_port};
+    const bool is_shared = deployment->port != 0;
+    if (node == NULL) return is_shared ? given : (struct optional_ports){0};
+    return (struct optional_ports){
+        .redis = given.redis == 0 || is_shared ? 0 : given.redis + node->index,
+        .http = given.http == 0 ? 0 : given.http + is_shared + node->index};
+}
+
 void deployment_listen_address(const struct deployment *deployment, uint64_t port,
                                char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
     const char *host = deployment->clients.bind_address;
@@ -433,13 +446,21 @@ void deployment_client_settings(struct client_options *clients,
          .what = "PATH",
          .help = "The Unix socket for clients, such as /run/tessera/mysql.sock. Default: a socket "
                  "in DIR, which only the owner of DIR can reach."},
+        {.name = "redis-port",
+         .kind = SETTING_NUMBER,
+         .value = &clients->redis_port,
+         .greatest = UINT16_MAX - DEPLOYMENT_SQL_MAX,
+         .what = "N",
+         .help = "Serve Redis clients on this port, which several SQL daemons share. Default: 0, "
+                 "which opens no port."},
         {.name = "http-port",
          .kind = SETTING_NUMBER,
          .value = &clients->http_port,
-         .greatest = UINT16_MAX + 1 - DEPLOYMENT_SQL_MAX,
+         .greatest = UINT16_MAX - DEPLOYMENT_SQL_MAX,
          .what = "N",
-         .help = "Answer GET /ready on this port, for load balancers. Further SQL daemons get the "
-                 "following ports. Default: 0, which opens no port."},
+         .help = "Serve the REST interface and GET /ready on this port. Several SQL daemons share "
+                 "it, and each also gets one of the following ports. Default: 0, which opens no "
+                 "port."},
         {.name = "max-connections",
          .kind = SETTING_NUMBER,
          .value = &clients->connections_max,

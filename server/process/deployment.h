@@ -24,8 +24,8 @@
  * default. */
 struct client_options {
     char bind_address[61];
-    char socket[93];    /* The Unix socket for clients, if it is not in the cluster's directory. */
-    uint64_t http_port; /* The HTTP port of sql1. Further SQL daemons get the following ones. */
+    char socket[93]; /* The Unix socket for clients, if it is not in the cluster's directory. */
+    uint64_t redis_port, http_port; /* deployment_optional_ports derives those of each daemon. */
     uint64_t connections_max, connect_timeout_s;
 };
 
@@ -79,7 +79,7 @@ struct deployment {
     uint64_t start_timeout_s;
 };
 
-enum { CLIENT_SETTING_COUNT = 5 };
+enum { CLIENT_SETTING_COUNT = 6 };
 /* Writes the definitions of the options in struct client_options, in the order of its fields. */
 void deployment_client_settings(struct client_options *clients,
                                 struct setting rows_out[CLIENT_SETTING_COUNT]);
@@ -156,6 +156,13 @@ void deployment_socket(const struct deployment *deployment, const struct deploym
 void deployment_client_socket(const struct deployment *deployment,
                               const struct deployment_node *node,
                               char path_out[DEPLOYMENT_PATH_BYTES_MAX]);
+/* The ports of the protocols that are off by default. 0 means none. */
+struct optional_ports {
+    uint64_t redis, http;
+};
+/* Returns the ports that only this SQL daemon has, or those that all share if `node` is NULL. */
+struct optional_ports deployment_optional_ports(const struct deployment *deployment,
+                                                const struct deployment_node *node);
 /* Builds the address HOST:PORT on which the SQL daemons listen. */
 void deployment_listen_address(const struct deployment *deployment, uint64_t port,
                                char address_out[SOCKET_ADDRESS_BYTES_MAX]);

@@ -87,13 +87,18 @@ static void arguments_of_layout(const struct deployment *deployment,
     argument_add(arguments, "--processors=%s", processors);
 }
 
+static void arguments_of_optional_ports(struct optional_ports ports, const char *prefix,
+                                        struct arguments *arguments) {
+    if (ports.redis != 0)
+        argument_add(arguments, "--%sredis-port=%lu", prefix, (unsigned long)ports.redis);
+    if (ports.http != 0)
+        argument_add(arguments, "--%shttp-port=%lu", prefix, (unsigned long)ports.http);
+}
+
 static void arguments_of_clients(const struct client_options *clients,
-                                 const struct deployment_node *node, struct arguments *arguments) {
+                                 struct arguments *arguments) {
     if (clients->bind_address[0] != '\0')
         argument_add(arguments, "--bind-address=%s", clients->bind_address);
-    if (clients->http_port != 0)
-        argument_add(arguments, "--http-port=%lu",
-                     (unsigned long)(clients->http_port + node->index));
     if (clients->connections_max != 0)
         argument_add(arguments, "--max-connections=%lu", (unsigned long)clients->connections_max);
     if (clients->connect_timeout_s != 0)
@@ -108,7 +113,9 @@ static void arguments_of_level(const struct deployment *deployment, struct argum
 static void arguments_of_sql(const struct deployment *deployment,
                              const struct deployment_node *node, struct arguments *arguments) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
-    arguments_of_clients(&deployment->clients, node, arguments);
+    arguments_of_clients(&deployment->clients, arguments);
+    arguments_of_optional_ports(deployment_optional_ports(deployment, node), "", arguments);
+    arguments_of_optional_ports(deployment_optional_ports(deployment, NULL), "shared-", arguments);
     deployment_client_socket(deployment, node, path);
     argument_add(arguments, "--socket=%s", path);
     deployment_path(deployment, NULL, "tls", path);

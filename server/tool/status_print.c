@@ -5,6 +5,7 @@
 #include "server/tool/etcd_note.h"
 #include "server/tool/status_report.h"
 #include "server/tool/tool.h"
+#include "server/tool/up_clients.h"
 
 static bool is_primary_of(const struct json *shard, uint16_t node) {
     return json_as_number(json_get(shard, "primary")) == node;
@@ -289,8 +290,22 @@ static void spread_print(struct status_report *report) {
             "\n      Moving buckets cannot even that out. Choose a shard key with more values.\n");
 }
 
-void report_print(struct status_report *report, const struct verdict *verdict) {
+static void ports_print(const struct status_report *report) {
+    const struct deployment *deployment = &report->deployment;
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     char address[SOCKET_ADDRESS_BYTES_MAX];
+    if (deployment->port != 0) {
+        deployment_listen_address(deployment, deployment->port, address);
+        printf("\nshared port of all SQL daemons: %s\n", address);
+        up_clients_print_optional(deployment, NULL);
+    } else if (deployment->clients.redis_port != 0 || deployment->clients.http_port != 0) {
+        printf("\n");
+        for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++)
+            if (nodes[i].role == ROLE_SQL) up_clients_print_optional(deployment, &nodes[i]);
+    }
+}
+
+void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *notes = report_notes_text(report);
     printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
            verdict->next);
@@ -302,10 +317,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *binlog = report_binlog_text(report);
     if (binlog[0] != '\0') printf("\n%s", binlog);
     if (report->backups != NULL) printf("\n%s", backups_text(report->backups, &report->arena));
-    if (report->deployment.port != 0) {
-        deployment_listen_address(&report->deployment, report->deployment.port, address);
-        printf("\nshared port of all SQL daemons: %s\n", address);
-    }
+    ports_print(report);
     if (notes[0] != '\0') printf("\n%s", notes);
     moves_print(report);
     printf("%s", report_blockers(report, BLOCKERS_NAME).text);
@@ -373,8 +385,15 @@ static void hosts_describe(struct status_report *report, struct json_builder *do
     json_add(document, "hosts", &list.value);
 }
 
-void report_print_json(struct status_report *report, const struct verdict *verdict) {
+static void port_describe(const struct deployment *deployment, const char *key, uint64_t port,
+                          struct json_builder *json) {
     char host[SOCKET_HOST_BYTES_MAX];
+    deployment_client_host(deployment, host);
+    if (port != 0)
+        json_add_text(json, key, arena_printf(json->arena, "%s:%lu", host, (unsigned long)port));
+}
+
+void report_print_json(struct status_report *report, const struct verdict *verdict) {
     const struct deployment *deployment = &report->deployment;
     uint64_t port = deployment->port != 0 ? deployment->port : deployment->ports[0];
     struct json_builder json = json_build_object(&report->arena);
@@ -386,11 +405,12 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     json_add_number(&json, "format_level", report_format_level(report));
     json_add_text(&json, "upgrade", report_upgrade_note(report));
     if (!report->is_remote) {
-        deployment_client_host(deployment, host);
         json_add_text(&json, "data", deployment->directory);
-        if (deployment->sql > 0)
-            json_add_text(&json, "clients",
-                          arena_printf(&report->arena, "%s:%lu", host, (unsigned long)port));
+        if (deployment->sql > 0) {
+            port_describe(deployment, "clients", port, &json);
+            port_describe(deployment, "redis", deployment->clients.redis_port, &json);
+            port_describe(deployment, "http", deployment->clients.http_port, &json);
+        }
     }
     hosts_describe(report, &json);
     const struct json skewed = report_skewed_tables(report);

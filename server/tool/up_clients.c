@@ -72,6 +72,17 @@ static bool root_is_open(const struct deployment *deployment) {
     return is_open;
 }
 
+void up_clients_print_optional(const struct deployment *deployment,
+                               const struct deployment_node *node) {
+    char address[SOCKET_ADDRESS_BYTES_MAX];
+    const struct optional_ports ports = deployment_optional_ports(deployment, node);
+    const char *server = node == NULL ? "the least busy SQL daemon" : node->name;
+    deployment_listen_address(deployment, ports.redis, address);
+    if (ports.redis != 0) printf("%s serves Redis clients at %s\n", server, address);
+    deployment_listen_address(deployment, ports.http, address);
+    if (ports.http != 0) printf("%s serves REST and /ready at http://%s\n", server, address);
+}
+
 static void listeners_print(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], address[SOCKET_ADDRESS_BYTES_MAX];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
@@ -79,16 +90,14 @@ static void listeners_print(const struct deployment *deployment) {
         deployment_client_socket(deployment, NULL, path);
         deployment_listen_address(deployment, deployment->port, address);
         printf("the least busy SQL daemon accepts MySQL clients at %s and %s\n", address, path);
+        up_clients_print_optional(deployment, NULL);
     }
     for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
         if (nodes[i].role != ROLE_SQL) continue;
         deployment_client_socket(deployment, &nodes[i], path);
         deployment_listen_address(deployment, nodes[i].port, address);
         printf("%s serves MySQL clients at %s and %s\n", nodes[i].name, address, path);
-        if (deployment->clients.http_port == 0) continue;
-        deployment_listen_address(deployment, deployment->clients.http_port + nodes[i].index,
-                                  address);
-        printf("%s answers health checks at http://%s/ready\n", nodes[i].name, address);
+        up_clients_print_optional(deployment, &nodes[i]);
     }
 }
 

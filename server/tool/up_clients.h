@@ -21,5 +21,8 @@ bool up_clients_check(struct up_clients *clients);
 bool up_clients_apply(struct up_clients *clients, struct deployment *deployment);
 /* Prints how to connect to a cluster that serves. `given_directory` is --data, or NULL. */
 void up_clients_print(const struct deployment *deployment, const char *given_directory);
+/* Prints the Redis and HTTP ports of a SQL daemon, or the shared ones if `node` is NULL. */
+void up_clients_print_optional(const struct deployment *deployment,
+                               const struct deployment_node *node);
 
 #endif

@@ -105,7 +105,7 @@ static bool up_start_all(struct up *up) {
 static void up_undo(struct up *up) {
     starts_undo(&up->deployment, up->starts, up->start_count);
     if (!up->is_new) {
-        /* A new socket or HTTP port may be the cause, and must not fail the next start too. */
+        /* A new socket or port may be the cause, and must not fail the next start too. */
         up->deployment.clients = up->clients_before;
         up->deployment.host = up->host_before;
         (void)!deployment_write(&up->deployment);
