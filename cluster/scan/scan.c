@@ -484,7 +484,8 @@ enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec, s
     struct scan_split one;
     struct scan_targets all = {.map = route_map_of(&cluster->route, spec->table)};
     all.count = all.map->shard_count;
-    bool has_lookup = spec->index != 0 && scan_lock_mode(txn, spec) == LOCK_NONE &&
+    bool is_pruned = spec->partitions != NULL && spec->table->partitions == NULL;
+    bool has_lookup = spec->index != 0 && !is_pruned && scan_lock_mode(txn, spec) == LOCK_NONE &&
                       cluster_uses_index_table(cluster, spec->table, spec->index);
     /* A lookup lists all shards only if it has to ask them, so that its cost does not grow. */
     if (!has_lookup || !scan_split_is_everywhere(&split_spec, arena))

@@ -4,7 +4,8 @@
  * their rows. A key or range of any index goes to one shard if it fixes the whole shard key. A
  * short range of a numeric shard key goes to the shards of its values or runs
  * (row/format/shard_key.h). If any key or range of a scan can have rows in every shard, all shards
- * get the whole list.
+ * get the whole list. The conditions on an NDB table may still rule out some of those shards
+ * (struct partition_set).
  *
  * Each partition of a PARTITION BY table is a separate table that is spread over the same shards.
  * The split is therefore repeated for each partition that may have rows.
@@ -219,6 +220,30 @@ static const struct scan_split *split_shards(struct cluster *cluster, const stru
     return split_everywhere(map, spec, arena, one);
 }
 
+/* Splits the scan of a table without partitions, and leaves out the shards that own none of the
+ * buckets which pruning has left. A remaining shard still reads all of its buckets, so the split is
+ * repeated like any other when they move. */
+static const struct scan_split *split_pruned(struct cluster *cluster, const struct split_spec *spec,
+                                             struct arena *arena, struct scan_split *one,
+                                             uint32_t *count_out) {
+    const struct scan_split *splits = split_shards(cluster, spec, arena, one, count_out);
+    if (spec->partitions == NULL || *count_out <= 1) return splits;
+    const struct route_map *map = route_map_of(&cluster->route, spec->table);
+    uint8_t *is_wanted = arena_alloc_zeroed(arena, map->shard_count);
+    for (uint32_t i = 0; i < spec->partitions->bucket_count; i++)
+        is_wanted[map->place_of_bucket[spec->partitions->buckets[i]]] = 1;
+    struct scan_split *kept = arena_array(arena, struct scan_split, *count_out);
+    uint32_t count = 0;
+    /* The splits are in the order of the map's shards. */
+    for (uint32_t i = 0, place = 0; i < *count_out; i++) {
+        while (map->shards[place] != splits[i].shard) place++;
+        if (is_wanted[place]) kept[count++] = splits[i];
+    }
+    /* If no row can match, one shard confirms that, because a scan needs at least one. */
+    *count_out = MAX(count, 1u);
+    return count == 0 ? splits : kept;
+}
+
 /* ---- partitions ---- */
 
 /* The lookup keys of a scan that belong to one partition. */
@@ -276,7 +301,7 @@ const struct scan_split *scan_split(struct cluster *cluster, const struct split_
                                     struct arena *arena, struct scan_split *one,
                                     uint32_t *count_out) {
     const struct partition_rule *rule = spec->table->partitions;
-    if (rule == NULL) return split_shards(cluster, spec, arena, one, count_out);
+    if (rule == NULL) return split_pruned(cluster, spec, arena, one, count_out);
     struct partition_set set = spec->partitions != NULL
                                    ? *spec->partitions
                                    : partition_set_of(rule->partitioning, NULL, arena);
@@ -412,10 +437,10 @@ uint32_t cluster_shard_count(const struct cluster *cluster, const struct table *
 uint32_t scan_count_shards(struct cluster *cluster, const struct scan_spec *spec,
                            struct arena *arena) {
     const struct split_spec split = {spec->table,     spec->index,          spec->position_kind,
-                                     spec->positions, spec->position_count, NULL};
+                                     spec->positions, spec->position_count, spec->partitions};
     struct scan_split one;
     uint32_t count = 0;
-    if (spec->position_count > 0) (void)split_shards(cluster, &split, arena, &one, &count);
+    if (spec->position_count > 0) (void)split_pruned(cluster, &split, arena, &one, &count);
     return count;
 }
 

@@ -15,6 +15,7 @@
  * Partitions and subpartitions are pruned independently, so the same subpartitions are read in each
  * partition.
  */
+#include "row/format/shard_key.h"
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
 #include "sql/exec/execution.h"
@@ -184,12 +185,31 @@ static enum status mark_subpartitions(struct execution *execution, const struct 
     return status;
 }
 
+/* Lists the buckets of the shard keys that the conditions on an NDB table allow. */
+static enum status choose_buckets(struct execution *execution, const struct table *table,
+                                  const struct access_path *path, struct arena *arena,
+                                  const struct partition_set **out) {
+    struct access_list list;
+    enum status status = access_find(path, execution->eval, arena, &list);
+    if (status != STATUS_OK || list.kind != ACCESS_POINT || list.count > BUCKET_COUNT)
+        return status;
+    uint16_t *buckets = arena_array(arena, uint16_t, list.count);
+    for (uint32_t i = 0; i < list.count; i++)
+        buckets[i] = (uint16_t)shard_key_bucket(table->partition_key, list.items[i].lower);
+    struct partition_set *set = arena_new(arena, struct partition_set);
+    *set = (struct partition_set){.count = 1, .bucket_count = list.count, .buckets = buckets};
+    *out = set;
+    return STATUS_OK;
+}
+
 enum status exec_partitions(struct execution *execution, const struct bound_table *table,
                             const struct plan_partitions *plan, struct arena *arena,
                             const struct partition_set **out) {
     *out = table->partitions;
     if (plan == NULL) return STATUS_OK;
     const struct partition_rule *rule = table->base->partitions;
+    if (rule == NULL)
+        return choose_buckets(execution, table->base, plan->partitions.path, arena, out);
     uint32_t count = rule->partitioning->count;
     struct choice choice = {.rule = rule, .plan = &plan->partitions, .arena = arena};
     enum status status = mark_level(execution, &choice);

@@ -46,10 +46,18 @@ static uint32_t equal_part_count(const struct access_path *path) {
     return least;
 }
 
-/* Evaluates the path's keys or ranges into `spec`. Returns false if they are not known before the
+/* Returns whether the conditions on an NDB table rule out shards, by values that are known now. */
+static bool is_pruned(const struct plan_scan *scan) {
+    return scan->partitions != NULL && scan->path->table->partitions == NULL &&
+           scan->partitions->partitions.path->arm_count == 0 &&
+           arm_is_known(scan->partitions->partitions.path);
+}
+
+/* Evaluates the scan's keys or ranges into `spec`. Returns false if they are not known before the
  * execution. The warnings of the bounds are discarded, because they belong to the execution. */
-static bool positions_find(struct execution *execution, const struct access_path *path,
+static bool positions_find(struct execution *execution, const struct plan_scan *scan,
                            struct scan_spec *spec) {
+    const struct access_path *path = scan->path;
     for (uint32_t i = 0; i < arm_count_of(path); i++)
         if (!arm_is_known(arm_of(path, i))) return false;
     struct diagnostics discarded;
@@ -63,7 +71,8 @@ static bool positions_find(struct execution *execution, const struct access_path
                                .position_kind = positions.kind,
                                .positions = positions.packed,
                                .position_count = positions.count};
-    return true;
+    return !is_pruned(scan) || exec_partitions(execution, scan->bound, scan->partitions,
+                                               execution->arena, &spec->partitions) == STATUS_OK;
 }
 
 static bool arm_has_null(const struct access_path *arm) {
@@ -103,10 +112,14 @@ static struct fan_out fan_out_of(struct execution *execution, const struct plan_
     const struct access_path *path = scan->path;
     const uint32_t needed = table_routing_part_count(path->table, path->index, execution->arena);
     struct scan_spec spec;
+    if (is_pruned(scan) && !path->skips && scan->loose == NULL && !access_is_inverted(path) &&
+        positions_find(execution, scan, &spec))
+        return (struct fan_out){
+            scan_count_shards(execution->context->cluster, &spec, execution->arena), total, ""};
     if (uses_index_table(execution, scan)) return (struct fan_out){2, total, " per match"};
     if (needed == 0 || path->skips || scan->loose != NULL)
         return (struct fan_out){total, total, ""};
-    if (positions_find(execution, path, &spec))
+    if (positions_find(execution, scan, &spec))
         return (struct fan_out){
             scan_count_shards(execution->context->cluster, &spec, execution->arena), total, ""};
     if (equal_part_count(path) >= needed) return (struct fan_out){1, total, " per key"};
@@ -186,8 +199,11 @@ static void note_all_shards(struct execution *execution, const struct plan_scan 
         buffer_printf(&text, ", because the table has no primary key to serve as its shard key.");
     } else {
         buffer_printf(&text, ", because it is not limited to a few values of the shard key ");
-        put_parts(&text, table, 0, table->partition_part_count);
-        buffer_printf(&text, ".");
+        for (uint32_t i = 0; i < table->partition_part_count; i++) {
+            buffer_printf(&text, i == 0 ? "(" : ", ");
+            put_column(&text, table, table_shard_key_part(table, i)->column);
+        }
+        buffer_printf(&text, ").");
     }
     put_advice(&text, scan);
     const struct condition note = {CONDITION_NOTE, ER_UNKNOWN_ERROR, "HY000", buffer_slice(&text)};

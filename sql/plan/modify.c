@@ -161,7 +161,7 @@ static struct plan_change *plan_change_make(struct planner *planner,
     struct plan_change *change = arena_new(planner->arena, struct plan_change);
     change->bound = want.table;
     change->path = plan_path_best(planner, &want);
-    change->partitions = plan_partitions_of(planner, &want);
+    change->partitions = plan_partitions_of(planner, change->path, &want);
     change->limit = bound->limit;
     change->assigns_parent_index = assigns_parent_index(&bound->targets[0]);
     return change_program(planner, bound, change) == STATUS_OK ? change : NULL;

@@ -7,6 +7,9 @@
  *     RANGE (id), id = 5 AND ..         keys of the made-up index
  *     RANGE (YEAR(d)), YEAR(d) = 2024   the same, because the binder knows the hidden column
  *     RANGE (YEAR(d)), d >= '2024-..'   keys of an index on d, because YEAR is monotonic
+ *
+ * An NDB table is pruned in the same way by its shard key, which leaves shards instead of
+ * partitions.
  */
 #include "sql/parse/parse.h"
 #include "sql/plan/private.h"
@@ -61,7 +64,8 @@ static const struct table *index_on(const struct table *base, const struct key_l
     struct index_part *parts = arena_array(arena, struct index_part, key->part_count);
     const struct key_layout **keys = arena_array(arena, const struct key_layout *, 1);
     for (uint32_t i = 0; i < key->part_count; i++)
-        parts[i] = (struct index_part){.column = key->parts[i].column};
+        parts[i] =
+            (struct index_part){.column = key->parts[i].column, .flags = key->parts[i].flags};
     *index = (struct index_definition){
         .kind = INDEX_UNIQUE, .part_count = (uint16_t)key->part_count, .parts = parts};
     *definition = *base->definition;
@@ -74,16 +78,22 @@ static const struct table *index_on(const struct table *base, const struct key_l
     return own;
 }
 
-static struct plan_pruning pruning_of(struct planner *planner, const struct scan_goal *want,
-                                      const struct partition_rule *rule) {
-    const struct table *base = want->table->base;
-    struct arena *arena = planner->arena;
+static struct access_input input_on(struct planner *planner, const struct scan_goal *want,
+                                    const struct key_layout *key) {
     struct access_input input = plan_access_input(planner, want);
-    input.base = index_on(base, rule->key, arena);
+    input.base = index_on(want->table->base, key, planner->arena);
     /* The partitions are chosen once for a whole batch of lookups, so the bounds may not read outer
      * rows. */
     input.known_slots = slots_new(planner);
     input.statistics = NULL;
+    return input;
+}
+
+static struct plan_pruning pruning_of(struct planner *planner, const struct scan_goal *want,
+                                      const struct partition_rule *rule) {
+    const struct table *base = want->table->base;
+    struct arena *arena = planner->arena;
+    struct access_input input = input_on(planner, want, rule->key);
     struct plan_pruning pruning = {.path = path_of(&input)};
     if (pruning.path != NULL) return pruning;
     struct key_part part = {0};
@@ -94,9 +104,32 @@ static struct plan_pruning pruning_of(struct planner *planner, const struct scan
     return pruning;
 }
 
+/* Returns whether each key or range of the path fixes the shard key, and so selects its shard. */
+static bool path_is_routed(const struct access_path *path, struct arena *arena) {
+    const uint32_t needed = table_routing_part_count(path->table, path->index, arena);
+    if (needed == 0 || needed > path->part_count || path->skips) return false;
+    for (uint32_t i = 0; i < needed; i++)
+        if (!path->parts[i].is_points) return false;
+    return true;
+}
+
+static const struct plan_partitions *
+shards_of(struct planner *planner, const struct access_path *path, const struct scan_goal *want) {
+    if (path_is_routed(path, planner->arena)) return NULL;
+    const struct access_input input = input_on(planner, want, want->table->base->partition_key);
+    const struct access_path *keys = path_of(&input);
+    if (keys == NULL || keys->kind != ACCESS_POINT) return NULL;
+    struct plan_partitions *plan = arena_new(planner->arena, struct plan_partitions);
+    plan->partitions.path = keys;
+    return plan;
+}
+
 const struct plan_partitions *plan_partitions_of(struct planner *planner,
+                                                 const struct access_path *path,
                                                  const struct scan_goal *want) {
     const struct partition_rule *rule = want->table->base->partitions;
+    const struct shard_clause *clause = want->table->base->definition->shard_clause;
+    if (clause != NULL && clause->column_count > 0) return shards_of(planner, path, want);
     if (rule == NULL) return NULL;
     struct plan_partitions *plan = arena_new(planner->arena, struct plan_partitions);
     plan->partitions = pruning_of(planner, want, rule);

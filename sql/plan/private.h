@@ -479,9 +479,10 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
 /* Returns a skip scan path if one costs less than `best`, or else NULL (plan/skip.c). */
 struct access_path *plan_skip(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best);
-/* Plans partition pruning for a scan. Returns NULL if the table is not partitioned or all
- * partitions must be read. */
+/* Plans partition pruning for a scan through `path`, or the pruning of shards for an NDB table.
+ * Returns NULL if all of them must be read. */
 const struct plan_partitions *plan_partitions_of(struct planner *planner,
+                                                 const struct access_path *path,
                                                  const struct scan_goal *want);
 struct access_path *plan_path_best(struct planner *planner, const struct scan_goal *want);
 /* Returns the best access path like plan_path_best, and also records that the plan depends on the

@@ -444,7 +444,7 @@ enum status plan_scan_with(struct planner *planner, const struct scan_goal *want
     struct plan_scan *scan = arena_new(planner->arena, struct plan_scan);
     scan->bound = want->table;
     scan->path = path;
-    scan->partitions = plan_partitions_of(planner, want);
+    scan->partitions = plan_partitions_of(planner, path, want);
     scan->row_slot = want->row_slot;
     scan_columns(planner, scan);
     scan_split(planner, scan, want);
