@@ -32,8 +32,8 @@ struct key_layout {
     const struct key_part *parts;
     /* For a shard key, the table's shard_run_bits (shard_key.h). It is 0 in other layouts. */
     uint8_t run_bits;
-    /* For a shard key that is not a prefix of the primary key, the layout of that key. It is NULL in
-     * other layouts. */
+    /* For a shard key that is not a prefix of the primary key, the layout of that key. It is NULL
+     * in other layouts. */
     const struct key_layout *primary;
 };
 

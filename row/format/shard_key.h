@@ -18,8 +18,8 @@
 /* Returns the bucket of the rows with this shard key. `layout` comes from key_layout_of_partition.
  * The result is part of the stored format, so it must never change. */
 uint32_t shard_key_bucket(const struct key_layout *layout, struct slice key);
-/* Like shard_key_bucket, for a primary key. Bytes that end before the last part of the shard key get
- * an arbitrary bucket. */
+/* Like shard_key_bucket, for a primary key. Bytes that end before the last part of the shard key
+ * get an arbitrary bucket. */
 uint32_t shard_key_bucket_of_primary(const struct key_layout *layout, struct slice key);
 
 /* Finds the shard key in the keys of one index. */

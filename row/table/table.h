@@ -393,7 +393,8 @@ struct table_definition {
     uint16_t column_count;
     uint16_t index_count;
     /* The number of primary key parts that choose a row's bucket, and so its shard. It is at least
-     * 1. They are the first parts that have no bit in `skipped_key_parts` (table_shard_key_part). */
+     * 1. They are the first parts that have no bit in `skipped_key_parts`
+     * (table_shard_key_part). */
     uint16_t partition_part_count;
     uint16_t skipped_key_parts;
     uint8_t is_ndb; /* declared with ENGINE=NDB */

@@ -2,8 +2,10 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/common/engine.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/keyword.h"
+#include "sql/session/session.h"
 
 enum status info_character_sets(struct info_row *row) {
     enum status status = STATUS_OK;
@@ -47,16 +49,27 @@ enum status info_collation_applicability(struct info_row *row) {
     return status;
 }
 
-/* Lists one engine under the name InnoDB, because ORMs look for it and Tessera's tables behave like
- * its tables. */
-enum status info_engines(struct info_row *row) {
-    info_literal(row, "InnoDB");
-    info_literal(row, "DEFAULT");
-    info_literal(row, "Tessera: sharded, replicated rows in memory, with transactions");
+static enum status row_of_engine(struct info_row *row, const char *name, const char *comment) {
+    const struct value usual =
+        settings_read(row->session, AST_SCOPE_GLOBAL, VARIABLE_default_storage_engine);
+    info_literal(row, name);
+    const bool is_ndb = strcmp(name, ENGINE_NDB_NAME) == 0;
+    info_literal(row, is_ndb == engine_value_is_ndb(&usual) ? "DEFAULT" : "YES");
+    info_literal(row, comment);
     info_literal(row, "YES"); /* Transactions */
     info_literal(row, "YES"); /* XA */
     info_literal(row, "YES"); /* Savepoints */
     return info_emit(row);
+}
+
+/* Lists the one way of storing tables under two names, because ORMs look for InnoDB, and the
+ * scripts for NDB look for ndbcluster. */
+enum status info_engines(struct info_row *row) {
+    enum status status = row_of_engine(
+        row, ENGINE_INNODB_NAME, "Tessera: sharded, replicated rows in memory, with transactions");
+    if (status != STATUS_OK) return status;
+    return row_of_engine(row, ENGINE_NDB_NAME,
+                         "Tessera: the same, with NDB's rules for definitions");
 }
 
 enum status info_keywords(struct info_row *row) {

@@ -262,7 +262,8 @@ enum status info_plugins(struct info_row *row) {
         const char *name, *type;
     } list[] = {{"mysql_native_password", "AUTHENTICATION"},
                 {"caching_sha2_password", "AUTHENTICATION"},
-                {"InnoDB", "STORAGE ENGINE"}};
+                {"InnoDB", "STORAGE ENGINE"},
+                {"ndbcluster", "STORAGE ENGINE"}};
     enum status status = STATUS_OK;
     for (size_t i = 0; i < ARRAY_COUNT(list) && status == STATUS_OK; i++) {
         info_literal(row, list[i].name);

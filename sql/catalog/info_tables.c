@@ -11,6 +11,8 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/catalog/system_table.h"
+#include "sql/catalog/tablespace.h"
+#include "sql/common/engine.h"
 
 #define SIZES_WAIT_US 1000000
 
@@ -183,7 +185,7 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
     if (is_virtual)
         info_null(row);
     else
-        info_literal(row, "InnoDB");
+        info_literal(row, engine_name_of(definition));
     info_int(row, 10);
     if (is_virtual)
         info_null(row);
@@ -407,7 +409,10 @@ static enum status row_of_part(struct info_row *row, const struct table *base,
         info_uint(row, index->parts[part].prefix_chars);
     info_null(row);
     info_literal(row, column_type_is_nullable(&column->type) ? "YES" : "");
-    info_literal(row, is_full_text ? "FULLTEXT" : is_spatial ? "SPATIAL" : "BTREE");
+    info_literal(row, is_full_text        ? "FULLTEXT"
+                      : is_spatial        ? "SPATIAL"
+                      : index->names_hash ? "HASH"
+                                          : "BTREE");
     info_literal(row, "");
     info_text(row, index->comment);
     info_literal(row, index->is_invisible ? "NO" : "YES");
@@ -481,6 +486,27 @@ static void put_partition_sizes(struct info_row *row, const struct table *base, 
     put_sizes(row, &own);
 }
 
+/* mysqldump finds the tablespaces of a database in this column. */
+static void put_tablespace(struct info_row *row, const struct table_definition *definition) {
+    const struct slice name = tablespace_of_table(row->session, definition);
+    put_partition_text(row, tablespace_name_is_reserved(name) ? SLICE_EMPTY : name);
+}
+
+/* Adds the columns from PARTITION_NAME to PARTITION_DESCRIPTION for a table without partitions. An
+ * NDB table still shows the columns of its PARTITION BY KEY. */
+static void put_no_partition(struct info_row *row, const struct table_definition *definition) {
+    if (definition->shard_clause == NULL) {
+        info_nulls(row, 9);
+        return;
+    }
+    const struct partitioning declared = partition_of_shard_clause(definition, row->arena);
+    info_nulls(row, 4);
+    info_literal(row, partition_method_text(&declared));
+    info_null(row);
+    put_partition_expression(row, definition, &declared);
+    info_nulls(row, 2);
+}
+
 static enum status row_of_one(struct info_row *row, const struct table *base, uint32_t place) {
     const struct table_definition *definition = base->definition;
     const struct partitioning *partitioning = definition->partitioning;
@@ -498,7 +524,7 @@ static enum status row_of_one(struct info_row *row, const struct table *base, ui
     info_nulls(row, 3);
     info_text(row, partition->comment);
     info_literal(row, "default");
-    info_null(row);
+    put_tablespace(row, definition);
     return info_emit(row);
 }
 
@@ -514,12 +540,13 @@ static enum status row_of_partition(struct info_row *row, const struct table_def
     info_literal(row, CATALOG);
     info_text(row, definition->database);
     info_text(row, definition->name);
-    info_nulls(row, 9);
+    put_no_partition(row, definition);
     put_sizes(row, base);
     info_time(row, definition->created_epoch_s * 1000000);
     info_nulls(row, 3);
     info_literal(row, "");
-    info_nulls(row, 2);
+    info_null(row);
+    put_tablespace(row, definition);
     return info_emit(row);
 }
 

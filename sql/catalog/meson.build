@@ -36,6 +36,7 @@ sources = files(
     'routine.c',
     'storage_option.c',
     'system_table.c',
+    'tablespace.c',
     'temporary.c',
     'variable_privilege.c',
     'view.c',

@@ -10,6 +10,7 @@
 #include "sql/catalog/partition.h"
 
 #include "row/text/collation.h"
+#include "sql/common/engine.h"
 #include "sql/common/quote.h"
 #include "sql/parse/keyword.h"
 
@@ -122,26 +123,28 @@ void partition_print_expression(struct buffer *out, const struct table_definitio
 
 /* ---- the clause ---- */
 
-static void put_options(struct buffer *out, const struct partition_definition *partition) {
+static void put_options(struct buffer *out, const struct table_definition *definition,
+                        const struct partition_definition *partition) {
     if (partition->comment.size > 0) {
         append(out, " COMMENT = ");
         put_text(out, partition->comment);
     }
-    append(out, " ENGINE = InnoDB");
+    buffer_printf(out, " ENGINE = %s", engine_name_of(definition));
 }
 
-static void put_subpartitions(struct buffer *out, const struct partition_definition *items,
-                              uint32_t count) {
+static void put_subpartitions(struct buffer *out, const struct table_definition *definition,
+                              const struct partition_definition *items, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         append(out, i == 0 ? "\n (SUBPARTITION " : ",\n  SUBPARTITION ");
         put_name(out, items[i].sub_name);
-        put_options(out, &items[i]);
+        put_options(out, definition, &items[i]);
     }
     append(out, ")");
 }
 
-static void put_partition(struct buffer *out, const struct partitioning *partitioning,
+static void put_partition(struct buffer *out, const struct table_definition *definition,
                           uint32_t place) {
+    const struct partitioning *partitioning = definition->partitioning;
     const struct partition_definition *partition = &partitioning->items[place];
     bool is_range = partitioning->kind == PARTITION_BY_RANGE;
     bool is_bare_max =
@@ -155,9 +158,9 @@ static void put_partition(struct buffer *out, const struct partitioning *partiti
         if (!is_bare_max) append(out, ")");
     }
     if (partitioning->sub != NULL && (partitioning->sub->flags & PARTITIONING_COUNTED) == 0)
-        put_subpartitions(out, partition, partitioning->sub->count);
+        put_subpartitions(out, definition, partition, partitioning->sub->count);
     else
-        put_options(out, partition);
+        put_options(out, definition, partition);
 }
 
 /* Appends a BY clause. `word` is "PARTITION" or "SUBPARTITION". */
@@ -181,8 +184,30 @@ static void put_method(struct buffer *out, const struct table_definition *defini
         buffer_printf(out, "\n%sS %u", word, (unsigned)partitioning->count);
 }
 
+struct partitioning partition_of_shard_clause(const struct table_definition *definition,
+                                              struct arena *arena) {
+    const struct shard_clause *clause = definition->shard_clause;
+    uint16_t *columns = arena_array(arena, uint16_t, clause->column_count);
+    uint16_t count = 0;
+    for (uint32_t i = 0; i < clause->column_count; i++) {
+        const int32_t column = table_find_column(definition, clause->columns[i]);
+        if (column >= 0) columns[count++] = (uint16_t)column;
+    }
+    return (struct partitioning){.kind = PARTITION_BY_KEY,
+                                 .flags = clause->flags | PARTITIONING_COUNTED,
+                                 .column_count = count,
+                                 .columns = columns,
+                                 .count = clause->count};
+}
+
 void partition_print_clause(struct buffer *out, const struct table_definition *definition) {
     const struct partitioning *partitioning = definition->partitioning;
+    struct partitioning declared;
+    if (definition->shard_clause != NULL) {
+        declared = partition_of_shard_clause(definition, out->arena);
+        partitioning = &declared;
+    }
+    if (partitioning == NULL) return;
     bool is_counted = (partitioning->flags & PARTITIONING_COUNTED) != 0;
     append(out, partitioning->flags & PARTITIONING_COLUMNS ? "\n/*!50500 " : "\n/*!50100 ");
     put_method(out, definition, partitioning, "PARTITION");
@@ -192,6 +217,6 @@ void partition_print_clause(struct buffer *out, const struct table_definition *d
     }
     for (uint32_t i = 0; !is_counted && i < partitioning->count;
          i += partitioning_width(partitioning))
-        put_partition(out, partitioning, i);
+        put_partition(out, definition, i);
     append(out, is_counted ? " */" : ") */");
 }

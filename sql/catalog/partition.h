@@ -15,7 +15,10 @@ void partition_print_expression(struct buffer *out, const struct table_definitio
 /* Appends a partition's VALUES without the outer parentheses, such as MAXVALUE or (1,2),(3,4). */
 void partition_print_values(struct buffer *out, const struct partitioning *partitioning,
                             uint32_t place);
-/* Appends the PARTITION BY clause that ends SHOW CREATE TABLE. */
+/* Returns the shard clause of an NDB table in the form of a partitioning, which has no items. */
+struct partitioning partition_of_shard_clause(const struct table_definition *definition,
+                                              struct arena *arena);
+/* Appends the PARTITION BY clause that ends SHOW CREATE TABLE, if the table has one. */
 void partition_print_clause(struct buffer *out, const struct table_definition *definition);
 
 #endif

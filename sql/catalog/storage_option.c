@@ -12,6 +12,10 @@ static struct slice value_of(const struct table_definition *table, uint32_t opti
     return SLICE_EMPTY;
 }
 
+struct slice storage_option_get(const struct table_definition *table, enum storage_option option) {
+    return value_of(table, option);
+}
+
 void storage_option_set(struct table_definition *table, enum storage_option option,
                         struct slice value, struct arena *arena) {
     struct buffer text = buffer_of(arena);
@@ -65,7 +69,7 @@ void storage_option_print_tuning(const struct table_definition *table, struct bu
 }
 
 const char *storage_option_row_format(const struct table_definition *table) {
-    static const char *const names[] = {"Dynamic", "Compact", "Compressed", "Redundant"};
+    static const char *const names[] = {"Dynamic", "Compact", "Compressed", "Redundant", "Fixed"};
     struct slice format = value_of(table, STORAGE_OPTION_ROW_FORMAT);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (slice_equal_nocase(format, slice_of_text(names[i]))) return names[i];
@@ -90,6 +94,7 @@ struct slice storage_option_create_options(const struct table_definition *table,
     };
     struct buffer text = buffer_of(arena);
     print_forms(table, forms, ARRAY_COUNT(forms), &text);
-    if (table->partitioning != NULL) buffer_append(&text, SLICE_LITERAL(" partitioned"));
+    if (table->partitioning != NULL || table->shard_clause != NULL)
+        buffer_append(&text, SLICE_LITERAL(" partitioned"));
     return text.size == 0 ? SLICE_EMPTY : slice_of(text.data + 1, text.size - 1);
 }

@@ -1,6 +1,6 @@
 /* sql/catalog/storage_option.h: table options that tune the files of MySQL's storage engines.
  *
- * Tessera has no pages, tablespaces or sampled statistics of that kind, so these options change
+ * Tessera has no pages, data files or sampled statistics of that kind, so these options change
  * nothing in how a table is stored. The definition keeps them, because a schema must survive a dump
  * and a schema comparison unchanged. It holds their values as one text, in the order of the enum
  * and each followed by a comma. An option that is not set has an empty value.
@@ -30,6 +30,8 @@ enum storage_option {
     STORAGE_OPTION_COUNT,
 };
 
+/* Returns the value of an option, which is empty if it is not set. */
+struct slice storage_option_get(const struct table_definition *table, enum storage_option option);
 /* Sets an option, or unsets it if `value` is empty. The value must not contain a comma. */
 void storage_option_set(struct table_definition *table, enum storage_option option,
                         struct slice value, struct arena *arena);

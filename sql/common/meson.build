@@ -1,4 +1,6 @@
 sources = files(
+    'byte_size.c',
+    'engine.c',
     'error.c',
     'primary_key.c',
     'quote.c',

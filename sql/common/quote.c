@@ -11,3 +11,19 @@ void quote_name_with(struct buffer *out, struct slice name, uint8_t quote) {
 }
 
 void quote_name(struct buffer *out, struct slice name) { quote_name_with(out, name, '`'); }
+
+void quote_string(struct buffer *out, struct slice text) {
+    buffer_append_byte(out, '\'');
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i];
+        switch (byte) {
+        case '\'': buffer_append(out, SLICE_LITERAL("''")); break;
+        case '\\': buffer_append(out, SLICE_LITERAL("\\\\")); break;
+        case '\n': buffer_append(out, SLICE_LITERAL("\\n")); break;
+        case '\r': buffer_append(out, SLICE_LITERAL("\\r")); break;
+        case 0: buffer_append(out, SLICE_LITERAL("\\0")); break;
+        default: buffer_append_byte(out, byte);
+        }
+    }
+    buffer_append_byte(out, '\'');
+}

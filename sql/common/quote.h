@@ -1,4 +1,4 @@
-/* sql/common/quote.h: quoting of identifiers for SQL text that is shown or parsed again.
+/* sql/common/quote.h: quoting of names and strings for SQL text that is shown or parsed again.
  *
  * An identifier from a client may contain any character, including the quote. Always print
  * identifiers with these functions, which double embedded quotes.
@@ -13,5 +13,7 @@
 void quote_name_with(struct buffer *out, struct slice name, uint8_t quote);
 /* Appends the name in backticks. */
 void quote_name(struct buffer *out, struct slice name);
+/* Appends a string literal as MySQL prints it, with doubled quotes and backslash escapes. */
+void quote_string(struct buffer *out, struct slice text);
 
 #endif

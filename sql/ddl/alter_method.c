@@ -169,7 +169,8 @@ static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_cla
                            const struct table_definition *pending) {
     /* FORCE gains nothing on other tables, because the shards free space continuously. */
     bool resets_versions = alter->is_forced && table_row_version(alter->old) > 0;
-    bool moves_rows = pending->shard_run_bits != alter->old->shard_run_bits ||
+    bool moves_rows = (pending->partitioning == NULL) != (alter->old->partitioning == NULL) ||
+                      pending->shard_run_bits != alter->old->shard_run_bits ||
                       table_is_replicated(pending) != table_is_replicated(alter->old);
     bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||
                     resets_versions || moves_rows || ddl_virtuals_need_rebuild(alter, pending);

@@ -157,10 +157,12 @@ static enum status set_attributes(struct ddl_table *table, const struct ast_colu
 
 enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                             struct column_definition *out) {
+    uint8_t hints = 0;
     enum status status = check_name(table, ast->name);
-    if (status == STATUS_OK) status = ddl_storage_check_column(table, ast);
+    if (status == STATUS_OK) status = ddl_storage_column_hints(table, ast, &hints);
     if (status != STATUS_OK) return status;
     *out = (struct column_definition){.name = arena_copy(table->arena, ast->name),
+                                      .hints = hints,
                                       .default_kind = DEFAULT_VALUE,
                                       .default_value = value_null(),
                                       .absent_value = value_null()};

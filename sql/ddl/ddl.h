@@ -16,8 +16,8 @@
 /* The statement handlers that sql/statement/ calls. */
 statement_handler set_password_run, ddl_create_table_run, ddl_alter_table_run, ddl_drop_table_run,
     ddl_create_view_run, ddl_drop_view_run, ddl_rename_table_run, ddl_truncate_run,
-    ddl_create_index_run, ddl_drop_index_run, ddl_database_run, user_run, rename_user_run,
-    grant_run, set_role_run, set_default_role_run;
+    ddl_create_index_run, ddl_drop_index_run, ddl_database_run, ddl_tablespace_run, user_run,
+    rename_user_run, grant_run, set_role_run, set_default_role_run;
 
 /* A PARTITION BY clause under construction. It refers to columns by name, because ALTER TABLE may
  * still move them. */
@@ -66,6 +66,7 @@ struct ddl_table {
     uint64_t explicit_null;
     /* How many columns, at the end of the list, come from the query of CREATE TABLE .. SELECT. */
     uint32_t selected_count;
+    bool names_disk;        /* The statement has STORAGE DISK or a tablespace with files. */
     bool resets_run_length; /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
 };
 
@@ -137,9 +138,14 @@ MUST_USE enum status ddl_replicated_check(struct ddl_table *table,
 /* Checks ROW_FORMAT, TABLESPACE and the other options of MySQL's storage engines. */
 MUST_USE enum status ddl_storage_option(struct ddl_table *table, const struct ast_option *option);
 MUST_USE enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name);
-/* Checks COLUMN_FORMAT and STORAGE, which only NDB uses. */
-MUST_USE enum status ddl_storage_check_column(struct ddl_table *table,
-                                              const struct ast_column *column);
+/* Refuses ENCRYPTION = 'Y' with the error of a MySQL server that has no keyring. */
+MUST_USE enum status ddl_storage_check_encryption(struct diagnostics *diagnostics,
+                                                  struct slice value);
+/* Checks COLUMN_FORMAT and STORAGE, and returns them as a set of enum column_hint. */
+MUST_USE enum status ddl_storage_column_hints(struct ddl_table *table,
+                                              const struct ast_column *column, uint8_t *hints_out);
+/* Warns that the rows stay in memory, if the statement has asked for a disk. */
+void ddl_storage_finish(struct ddl_table *table);
 
 /* Builds a column without adding it to the table. ddl_column_keys adds the keys that its PRIMARY
  * KEY and UNIQUE attributes imply. */
@@ -247,6 +253,8 @@ MUST_USE enum status ddl_global_indexes_check(struct ddl_table *table,
                                               const struct table_definition *definition);
 /* Applies a PARTITION BY clause. The table's columns must have been added. */
 MUST_USE enum status ddl_partition_by(struct ddl_table *table, const struct ast_partitioning *ast);
+/* Gives a partitioning by HASH or KEY the partitions p0, p1, .. of PARTITIONS n. */
+void ddl_partitions_count(struct ddl_table *table, uint32_t count, struct ddl_partitioning *out);
 /* Loads the partitioning of an existing definition into `table`. */
 void ddl_partitions_of(struct ddl_table *table, const struct table_definition *definition);
 /* Adds the hidden columns of the partitioning expressions to table->expressions. Call it before the
@@ -254,7 +262,7 @@ void ddl_partitions_of(struct ddl_table *table, const struct table_definition *d
 MUST_USE enum status ddl_partitions_add_columns(struct ddl_table *table);
 /* Puts the partitioning into a definition whose columns and keys are final. Fails with
  * ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF (1503) if a unique key lacks a partitioning column. It also
- * refuses foreign keys and temporary tables. */
+ * refuses foreign keys and temporary tables. An NDB table may get a shard clause instead. */
 MUST_USE enum status ddl_partitions_finish(struct ddl_table *table,
                                            struct table_definition *definition);
 /* Returns whether the partitioning or subpartitioning reads a column whose byte in `columns` is

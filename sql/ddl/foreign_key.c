@@ -23,8 +23,26 @@ int32_t ddl_foreign_key_find(const struct ddl_table *table, struct slice name) {
     return -1;
 }
 
+/* Returns the name that NDB generates, <table>_fk_<n>, by which a script may drop the key. It
+ * counts as a declared name, so it stays when the table is renamed. */
+static struct slice ndb_name(const struct ddl_table *table) {
+    uint64_t number = 0;
+    for (uint32_t i = 0; i < table->foreign_key_count; i++)
+        number = MAX(number, (uint64_t)ddl_ordinal_of(table, SLICE_LITERAL("_fk_"),
+                                                      table->foreign_keys[i].name));
+    struct slice name;
+    do
+        name = slice_of_text(arena_printf(table->arena, "%s_fk_%llu",
+                                          ddl_text(table, table->definition.name),
+                                          (unsigned long long)++number));
+    while (schema_constraint(table->session->schema, table->definition.database,
+                             CONSTRAINT_FOREIGN_KEY, name) != 0);
+    return name;
+}
+
 static enum status name_foreign_key(struct ddl_table *table, struct slice given,
                                     struct foreign_key_definition *out) {
+    if (given.size == 0 && table->definition.is_ndb) given = ndb_name(table);
     uint32_t largest = 0;
     for (uint32_t i = 0; i < table->foreign_key_count; i++)
         largest = MAX(largest, table->foreign_keys[i].ordinal);

@@ -12,6 +12,7 @@
  */
 #include "sql/ddl/ndb_comment.h"
 #include "base/text.h"
+#include "sql/ddl/ndb.h"
 
 #define TABLE_PREFIX     "NDB_TABLE="
 #define COLUMN_PREFIX    "NDB_COLUMN="
@@ -59,9 +60,7 @@ static enum status note_unused(struct ddl_table *table, const struct ndb_option 
                                const char *reason) {
     const char *text = arena_printf(table->arena, "%s=%.64s is kept in the comment, but %s",
                                     option->name, ddl_text(table, option->value), reason);
-    const struct condition note = {CONDITION_NOTE, ER_ILLEGAL_HA_CREATE_OPTION, "HY000",
-                                   slice_of_text(text)};
-    diagnostics_raise(table->diagnostics, &note);
+    ddl_note_difference(table->diagnostics, text);
     return STATUS_OK;
 }
 
@@ -219,20 +218,37 @@ static enum status parse_list(struct ddl_table *table, const struct option_list 
     return status;
 }
 
+static enum status parse(struct ddl_table *table, const struct option_list *list,
+                         struct slice comment, struct ndb_option options[OPTION_COUNT_MAX]) {
+    for (uint32_t i = 0; i < list->count; i++)
+        options[i] = (struct ndb_option){.name = list->rules[i].name};
+    return parse_list(table, list, comment, options);
+}
+
 static enum status apply_list(struct ddl_table *table, const struct option_list *list,
                               struct slice comment) {
     struct ndb_option options[OPTION_COUNT_MAX];
-    for (uint32_t i = 0; i < list->count; i++)
-        options[i] = (struct ndb_option){.name = list->rules[i].name};
-    enum status status = parse_list(table, list, comment, options);
+    enum status status = parse(table, list, comment, options);
     for (uint32_t i = 0; i < list->count && status == STATUS_OK; i++)
         status = list->rules[i].apply(table, &options[i]);
     return status;
 }
 
+static const struct option_list table_list = {TABLE_PREFIX, table_rules, ARRAY_COUNT(table_rules)};
+
 enum status ndb_comment_apply(struct ddl_table *table) {
-    static const struct option_list list = {TABLE_PREFIX, table_rules, ARRAY_COUNT(table_rules)};
-    return apply_list(table, &list, table->definition.comment);
+    return apply_list(table, &table_list, table->definition.comment);
+}
+
+enum status ndb_comment_apply_default(struct ddl_table *table, const char *name) {
+    struct ndb_option options[OPTION_COUNT_MAX];
+    uint32_t i = 0;
+    while (strcmp(table_rules[i].name, name) != 0) i++;
+    enum status status = parse(table, &table_list, table->definition.comment, options);
+    if (status != STATUS_OK || options[i].is_given) return status;
+    const struct ndb_option on = {name, true, SLICE_LITERAL("1")};
+    ndb_comment_add(table, name, on.value);
+    return table_rules[i].apply(table, &on);
 }
 
 enum status ndb_comment_check_column(struct ddl_table *table, struct slice comment) {

@@ -22,6 +22,8 @@ struct ndb_option {
  * with ER_ILLEGAL_HA_CREATE_OPTION (1478), a bad value with ER_WRONG_VALUE (1525), and an option
  * whose effect Tessera cannot provide with ER_NOT_SUPPORTED_YET (1235). */
 MUST_USE enum status ndb_comment_apply(struct ddl_table *table);
+/* Switches on the table option `name`, unless the table's comment has that option. */
+MUST_USE enum status ndb_comment_apply_default(struct ddl_table *table, const char *name);
 /* Checks the NDB_COLUMN options in the comment of a column, with the same errors. */
 MUST_USE enum status ndb_comment_check_column(struct ddl_table *table, struct slice comment);
 /* Adds NAME=value to the table's comment, which must not have that option (NDB-COMMENT-2). */

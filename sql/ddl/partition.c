@@ -13,10 +13,12 @@
  *   (DDL-PARTITION-1) Every unique key includes all columns that choose the partition. Rows with
  *       equal keys are then in the same partition, so uniqueness within each partition is enough.
  *   (DDL-PARTITION-2) PARTITION BY KEY on a prefix of the primary key also makes that prefix the
- *       shard key, so rows that share it are stored in the same shard.
+ *       shard key, so rows that share it are stored in the same shard. On an NDB table the
+ *       clause does nothing else (shard_clause.c).
  */
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/ndb.h"
 
+#include "sql/catalog/partition.h"
 #include "sql/parse/ast_print.h"
 
 static enum status refuse(const struct ddl_table *table, enum mysql_error error) {
@@ -273,7 +275,8 @@ static enum status by_names(struct ddl_table *table, const struct ast_identifier
 /* Handles PARTITION BY KEY (), which uses the columns of the primary key. */
 static enum status by_primary(struct ddl_table *table, struct ddl_partitioning *out) {
     const struct index_definition *key = &table->primary;
-    if (key->part_count == 0) return refuse(table, ER_FIELD_NOT_FOUND_PART_ERROR);
+    if (key->part_count == 0 && !table->definition.is_ndb)
+        return refuse(table, ER_FIELD_NOT_FOUND_PART_ERROR);
     out->made.flags |= PARTITIONING_PRIMARY;
     out->made.column_count = key->part_count;
     out->names = arena_array(table->arena, struct slice, key->part_count);
@@ -292,7 +295,7 @@ static enum status by_method(struct ddl_table *table, const struct ast_partition
     out->made.kind = kinds[method->kind];
     if (method->is_linear) out->made.flags |= PARTITIONING_LINEAR;
     if (method->is_columns && !is_key) out->made.flags |= PARTITIONING_COLUMNS;
-    if (method->algorithm == 1)
+    if (method->algorithm == 1 && !table->definition.is_ndb)
         return diagnostics_unsupported(table->diagnostics, "KEY ALGORITHM = 1");
     if (is_key && method->columns.count == 0) return by_primary(table, out);
     if (method->expr == NULL) return by_names(table, &method->columns, out);
@@ -313,8 +316,7 @@ static enum status refuse_count(const struct ddl_table *table, const char *what)
                                   what);
 }
 
-/* Creates the partitions p0, p1, .. for PARTITIONS n. */
-static void make_counted(struct ddl_table *table, uint32_t count, struct ddl_partitioning *out) {
+void ddl_partitions_count(struct ddl_table *table, uint32_t count, struct ddl_partitioning *out) {
     struct partition_definition *items =
         arena_array(table->arena, struct partition_definition, count);
     for (uint32_t i = 0; i < count; i++)
@@ -338,7 +340,7 @@ static enum status make_partitions(struct ddl_table *table, const struct ast_par
                                  out->made.kind == PARTITION_BY_RANGE ? "RANGE" : "LIST");
     if (ast->partitions.count == 0) {
         if (wanted == 0) out->made.flags |= PARTITIONING_COUNT_OMITTED;
-        make_counted(table, (uint32_t)MAX(wanted, (uint64_t)1), out);
+        ddl_partitions_count(table, (uint32_t)MAX(wanted, (uint64_t)1), out);
         return STATUS_OK;
     }
     if (wanted != 0 && wanted != ast->partitions.count) return refuse_count(table, "partitions");
@@ -395,8 +397,9 @@ static struct ddl_partitioning *level_of(struct ddl_table *table,
                                          const struct partitioning *from) {
     struct ddl_partitioning *own = arena_new(table->arena, struct ddl_partitioning);
     own->made = *from;
-    const struct column_definition *first = &definition->columns[from->columns[0]];
-    if (first->options & COLUMN_HIDDEN) {
+    const struct column_definition *first =
+        from->column_count == 0 ? NULL : &definition->columns[from->columns[0]];
+    if (first != NULL && (first->options & COLUMN_HIDDEN)) {
         own->expression = first->default_text;
         own->type = first->type;
         return own;
@@ -408,6 +411,12 @@ static struct ddl_partitioning *level_of(struct ddl_table *table,
 }
 
 void ddl_partitions_of(struct ddl_table *table, const struct table_definition *definition) {
+    if (definition->shard_clause != NULL) {
+        const struct partitioning declared = partition_of_shard_clause(definition, table->arena);
+        table->partitioning = level_of(table, definition, &declared);
+        ddl_partitions_count(table, declared.count, table->partitioning);
+        return;
+    }
     const struct partitioning *from = definition->partitioning;
     struct ddl_partitioning *own = from == NULL ? NULL : level_of(table, definition, from);
     table->partitioning = own;
@@ -549,8 +558,13 @@ static struct partitioning *finish_level(const struct ddl_table *table,
 enum status ddl_partitions_finish(struct ddl_table *table, struct table_definition *definition) {
     struct ddl_partitioning *own = table->partitioning;
     definition->partitioning = NULL;
+    definition->shard_clause = NULL;
     if (own == NULL) return STATUS_OK;
     if (ddl_is_temporary(definition)) return refuse(table, ER_PARTITION_NO_TEMPORARY);
+    if (ddl_has_shard_clause(table)) {
+        enum status status = check_columns(table, own);
+        return status == STATUS_OK ? ddl_shard_clause_finish(table, definition) : status;
+    }
     if (table->foreign_key_count > 0 || is_referred_to(table))
         return refuse(table, ER_FOREIGN_KEY_ON_PARTITIONED);
     for (uint32_t i = 0; i < table->index_count; i++)

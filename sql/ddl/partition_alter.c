@@ -8,7 +8,7 @@
  * Subpartitions are added and dropped with their partition. TRUNCATE and REBUILD may also name
  * single subpartitions.
  */
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/ndb.h"
 
 static enum status refuse(const struct ddl_alter *alter, enum mysql_error error) {
     return diagnostics_error(alter->table.diagnostics, error);
@@ -203,6 +203,11 @@ enum status ddl_partitions_alter(struct ddl_alter *alter, const struct ast_alter
         alter->needs_copy = alter->repartitions = true;
         return ddl_partition_by(&alter->table, action->partitioning);
     }
+    const bool has_only_shards = alter->table.partitioning == NULL
+                                     ? alter->table.definition.is_ndb
+                                     : ddl_has_shard_clause(&alter->table);
+    if (has_only_shards && action->kind != AST_ALTER_REMOVE_PARTITIONING)
+        return ddl_shard_clause_alter(&alter->table, action);
     if (alter->table.partitioning == NULL)
         return refuse(alter, ER_PARTITION_MGMT_ON_NONPARTITIONED);
     switch ((int)action->kind) {

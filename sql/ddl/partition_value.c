@@ -9,7 +9,7 @@
  * encoded keys that also route rows (row/table/partition.c), so collations apply.
  */
 #include "row/type/convert.h"
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/ndb.h"
 
 /* The context for building one partition of a list. */
 struct partition_builder {
@@ -172,7 +172,7 @@ static enum status take_option(const struct partition_builder *list,
                                const struct ast_option *option, struct partition_definition *out) {
     switch ((int)option->kind) {
     case AST_OPTION_COMMENT: out->comment = arena_copy(list->table->arena, option->value); break;
-    case AST_OPTION_ENGINE: return ddl_table_option(list->table, option);
+    case AST_OPTION_ENGINE: return ddl_engine_of_partition(list->table, option->value);
     case AST_OPTION_TABLESPACE: return ddl_storage_check_tablespace(list->table, option->value);
     /* These options are hints for sizing and placement, which the cluster decides by itself. */
     case AST_OPTION_MAX_ROWS:

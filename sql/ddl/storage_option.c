@@ -6,8 +6,10 @@
  * as encryption, is refused.
  */
 #include "sql/catalog/storage_option.h"
-#include "base/text.h"
-#include "sql/ddl/ddl.h"
+#include "sql/catalog/tablespace.h"
+#include "sql/common/byte_size.h"
+#include "sql/common/engine.h"
+#include "sql/ddl/ndb.h"
 
 /* Returns the entry of the NULL-terminated list `words` that equals `word` in any case, or NULL. */
 static const char *find_word(struct slice word, const char *const *words) {
@@ -45,14 +47,16 @@ static enum status keep_switch(struct ddl_table *table, enum storage_option opti
     return keep(table, option, ast->value.size == 0 ? "" : ast->number == 0 ? "0" : "1");
 }
 
-/* Stores ROW_FORMAT. FIXED is accepted but dropped: it is a MyISAM format, and SHOW CREATE TABLE
- * presents every table as InnoDB, which would refuse it. */
+/* Stores ROW_FORMAT. Only an NDB table keeps FIXED, because SHOW CREATE TABLE presents every other
+ * table as InnoDB, which would refuse it. */
 static enum status keep_row_format(struct ddl_table *table, struct slice name) {
-    static const char *const kept[] = {"DYNAMIC", "COMPACT", "COMPRESSED", "REDUNDANT", NULL};
-    static const char *const dropped[] = {"DEFAULT", "FIXED", NULL};
-    const char *format = find_word(name, kept);
-    if (format == NULL && find_word(name, dropped) == NULL) return report_syntax(table, name);
-    return keep(table, STORAGE_OPTION_ROW_FORMAT, format == NULL ? "" : format);
+    static const char *const names[] = {"DYNAMIC", "COMPACT", "COMPRESSED", "REDUNDANT",
+                                        "FIXED",   "DEFAULT", NULL};
+    const char *format = find_word(name, names);
+    if (format == NULL) return report_syntax(table, name);
+    const bool is_dropped = strcmp(format, "DEFAULT") == 0 ||
+                            (strcmp(format, "FIXED") == 0 && !table->definition.is_ndb);
+    return keep(table, STORAGE_OPTION_ROW_FORMAT, is_dropped ? "" : format);
 }
 
 static enum status keep_compression(struct ddl_table *table, struct slice name) {
@@ -64,29 +68,26 @@ static enum status keep_compression(struct ddl_table *table, struct slice name) 
 static enum status keep_storage(struct ddl_table *table, struct slice name) {
     static const char *const names[] = {"DISK", "MEMORY", NULL};
     const char *storage = find_word(name, names);
+    table->names_disk |= storage == names[0];
     return storage == NULL ? report_syntax(table, name)
                            : keep(table, STORAGE_OPTION_STORAGE, storage);
 }
 
-/* Stores AUTOEXTEND_SIZE, a number of bytes with an optional suffix K, M or G. */
 static enum status keep_autoextend_size(struct ddl_table *table, struct slice text) {
-    static const char *const units[] = {"K", "M", "G"};
-    struct slice digits = text;
-    uint32_t shift = 0;
-    uint64_t number;
-    for (uint32_t i = 0; i < ARRAY_COUNT(units) && text.size > 0; i++) {
-        if (!slice_equal_nocase(slice_part(text, text.size - 1, 1), slice_of_text(units[i])))
-            continue;
-        shift = 10 * (i + 1);
-        digits.size--;
-    }
-    if (text_parse_u64(digits, &number) != STATUS_OK || number > UINT32_MAX)
-        return report_syntax(table, text);
-    return keep_number(table, STORAGE_OPTION_AUTOEXTEND_SIZE, number << shift);
+    uint64_t bytes;
+    if (byte_size_parse(text, &bytes) != STATUS_OK) return report_syntax(table, text);
+    return keep_number(table, STORAGE_OPTION_AUTOEXTEND_SIZE, bytes);
 }
 
-/* Tessera has no CREATE TABLESPACE, so only MySQL's built-in tablespaces are accepted. */
 enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name) {
+    /* A replica or a restore of one database may have filtered out CREATE TABLESPACE, and must go
+     * on nevertheless (TABLESPACE-2). Only their statements have a tag. */
+    const bool is_applied = table->session->history_tag.size > 0 &&
+                            !tablespace_name_is_reserved(name) && tablespace_name_is_plain(name);
+    if (is_applied || tablespace_exists(table->session, name)) {
+        table->names_disk = true;
+        return STATUS_OK;
+    }
     if (slice_equal(name, SLICE_LITERAL("innodb_system")) ||
         slice_equal(name, SLICE_LITERAL("innodb_file_per_table")))
         return STATUS_OK;
@@ -108,12 +109,11 @@ static enum status keep_tablespace(struct ddl_table *table, struct slice name) {
                                : status;
 }
 
-/* Refuses ENCRYPTION = 'Y' with the error of a MySQL server that has no keyring. */
-static enum status check_encryption(struct ddl_table *table, struct slice value) {
+enum status ddl_storage_check_encryption(struct diagnostics *diagnostics, struct slice value) {
     if (value.size == 0 || slice_equal_nocase(value, SLICE_LITERAL("N"))) return STATUS_OK;
     bool is_wanted = slice_equal_nocase(value, SLICE_LITERAL("Y"));
-    return diagnostics_error(table->diagnostics, is_wanted ? ER_CANNOT_FIND_KEY_IN_KEYRING
-                                                           : ER_INVALID_ENCRYPTION_OPTION);
+    return diagnostics_error(diagnostics, is_wanted ? ER_CANNOT_FIND_KEY_IN_KEYRING
+                                                    : ER_INVALID_ENCRYPTION_OPTION);
 }
 
 /* Accepts an option of an unsupported feature only with the value `off`, which disables that
@@ -149,7 +149,8 @@ enum status ddl_storage_option(struct ddl_table *table, const struct ast_option 
     case AST_OPTION_STORAGE: return keep_storage(table, option->value);
     case AST_OPTION_AUTOEXTEND_SIZE: return keep_autoextend_size(table, option->value);
     case AST_OPTION_TABLESPACE: return keep_tablespace(table, option->value);
-    case AST_OPTION_ENCRYPTION: return check_encryption(table, option->value);
+    case AST_OPTION_ENCRYPTION:
+        return ddl_storage_check_encryption(table->diagnostics, option->value);
     case AST_OPTION_INDEX_DIRECTORY: return report_illegal(table);
     case AST_OPTION_INSERT_METHOD: return check_unused(table, option, "NO");
     case AST_OPTION_SECONDARY_ENGINE: return check_unused(table, option, "NULL");
@@ -159,15 +160,36 @@ enum status ddl_storage_option(struct ddl_table *table, const struct ast_option 
     case AST_OPTION_SECONDARY_ENGINE_ATTRIBUTE: return check_unused(table, option, "");
     case AST_OPTION_ENGINE_ATTRIBUTE:
         if (option->value.size == 0) return STATUS_OK;
-        return diagnostics_error(table->diagnostics, ER_ENGINE_ATTRIBUTE_NOT_SUPPORTED, "InnoDB");
+        return diagnostics_error(table->diagnostics, ER_ENGINE_ATTRIBUTE_NOT_SUPPORTED,
+                                 engine_name_of(&table->definition));
     default: return diagnostics_unsupported(table->diagnostics, "this table option");
     }
 }
 
-enum status ddl_storage_check_column(struct ddl_table *table, const struct ast_column *column) {
+static bool word_is(struct slice word, const char *text) {
+    return slice_equal_nocase(word, slice_of_text(text));
+}
+
+enum status ddl_storage_column_hints(struct ddl_table *table, const struct ast_column *column,
+                                     uint8_t *hints_out) {
     static const char *const formats[] = {"", "DEFAULT", "FIXED", "DYNAMIC", NULL};
     static const char *const storages[] = {"", "DEFAULT", "DISK", "MEMORY", NULL};
     if (find_word(column->format, formats) == NULL) return report_syntax(table, column->format);
-    return find_word(column->storage, storages) == NULL ? report_syntax(table, column->storage)
-                                                        : STATUS_OK;
+    if (find_word(column->storage, storages) == NULL) return report_syntax(table, column->storage);
+    table->names_disk |= word_is(column->storage, "DISK");
+    *hints_out = 0;
+    if (!ddl_may_declare_ndb(table->session)) return STATUS_OK;
+    if (word_is(column->format, "FIXED")) *hints_out |= COLUMN_HINT_FIXED;
+    if (word_is(column->format, "DYNAMIC")) *hints_out |= COLUMN_HINT_DYNAMIC;
+    if (word_is(column->storage, "DISK")) *hints_out |= COLUMN_HINT_DISK;
+    if (word_is(column->storage, "MEMORY")) *hints_out |= COLUMN_HINT_MEMORY;
+    return STATUS_OK;
+}
+
+void ddl_storage_finish(struct ddl_table *table) {
+    if (!table->names_disk) return;
+    diagnostics_warn_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+                          "The rows of '%s' stay in memory. STORAGE DISK and TABLESPACE are only "
+                          "kept in its definition",
+                          ddl_text(table, table->definition.name));
 }

@@ -9,6 +9,7 @@
  */
 #include "sql/catalog/privilege.h"
 #include "sql/common/primary_key.h"
+#include "sql/ddl/ndb.h"
 #include "sql/ddl/ndb_comment.h"
 
 #define TABLE_COMMENT_CHARS_MAX 2048
@@ -87,30 +88,6 @@ int32_t ddl_table_find(const struct ddl_table *table, struct slice column) {
 
 /* ---- options ---- */
 
-static bool is_engine_of(struct slice name, const char *const *engines, size_t count) {
-    for (size_t i = 0; i < count; i++)
-        if (slice_equal_nocase(name, slice_of_text(engines[i]))) return true;
-    return false;
-}
-
-/* Handles the ENGINE option. Every MySQL has MyISAM, MEMORY, ARCHIVE and CSV, so these are accepted
- * in any sql_mode, with ER_WARN_USING_OTHER_HANDLER (1266). An unknown engine is an error under
- * NO_ENGINE_SUBSTITUTION. */
-static enum status option_engine(struct ddl_table *table, struct slice name) {
-    static const char *const accepted[] = {"InnoDB", "innobase", "ndbcluster", "NDB", "Tessera"};
-    static const char *const replaced[] = {"MyISAM", "MEMORY", "HEAP", "ARCHIVE", "CSV"};
-    if (is_engine_of(name, accepted, ARRAY_COUNT(accepted))) return STATUS_OK;
-    const char *text = ddl_text(table, name);
-    bool is_known = is_engine_of(name, replaced, ARRAY_COUNT(replaced));
-    if (!is_known && (table->session->settings->sql_mode & SQL_MODE_NO_ENGINE_SUBSTITUTION) != 0)
-        return diagnostics_error(table->diagnostics, ER_UNKNOWN_STORAGE_ENGINE, text);
-    if (!is_known)
-        diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_UNKNOWN_STORAGE_ENGINE, text);
-    diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_WARN_USING_OTHER_HANDLER, "InnoDB",
-                     ddl_text(table, table->definition.name));
-    return STATUS_OK;
-}
-
 static enum status option_collation(struct ddl_table *table, const struct ast_option *option) {
     struct ast_options one = {.items = (struct ast_option *)option, .count = 1};
     return ddl_database_collation(table->session, &one, &table->definition.collation);
@@ -139,7 +116,7 @@ static enum status option_comment(struct ddl_table *table, struct slice comment)
 enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option) {
     struct table_definition *definition = &table->definition;
     switch (option->kind) {
-    case AST_OPTION_ENGINE: return option_engine(table, option->value);
+    case AST_OPTION_ENGINE: return ddl_engine_option(table, option->value);
     case AST_OPTION_AUTO_INCREMENT: definition->auto_increment = option->number; return STATUS_OK;
     case AST_OPTION_AUTO_ID_CACHE: return option_auto_id_cache(table, option->number);
     case AST_OPTION_SHARD_RUN_LENGTH: return ddl_run_length_option(table, option);
@@ -180,18 +157,25 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
 
 /* ---- finishing the definition ---- */
 
-static bool leads_a_key(const struct ddl_table *table, uint32_t column) {
-    if (table->primary.part_count > 0 && table->primary.parts[0].column == column) return true;
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].parts[0].column == column) return true;
+/* InnoDB needs an AUTO_INCREMENT column at the start of a key, and NDB anywhere in one. */
+static bool key_has_counter(const struct ddl_table *table, const struct index_definition *key,
+                            uint32_t column) {
+    for (uint32_t i = 0; i < key->part_count && (i == 0 || table->definition.is_ndb); i++)
+        if (key->parts[i].column == column) return true;
     return false;
+}
+
+static bool counter_has_key(const struct ddl_table *table, uint32_t column) {
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (key_has_counter(table, &table->indexes[i], column)) return true;
+    return key_has_counter(table, &table->primary, column);
 }
 
 static enum status check_auto_increment(struct ddl_table *table) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < table->column_count; i++) {
         if ((table->columns[i].options & COLUMN_AUTO_INCREMENT) == 0) continue;
-        if (++count > 1 || !leads_a_key(table, i))
+        if (++count > 1 || !counter_has_key(table, i))
             return diagnostics_error(table->diagnostics, ER_WRONG_AUTO_KEY);
     }
     return STATUS_OK;
@@ -288,6 +272,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         return diagnostics_error(table->diagnostics, ER_TABLE_WITHOUT_PK);
     *definition = table->definition;
     definition->slots = NULL; /* An ALTER that keeps the stored rows sets them afterwards. */
+    definition->skipped_key_parts = 0;
     definition->columns = table->columns;
     definition->column_count = (uint16_t)table->column_count;
     if (table->expression_count > 0) place_expressions(table, indexes, definition);
@@ -311,6 +296,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (status != STATUS_OK) return status;
     if (table_check(definition) != STATUS_OK)
         return diagnostics_unsupported(table->diagnostics, "a table definition like this");
+    ddl_storage_finish(table);
     *definition_out = definition;
     return STATUS_OK;
 }
@@ -376,6 +362,7 @@ static enum status create_definition(struct ddl_table *table,
     table->definition.collation = database_collation(table->session, table->definition.database);
     for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
         status = ddl_table_option(table, &create->options.items[i]);
+    if (status == STATUS_OK) status = ddl_engine_defaults(table, &create->options);
     if (status == STATUS_OK) status = ddl_invisible_key_add(table, create);
     if (status == STATUS_OK) status = add_elements(table, create);
     if (status != STATUS_OK || create->partitioning == NULL) return status;

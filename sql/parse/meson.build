@@ -26,6 +26,7 @@ sources = files(
     'steps/replica.c',
     'steps/signal.c',
     'steps/steps.c',
+    'steps/tablespace.c',
 )
 
 # The parts of the grammar, in the order in which Lemon reads them.

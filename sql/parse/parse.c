@@ -17,8 +17,8 @@
  *     rows of literals in VALUES     PACKED_ROWS              their own tokens
  *
  * Two groups of statements are recognized by their first words before the grammar runs. Unsupported
- * MySQL statements are skipped without parsing. Statements about stored programs or replication go
- * to the hand-written parsers in steps/.
+ * MySQL statements are skipped without parsing. Statements about stored programs, replication or
+ * tablespaces go to the hand-written parsers in steps/.
  */
 #include "sql/parse/parse.h"
 #include "sql/parse/ast_build.h"
@@ -172,23 +172,17 @@ struct unsupported_form {
 static const struct unsupported_form forms[] = {
     {{"CREATE", "AGGREGATE"}, "CREATE FUNCTION", true},
     {{"CREATE", "SERVER"}, "CREATE SERVER", false},
-    {{"CREATE", "TABLESPACE"}, "CREATE TABLESPACE", false},
     {{"CREATE", "UNDO"}, "CREATE UNDO TABLESPACE", false},
-    {{"CREATE", "LOGFILE"}, "CREATE LOGFILE GROUP", false},
     {{"CREATE", "RESOURCE"}, "CREATE RESOURCE GROUP", false},
     {{"CREATE", "SPATIAL", "REFERENCE"}, "CREATE SPATIAL REFERENCE SYSTEM", false},
     {{"ALTER", "SERVER"}, "ALTER SERVER", false},
-    {{"ALTER", "TABLESPACE"}, "ALTER TABLESPACE", false},
     {{"ALTER", "UNDO"}, "ALTER UNDO TABLESPACE", false},
-    {{"ALTER", "LOGFILE"}, "ALTER LOGFILE GROUP", false},
     {{"ALTER", "RESOURCE"}, "ALTER RESOURCE GROUP", false},
     {{"ALTER", "INSTANCE", "ROTATE"}, "ALTER INSTANCE ROTATE", false},
     {{"ALTER", "INSTANCE", "ENABLE"}, "ALTER INSTANCE ENABLE", false},
     {{"ALTER", "INSTANCE", "DISABLE"}, "ALTER INSTANCE DISABLE", false},
     {{"DROP", "SERVER"}, "DROP SERVER", false},
-    {{"DROP", "TABLESPACE"}, "DROP TABLESPACE", false},
     {{"DROP", "UNDO"}, "DROP UNDO TABLESPACE", false},
-    {{"DROP", "LOGFILE"}, "DROP LOGFILE GROUP", false},
     {{"DROP", "RESOURCE"}, "DROP RESOURCE GROUP", false},
     {{"DROP", "SPATIAL", "REFERENCE"}, "DROP SPATIAL REFERENCE SYSTEM", false},
     {{"SET", "RESOURCE", "GROUP"}, "SET RESOURCE GROUP", false},
@@ -336,7 +330,7 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
         p->end = first.data + first.size;
         parse_nothing(p);
     } else if (!parse_routine(p, &first) && !parse_replica(p, &first) &&
-               !parse_unsupported(p, &first)) {
+               !parse_tablespace(p, &first) && !parse_unsupported(p, &first)) {
         run_statement(p, input, result);
     }
     /* An unterminated executable comment is a syntax error (LEXER-3). */

@@ -215,6 +215,12 @@ static enum status pass_statement(struct session *session, const struct ast_stat
     case AST_CREATE_DATABASE:
     case AST_ALTER_DATABASE:
     case AST_DROP_DATABASE:
+    case AST_CREATE_TABLESPACE:
+    case AST_ALTER_TABLESPACE:
+    case AST_DROP_TABLESPACE:
+    case AST_CREATE_LOGFILE_GROUP:
+    case AST_ALTER_LOGFILE_GROUP:
+    case AST_DROP_LOGFILE_GROUP:
     case AST_CREATE_PROCEDURE:
     case AST_CREATE_FUNCTION:
     case AST_ALTER_PROCEDURE:

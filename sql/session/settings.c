@@ -13,6 +13,7 @@
 
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
+#include "sql/common/engine.h"
 #include "sql/expr/expr.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/rule.h"
@@ -457,6 +458,20 @@ static enum status check_scheduler(struct session *session, struct value before,
                              "DISABLED");
 }
 
+/* Replaces the name of a storage engine by its canonical spelling. */
+static enum status check_engine(struct session *session, struct value *value) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (value_is_null(value))
+        return diagnostics_error(diagnostics, ER_WRONG_VALUE_FOR_VAR, "default_storage_engine",
+                                 "NULL");
+    const struct engine *engine = engine_find(value_slice(value));
+    if (engine == NULL)
+        return diagnostics_error(diagnostics, ER_UNKNOWN_STORAGE_ENGINE,
+                                 arena_text(session->frame->arena, value_slice(value)));
+    *value = text_of(engine->name);
+    return STATUS_OK;
+}
+
 /* Validates the string variables whose legal values variable.def cannot express. `before` is the
  * variable's current value. */
 static enum status check_text(struct session *session, enum variable variable, struct value before,
@@ -465,6 +480,7 @@ static enum status check_text(struct session *session, enum variable variable, s
         return check_locale(session, variable, value);
     if (variable == VARIABLE_optimizer_switch || variable == VARIABLE_tessera_switch)
         return complete_switch(session, variable, before, value);
+    if (variable == VARIABLE_default_storage_engine) return check_engine(session, value);
     if (variable == VARIABLE_event_scheduler) return check_scheduler(session, before, value);
     return STATUS_OK;
 }

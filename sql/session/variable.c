@@ -331,9 +331,16 @@ enum status variable_accept(enum variable variable, const struct value *value, s
     const struct variable_info *info = variable_info(variable);
     const struct accept accept = {variable, info, arena, diagnostics};
     enum status status = accept_by_type(&accept, value, out);
-    if (status != STATUS_OK || info->change != VARIABLE_DEFAULT_ONLY) return status;
+    const bool tunes_ndb = info->change == VARIABLE_ALLOWED && strncmp(info->name, "ndb_", 4) == 0;
+    if (status != STATUS_OK || (info->change != VARIABLE_DEFAULT_ONLY && !tunes_ndb)) return status;
     if (slice_equal_nocase(variable_text(variable, out, arena), slice_of_text(info->text)))
         return STATUS_OK;
+    /* A user who comes from NDB would expect these to change how the cluster performs. */
+    if (tunes_ndb) {
+        diagnostics_warn_text(diagnostics, ER_NOT_SUPPORTED_YET,
+                              "%s only tunes NDB, and has no effect in Tessera", info->name);
+        return STATUS_OK;
+    }
     return diagnostics_unsupported(diagnostics,
                                    arena_printf(arena, "%s other than %s", info->name, info->text));
 }

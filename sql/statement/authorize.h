@@ -37,7 +37,7 @@ statement_authorizer needs_for_create_table, needs_for_alter_table, needs_for_in
 
 statement_authorizer needs_for_set, needs_for_set_transaction, needs_for_flush, needs_for_reset,
     needs_for_purge, needs_for_xa, needs_for_backup_lock, needs_for_alter_instance,
-    needs_for_replica, needs_for_binlog, needs_for_shutdown;
+    needs_for_replica, needs_for_binlog, needs_for_shutdown, needs_for_tablespace;
 /* Returns the LOCK TABLES .. READ statement that is equivalent to FLUSH TABLES .. WITH READ LOCK.
  */
 struct ast_statement flush_as_lock_tables(struct session *session, const struct ast_names *tables);

@@ -153,6 +153,11 @@ enum status needs_for_shutdown(struct session *session, const struct ast_stateme
     return privilege_check_global(session, PRIVILEGE(SHUTDOWN));
 }
 
+enum status needs_for_tablespace(struct session *session, const struct ast_statement *statement) {
+    (void)statement;
+    return privilege_check_global(session, PRIVILEGE(CREATE_TABLESPACE));
+}
+
 enum status needs_to_own_connection(struct session *session,
                                     const struct ast_statement *statement) {
     return needs_nothing(session, statement);

@@ -4,7 +4,8 @@
  *
  *     CREATE TABLE .. SELECT       the table's definition, which its rows follow as row events
  *     CREATE TABLE .. LIKE         the definition, if the other table is temporary
- *     CREATE TABLE                 the definition, if it may have a generated invisible primary key
+ *     CREATE TABLE                 the definition, if a variable may have given it an invisible
+ *                                  primary key, the engine NDB or full replication
  *     DROP TABLE                   only the tables that were dropped and are not temporary
  *     CREATE USER, ALTER USER, SET PASSWORD       no passwords (logged_account.c)
  *
@@ -17,6 +18,7 @@
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/common/quote.h"
+#include "sql/ddl/ndb.h"
 #include "sql/statement/show.h"
 #include "sql/statement/statement.h"
 
@@ -91,8 +93,10 @@ static void put_generated(struct binlog_query *query, struct slice text) {
     query->sql_mode &= ~(uint64_t)SQL_MODE_NO_BACKSLASH_ESCAPES;
 }
 
-static bool needs_definition(struct session *session, const struct ast_create_table *create) {
+static bool needs_definition(struct session *session, const struct ast_create_table *create,
+                             const struct table_definition *definition) {
     if (create->query != NULL) return true;
+    if (!create->is_like && ddl_engine_may_be_implied(session, definition)) return true;
     const enum variable variable = VARIABLE_sql_generate_invisible_primary_key;
     if (!create->is_like) return settings_read(session, AST_SCOPE_SESSION, variable).i != 0;
     struct slice database =
@@ -130,8 +134,12 @@ static void put_text(struct session *session, const struct ddl_change *change,
                      struct binlog_query *query) {
     const struct ast_statement *statement = session->frame->statement;
     enum ast_kind kind = statement->kind;
-    if (kind == AST_CREATE_TABLE && needs_definition(session, statement->create_table)) {
-        put_generated(query, show_create_table(session, change->definition, NULL));
+    if (kind == AST_CREATE_TABLE &&
+        needs_definition(session, statement->create_table, change->definition)) {
+        put_generated(query, show_create_table_at(session, change->definition,
+                                                  statement->create_table->query == NULL
+                                                      ? change->definition->auto_increment
+                                                      : 0));
         query->database = change->definition->database;
     } else if (kind == AST_DROP_TABLE) {
         put_generated(query, drop_text(session, change));

@@ -19,7 +19,10 @@
 #include "sql/catalog/partition.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
+#include "sql/catalog/tablespace.h"
+#include "sql/common/engine.h"
 #include "sql/common/foreign_key.h"
+#include "sql/common/quote.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_print.h"
 #include "sql/statement/show.h"
@@ -27,23 +30,6 @@
 
 static void append(struct buffer *out, const char *text) {
     buffer_append(out, slice_of_text(text));
-}
-
-/* Appends a string literal as MySQL prints it, with doubled quotes and backslash escapes. */
-static void append_string(struct buffer *out, struct slice text) {
-    buffer_append_byte(out, '\'');
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t byte = text.data[i];
-        switch (byte) {
-        case '\'': append(out, "''"); break;
-        case '\\': append(out, "\\\\"); break;
-        case '\n': append(out, "\\n"); break;
-        case '\r': append(out, "\\r"); break;
-        case 0: append(out, "\\0"); break;
-        default: buffer_append_byte(out, byte);
-        }
-    }
-    buffer_append_byte(out, '\'');
 }
 
 /* ---- SHOW CREATE TABLE ---- */
@@ -89,7 +75,7 @@ static void put_default(struct buffer *out, const struct column_definition *colu
     if (column->type.kind == COLUMN_BIT)
         buffer_append(out, text);
     else
-        append_string(out, text);
+        quote_string(out, text);
 }
 
 static void put_generated(struct buffer *out, const struct column_definition *column) {
@@ -97,6 +83,13 @@ static void put_generated(struct buffer *out, const struct column_definition *co
     append(out, " GENERATED ALWAYS AS (");
     buffer_append(out, column->default_text);
     append(out, column->options & COLUMN_GENERATED_STORED ? ") STORED" : ") VIRTUAL");
+}
+
+static void put_hints(struct buffer *out, const struct column_definition *column) {
+    if (column->hints & COLUMN_HINT_DISK) append(out, " /*!50606 STORAGE DISK */");
+    if (column->hints & COLUMN_HINT_MEMORY) append(out, " /*!50606 STORAGE MEMORY */");
+    if (column->hints & COLUMN_HINT_FIXED) append(out, " /*!50606 COLUMN_FORMAT FIXED */");
+    if (column->hints & COLUMN_HINT_DYNAMIC) append(out, " /*!50606 COLUMN_FORMAT DYNAMIC */");
 }
 
 static void put_column(struct session *session, struct buffer *out,
@@ -115,6 +108,7 @@ static void put_column(struct session *session, struct buffer *out,
         append(out, " NULL");
     if (column->type.flags & COLUMN_HAS_SRID)
         buffer_printf(out, " /*!80003 SRID %u */", (unsigned)column->type.srid);
+    put_hints(out, column);
     if (column->options & COLUMN_AUTO_INCREMENT)
         append(out, " AUTO_INCREMENT");
     else
@@ -126,7 +120,7 @@ static void put_column(struct session *session, struct buffer *out,
     if (column->options & COLUMN_INVISIBLE) append(out, " /*!80023 INVISIBLE */");
     if (column->comment.size > 0) {
         append(out, " COMMENT ");
-        append_string(out, column->comment);
+        quote_string(out, column->comment);
     }
 }
 
@@ -182,9 +176,10 @@ static void put_index(struct session *session, struct buffer *out,
     if (index->kind != INDEX_PRIMARY) session_quote_name(session, out, index->name);
     put_parts(session, out, definition, index);
     if (index->names_btree) append(out, " USING BTREE");
+    if (index->names_hash) append(out, " USING HASH");
     if (index->comment.size > 0) {
         append(out, " COMMENT ");
-        append_string(out, index->comment);
+        quote_string(out, index->comment);
     }
     if (index->is_invisible) append(out, " /*!80000 INVISIBLE */");
     if (index->is_global) append(out, " /*T![global_index] GLOBAL */");
@@ -221,7 +216,7 @@ static void put_options(struct buffer *out, const struct table_definition *defin
     const struct charset *charset = collation_charset(definition->collation);
     append(out, "\n)");
     storage_option_print_tablespace(definition, out);
-    append(out, " ENGINE=InnoDB");
+    buffer_printf(out, " ENGINE=%s", engine_name_of(definition));
     if (next > 1) buffer_printf(out, " AUTO_INCREMENT=%llu", (unsigned long long)next);
     buffer_printf(out, " DEFAULT CHARSET=%s", charset->name);
     if (!collation->is_default || charset->id == CHARSET_UTF8MB4)
@@ -235,7 +230,7 @@ static void put_options(struct buffer *out, const struct table_definition *defin
     storage_option_print_tuning(definition, out);
     if (definition->comment.size == 0) return;
     append(out, " COMMENT=");
-    append_string(out, definition->comment);
+    quote_string(out, definition->comment);
 }
 
 struct slice show_create_table(struct session *session, const struct table_definition *definition,
@@ -261,11 +256,13 @@ struct slice show_create_table_at(struct session *session,
         if (declared.indexes[i].state == INDEX_PUBLIC)
             put_index(session, &out, definition, &declared.indexes[i]);
     }
-    const struct table_definition shown = table_without_pending(definition, session->frame->arena);
+    struct table_definition shown = table_without_pending(definition, session->frame->arena);
+    storage_option_set(&shown, STORAGE_OPTION_TABLESPACE, tablespace_of_table(session, definition),
+                       session->frame->arena);
     put_foreign_keys(&out, &shown);
     put_checks(session, &out, &shown);
-    put_options(&out, definition, next);
-    if (definition->partitioning != NULL) partition_print_clause(&out, definition);
+    put_options(&out, &shown, next);
+    partition_print_clause(&out, definition);
     return buffer_slice(&out);
 }
 

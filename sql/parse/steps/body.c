@@ -474,6 +474,12 @@ static void check_allowed(struct steps_parser *r, const struct ast_statement *st
     }
 }
 
+static bool take_tablespace(struct steps_parser *r) {
+    struct ast_statement *statement = steps_tablespace(r);
+    if (statement != NULL) steps_step(r, AST_STEP_STATEMENT)->fragment.statement = statement;
+    return statement != NULL;
+}
+
 static void take_plain(struct steps_parser *r) {
     const uint8_t *from = r->token.data;
     struct parser part;
@@ -524,7 +530,7 @@ void steps_body(struct steps_parser *r) {
     struct slice label = take_label(r);
     if (label.size > 0 && find_label(r, label) != NULL)
         build_mysql_error(r->p, ER_SP_LABEL_REDEFINE, arena_text(r->p->arena, label));
-    bool is_taken = take_labelled(r, label) || take_structured(r);
+    bool is_taken = take_labelled(r, label) || take_structured(r) || take_tablespace(r);
     if (!is_taken && steps_take(r, "RETURN")) {
         take_return(r);
     } else if (!is_taken && !steps_is_failed(r)) {

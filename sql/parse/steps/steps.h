@@ -15,6 +15,8 @@
 bool parse_routine(struct parser *p, const struct token *first);
 /* Does the same for the statements that control replication, and for BINLOG (steps/replica.c). */
 bool parse_replica(struct parser *p, const struct token *first);
+/* Does the same for the statements about tablespaces and log file groups (steps/tablespace.c). */
+bool parse_tablespace(struct parser *p, const struct token *first);
 
 /* ---- running the grammar on a part of the text (parse.c) ---- */
 
@@ -145,6 +147,10 @@ void steps_body(struct steps_parser *r);
 /* Adds a handler scope and returns its number. `handler` is the handler whose body contains the
  * scope, or AST_NO_HANDLER. */
 uint32_t steps_new_scope(struct steps_parser *r, uint32_t outer, uint32_t handler);
+
+/* Parses a statement about a tablespace or log file group, and consumes its ';'. Returns NULL, and
+ * consumes nothing, if another statement follows (steps/tablespace.c). */
+struct ast_statement *steps_tablespace(struct steps_parser *r);
 
 /* ---- events (steps/event.c) ---- */
 

@@ -148,7 +148,8 @@ static void note_alter(struct changed_names *names, const struct ast_alter_table
             note_name(names, &alter->actions.items[i].table);
 }
 
-/* Statements about accounts change the database `mysql`, as they do in MySQL. */
+/* Statements about accounts change the database `mysql`, as they do in MySQL. So do those about
+ * tablespaces. */
 static void note_statement(struct changed_names *names, const struct ast_statement *ast) {
     switch ((int)ast->kind) {
     case AST_CREATE_TABLE: note_name(names, &ast->create_table->table); return;

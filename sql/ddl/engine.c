@@ -1,0 +1,66 @@
+/* engine.c: chooses whether a table follows the rules of InnoDB or those of NDB.
+ *
+ * Below format level 5 a definition cannot record its engine, so InnoDB replaces NDB there, with
+ * the warning that MySQL gives for such a replacement.
+ */
+#include "sql/common/engine.h"
+#include "sql/common/sql_mode.h"
+#include "sql/ddl/ndb.h"
+#include "sql/ddl/ndb_comment.h"
+
+void ddl_note_difference(struct diagnostics *diagnostics, const char *text) {
+    const struct condition note = {CONDITION_NOTE, ER_ILLEGAL_HA_CREATE_OPTION, "HY000",
+                                   slice_of_text(text)};
+    diagnostics_raise(diagnostics, &note);
+}
+
+enum status ddl_engine_option(struct ddl_table *table, struct slice name) {
+    const struct engine *engine = engine_find(name);
+    const char *text = ddl_text(table, name);
+    if (engine == NULL && (table->session->settings->sql_mode & SQL_MODE_NO_ENGINE_SUBSTITUTION))
+        return diagnostics_error(table->diagnostics, ER_UNKNOWN_STORAGE_ENGINE, text);
+    if (engine == NULL)
+        diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_UNKNOWN_STORAGE_ENGINE, text);
+    const enum engine_kind kind = engine == NULL ? ENGINE_REPLACED : engine->kind;
+    table->definition.is_ndb = kind == ENGINE_NDB && ddl_may_declare_ndb(table->session);
+    if (kind != ENGINE_INNODB && !table->definition.is_ndb)
+        diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_WARN_USING_OTHER_HANDLER,
+                         ENGINE_INNODB_NAME, ddl_text(table, table->definition.name));
+    return STATUS_OK;
+}
+
+enum status ddl_engine_of_partition(struct ddl_table *table, struct slice name) {
+    const uint8_t was_ndb = table->definition.is_ndb;
+    enum status status = ddl_engine_option(table, name);
+    table->definition.is_ndb |= was_ndb;
+    return status;
+}
+
+bool ddl_engine_default_is_ndb(struct session *session) {
+    const struct value name =
+        settings_read(session, AST_SCOPE_SESSION, VARIABLE_default_storage_engine);
+    return engine_value_is_ndb(&name);
+}
+
+static bool replicates_by_default(struct session *session) {
+    return settings_read(session, AST_SCOPE_SESSION, VARIABLE_ndb_fully_replicated).i != 0;
+}
+
+bool ddl_engine_may_be_implied(struct session *session, const struct table_definition *definition) {
+    return definition->is_ndb &&
+           (ddl_engine_default_is_ndb(session) || replicates_by_default(session));
+}
+
+enum status ddl_engine_defaults(struct ddl_table *table, const struct ast_options *options) {
+    struct session *session = table->session;
+    if (ddl_is_temporary(&table->definition)) return STATUS_OK;
+    bool names_engine = false;
+    for (uint32_t i = 0; i < options->count; i++)
+        names_engine |= options->items[i].kind == AST_OPTION_ENGINE;
+    enum status status = STATUS_OK;
+    if (!names_engine && ddl_engine_default_is_ndb(session))
+        status = ddl_engine_option(table, SLICE_LITERAL(ENGINE_NDB_NAME));
+    if (status != STATUS_OK || !table->definition.is_ndb || !replicates_by_default(session))
+        return status;
+    return ndb_comment_apply_default(table, "FULLY_REPLICATED");
+}
