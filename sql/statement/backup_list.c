@@ -12,6 +12,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/catalog/system_table.h"
+#include "sql/catalog/tablespace.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/statement/backup.h"
@@ -125,7 +126,22 @@ static enum status send_snapshot(const struct listing *listing) {
     return status == STATUS_OK ? send_position(listing) : status;
 }
 
-/* ---- tables ---- */
+/* ---- tablespaces and tables ---- */
+
+static enum status send_tablespaces(const struct listing *listing) {
+    const struct tablespaces all = tablespaces_read(listing->session);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < all.count; i++) {
+        const struct tablespace *entry = &all.items[i];
+        for (uint32_t n = 0; n < MAX(entry->file_count, 1u) && status == STATUS_OK; n++) {
+            const struct item item = {.kind = "tablespace",
+                                      .name = entry->name,
+                                      .text = tablespace_statement(entry, n, listing->arena)};
+            status = item_send(listing, &item);
+        }
+    }
+    return status;
+}
 
 /* A copy has no foreign keys, and the names of its CHECK constraints are generated anew. */
 static struct table_definition copy_of(const struct table_definition *definition,
@@ -384,6 +400,7 @@ enum status backup_list(struct session *session, const struct kept_name *name, u
     const struct listing listing = {session, session->frame->arena, name, lease_ms};
     backup_answer_columns(session, columns, ARRAY_COUNT(columns));
     enum status status = send_snapshot(&listing);
+    if (status == STATUS_OK) status = send_tablespaces(&listing);
     if (status == STATUS_OK) status = send_tables(&listing);
     struct schema_cursor cursor = {0};
     struct slice database;

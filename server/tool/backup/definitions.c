@@ -27,6 +27,7 @@ static const struct {
     [ITEM_EVENT] = {"event", "", "CREATE DEFINER="},
     [ITEM_ACCOUNT] = {"account", "", "CREATE USER "},
     [ITEM_GRANT] = {"grant", "", "GRANT "},
+    [ITEM_TABLESPACE] = {"tablespace", "", "CREATE TABLESPACE "},
 };
 
 void definitions_append(struct buffer *out, const struct slice fields[ITEM_FIELD_COUNT]) {
@@ -40,9 +41,16 @@ static bool begins_with(struct slice text, const char *prefix) {
     return slice_equal(slice_part(text, 0, strlen(prefix)), slice_of_text(prefix));
 }
 
+/* Returns whether the item has one of the other statements that its kind allows. */
+static bool item_has_other_form(const struct item *item) {
+    if (item->kind == ITEM_GRANT) return begins_with(item->text, "SET DEFAULT ROLE ");
+    return item->kind == ITEM_TABLESPACE && (begins_with(item->text, "ALTER TABLESPACE ") ||
+                                             begins_with(item->text, "CREATE LOGFILE GROUP ") ||
+                                             begins_with(item->text, "ALTER LOGFILE GROUP "));
+}
+
 static bool item_is_legal(const struct item *item) {
-    const char *text = kinds[item->kind].text;
-    if (item->kind == ITEM_GRANT && begins_with(item->text, "SET DEFAULT ROLE ")) text = "";
+    const char *text = item_has_other_form(item) ? "" : kinds[item->kind].text;
     return begins_with(item->head, kinds[item->kind].head) && begins_with(item->text, text) &&
            (item->copy_text.size == 0 || begins_with(item->copy_text, text)) &&
            item->database.size <= IDENTIFIER_BYTES_MAX &&

@@ -32,6 +32,8 @@ enum item_kind {
     ITEM_EVENT,
     ITEM_ACCOUNT, /* `name` is quoted for SQL. */
     ITEM_GRANT,   /* It belongs to the last account before it. */
+    /* One of the statements that create a tablespace or a log file group with its files. */
+    ITEM_TABLESPACE,
 };
 
 struct item {

@@ -47,7 +47,8 @@ bool restore_wants(const struct restore *restore, const struct item *item) {
     const struct restore_options *options = restore->options;
     if (item->kind < ITEM_DATABASE) return false;
     if (item->kind == ITEM_UNFINISHED_TABLE && options->progress_table_out == NULL) return false;
-    if (options->database == NULL) return true;
+    /* Tablespaces belong to no database, and any table may need them. */
+    if (options->database == NULL || item->kind == ITEM_TABLESPACE) return true;
     if (!text_is(item->database, options->database)) return false;
     if (options->table == NULL || item->kind == ITEM_DATABASE) return true;
     /* The names of triggers are unique in a database, and a copy must not act on other tables. */
@@ -88,7 +89,8 @@ static bool restore_check_choice(const struct restore *restore) {
     if (options->database == NULL || options->progress_table_out != NULL) return true;
     for (uint32_t i = 0; i < definitions->item_count; i++) {
         const struct item *item = &definitions->items[i];
-        if (restore_wants(restore, item) && (options->table == NULL || item_is_table(item)))
+        if (restore_wants(restore, item) &&
+            (options->table == NULL ? item->kind == ITEM_DATABASE : item_is_table(item)))
             return true;
     }
     log_error("backup %s has no %s %s%s%s.", restore->backup.id,

@@ -1,6 +1,6 @@
 /* restore_define.c: runs the statements that create the objects of a backup (B2).
  *
- *     databases, tables        before the rows
+ *     tablespaces, databases, tables        before the rows
  *     accounts, routines, views, triggers, grants, events        after them, in this order
  *
  * A view may need functions and other views, and a grant needs its object. Events come last,
@@ -108,7 +108,9 @@ static const char *action_of(struct restore *restore, const struct item *item) {
                                         [ITEM_TRIGGER] = "create a trigger of",
                                         [ITEM_EVENT] = "create the event",
                                         [ITEM_ACCOUNT] = "create the account",
-                                        [ITEM_GRANT] = "restore a grant to"};
+                                        [ITEM_GRANT] = "restore a grant to",
+                                        [ITEM_TABLESPACE] =
+                                            "create the tablespace or log file group"};
     return target_action(&restore->main, verbs[item->kind], restore_target_of(restore, item));
 }
 
@@ -117,6 +119,17 @@ static const char *action_of(struct restore *restore, const struct item *item) {
 static enum status statement_run(struct restore *restore, uint32_t place) {
     struct definition definition = {restore, &restore->backup.definitions.items[place], 0};
     return job_run(&restore->main, definition_work, &definition);
+}
+
+/* The cluster may have the tablespace or its file already. Both are only names, so they can be
+ * shared.
+ */
+static enum status tablespace_create(struct restore *restore, uint32_t place) {
+    const enum status status = statement_run(restore, place);
+    const uint32_t number = restore->main.link.error_number;
+    const bool exists = number == ER_TABLESPACE_EXISTS || number == ER_TABLESPACE_DUP_FILENAME ||
+                        number == ER_CREATE_FILEGROUP_FAILED || number == ER_ALTER_FILEGROUP_FAILED;
+    return status == STATUS_ABORTED && exists ? STATUS_OK : status;
 }
 
 /* An account that the cluster has already, such as root, keeps its password and its grants. */
@@ -207,7 +220,8 @@ static bool views_create(struct restore *restore) {
 }
 
 bool restore_create_tables(struct restore *restore) {
-    return kind_create(restore, ITEM_DATABASE, statement_run) &&
+    return kind_create(restore, ITEM_TABLESPACE, tablespace_create) &&
+           kind_create(restore, ITEM_DATABASE, statement_run) &&
            kind_create(restore, ITEM_TABLE, object_create);
 }
 
