@@ -20,7 +20,8 @@ enum format_level {
     FORMAT_LEVEL_ELASTIC = 3,
     /* The cluster may have a binlog (S2 to S7), backups (B1) and replication channels (A1). */
     FORMAT_LEVEL_BINLOG = 4,
-    /* Tables may be declared as for NDB, with any parts of the primary key as their shard key. */
+    /* Tables may be declared as for NDB, with any parts of the primary key as their shard key. They
+     * may have a time to live (X17). */
     FORMAT_LEVEL_KEYS = 5,
 };
 #define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_KEYS

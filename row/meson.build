@@ -23,6 +23,7 @@ row_sources = files(
     'format/shard_key.c',
     'format/stub.c',
     'table/dictionary_table.c',
+    'table/expiry.c',
     'table/table.c',
     'table/table_codec.c',
     'table/table_constraint.c',

@@ -92,6 +92,12 @@ enum read_lock_flags {
     READ_INSERT_INTENTION = 32,
 };
 
+/* The struct expiry_filter of a READ or CHANGE (row/table/expiry.h). The shard treats a row that
+ * this filter rejects as absent, before it runs the program (X17). */
+#define EXPIRY_FIELDS(F)                                                                           \
+    F(u8, expiry_kind, FORMAT_LEVEL_KEYS)                                                          \
+    F(u16, expiry_column, FORMAT_LEVEL_KEYS) F(u64, expiry_threshold, FORMAT_LEVEL_KEYS)
+
 /* READ: SQL daemon -> primary. It reads the rows at a list of keys or key ranges of one index.
  *
  *     snapshot    0 reads the newest committed versions (T8). A locking read always does that.
@@ -126,7 +132,8 @@ enum read_lock_flags {
     F(u8, lock_flags)                                                                              \
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
-    F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, until) F(bytes, buckets, 3)
+    F(bytes, parameters)                                                                           \
+    F(bytes, positions) F(bytes, resume) F(bytes, until) F(bytes, buckets, 3) EXPIRY_FIELDS(F)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -211,7 +218,8 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u8, position_kind)                                                                           \
     F(u32, row_limit)                                                                              \
     F(u32, lock_round)                                                                             \
-    F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, buckets, 3)
+    F(bytes, program)                                                                              \
+    F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, buckets, 3) EXPIRY_FIELDS(F)
 
 /* Whether a refused write has met a range that another transaction has locked (X12). */
 enum met_range {

@@ -6,6 +6,7 @@
 #include "row/table/table.h"
 
 #include "base/format_level.h"
+#include "row/table/expiry.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
 
@@ -90,7 +91,8 @@ static bool has_ndb_attributes(const struct table_definition *table) {
 }
 
 uint32_t table_format_level(const struct table_definition *table) {
-    if (has_ndb_attributes(table)) return FORMAT_LEVEL_KEYS;
+    if (has_ndb_attributes(table) || (table->options & TABLE_EXPIRES) != 0)
+        return FORMAT_LEVEL_KEYS;
     if (table_is_replicated(table)) return FORMAT_LEVEL_ELASTIC;
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].is_global) return FORMAT_LEVEL_ROUTING;
@@ -506,6 +508,13 @@ static bool shard_key_legal(const struct table_definition *table) {
            (table->shard_run_bits <= TABLE_RUN_BITS_MAX && table_may_have_runs(table));
 }
 
+static bool expiry_legal(const struct table_definition *table) {
+    if ((table->options & TABLE_EXPIRES) == 0) return true;
+    if (table->expiry_column >= table->column_count) return false;
+    const struct column_definition *column = &table->columns[table->expiry_column];
+    return expiry_type_is_legal(&column->type) && !column_is_unstored(column);
+}
+
 enum status table_check(const struct table_definition *table) {
     bool counts_legal = table->column_count >= 1 && table->column_count <= TABLE_COLUMN_COUNT_MAX &&
                         table->index_count >= 1 && table->index_count <= TABLE_INDEX_COUNT_MAX;
@@ -519,7 +528,7 @@ enum status table_check(const struct table_definition *table) {
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (!column_legal(table, i)) return STATUS_INVALID;
     }
-    if (!table_slots_legal(table)) return STATUS_INVALID;
+    if (!table_slots_legal(table) || !expiry_legal(table)) return STATUS_INVALID;
     for (uint32_t i = 0; i < table->index_count; i++) {
         if (!index_legal(table, i)) return STATUS_INVALID;
     }

@@ -351,6 +351,7 @@ enum table_option {
     /* A fully replicated table, or one of its index tables (E9). All rows are in the system shard.
      * The flag changes only when the rows are written to a new table. */
     TABLE_REPLICATED = 32,
+    TABLE_EXPIRES = 256, /* The rows have a time to live (row/table/expiry.h). */
 };
 
 /* The hidden table that an online ALTER TABLE is building to replace this one (V10). Every
@@ -387,6 +388,9 @@ struct table_definition {
     /* AUTO_ID_CACHE: the number of AUTO_INCREMENT values that a SQL daemon reserves at a time. 0
      * selects the default. */
     uint32_t auto_id_cache;
+    /* With TABLE_EXPIRES, a row expires expiry_s seconds after the time in this declared column. */
+    uint32_t expiry_s;
+    uint16_t expiry_column;
     uint16_t collation;
     /* The COLLATION_WEIGHTS_VERSION with which the table's index keys are built. */
     uint16_t collation_weights_version;
@@ -421,6 +425,11 @@ struct table_definition {
 
 static inline bool table_is_replicated(const struct table_definition *table) {
     return (table->options & TABLE_REPLICATED) != 0;
+}
+/* Returns whether rows expire in the table now. They do not in a hidden table that is still being
+ * filled, because it must receive every row of its source. */
+static inline bool table_expires(const struct table_definition *table) {
+    return (table->options & (TABLE_EXPIRES | TABLE_HIDDEN)) == TABLE_EXPIRES;
 }
 /* Returns whether the system shard has all rows of the table, whatever their buckets are. */
 static inline bool table_is_in_system_shard(const struct table_definition *table) {

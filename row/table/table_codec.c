@@ -162,6 +162,12 @@ static void put_ndb(struct buffer *out, const struct table_definition *table) {
     for (uint32_t i = 0; i < clause->column_count; i++) put_text(out, clause->columns[i]);
 }
 
+static void put_expiry(struct buffer *out, const struct table_definition *table) {
+    if ((table->options & TABLE_EXPIRES) == 0) return;
+    put_varint(out, table->expiry_s);
+    put_varint(out, table->expiry_column);
+}
+
 static uint32_t format_of(const struct table_definition *table) {
     const uint32_t level = table_format_level(table);
     if (level >= FORMAT_LEVEL_ROUTING) return level >= FORMAT_LEVEL_KEYS ? 7 : 6;
@@ -198,6 +204,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_partitioning(out, table);
     if (format >= 7) put_ndb(out, table);
     put_successor(out, table->successor);
+    put_expiry(out, table);
     if (table->auto_id_cache != 0) put_varint(out, table->auto_id_cache);
 }
 
@@ -428,6 +435,12 @@ static void take_successor(struct decoder *decoder, struct table_definition *tab
     table->successor = successor;
 }
 
+static void take_expiry(struct decoder *decoder, struct table_definition *table) {
+    if ((table->options & TABLE_EXPIRES) == 0) return;
+    table->expiry_s = (uint32_t)take_number(decoder, UINT32_MAX);
+    table->expiry_column = (uint16_t)take_number(decoder, UINT16_MAX);
+}
+
 /* Reads the optional AUTO_ID_CACHE field. It comes last and is written only if it is not 0, so it
  * does not change the encoding of other tables. */
 static void take_auto_id_cache(struct decoder *decoder, struct table_definition *table) {
@@ -522,6 +535,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     take_partitioning(&decoder, table);
     if (format >= 7) take_ndb(&decoder, table);
     take_successor(&decoder, table);
+    take_expiry(&decoder, table);
     take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;
     if (table_check(table) != STATUS_OK || format != format_of(table)) return STATUS_CORRUPT;

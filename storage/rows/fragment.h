@@ -367,7 +367,7 @@ struct fragment_scan {
 };
 struct fragment_row {
     struct slice key;   /* primary key */
-    struct slice row;   /* the row's bytes; only for SCAN_VISIBLE */
+    struct slice row;   /* the row's bytes; empty for a candidate that another transaction writes */
     struct slice entry; /* the entry key, for SCAN_CANDIDATES and inverted indexes; in the arena */
     /* The commit timestamp and log position of the returned version. They are set only for
      * SCAN_VISIBLE, and are 0 for the reader's own uncommitted version. */

@@ -134,8 +134,8 @@ static inline void batch_add(const struct fragment_scan *scan, struct fragment_b
         ordered_key(cursor, &entry);
         row->entry = buffer_slice(&entry);
     }
+    if (read->version != NULL) row->row = version_row(read->version);
     if (is_candidate) return;
-    row->row = version_row(read->version);
     batch->bytes += row->key.size + row->row.size;
     row->timestamp = read->timestamp;
     row->position = read->position;

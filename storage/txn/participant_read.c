@@ -373,7 +373,8 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
 
 static bool read_only_counts(const struct position_scan *scan) {
     return scan->lock_mode == LOCK_NONE && !scan->is_inverted &&
-           (scan->flags & READ_ONE_OF_EACH) == 0 && program_only_counts(scan->program);
+           scan->expiry.kind == EXPIRY_ALL_ROWS && (scan->flags & READ_ONE_OF_EACH) == 0 &&
+           program_only_counts(scan->program);
 }
 
 /* Sets the options of a locking read, once its index and its program are known. */
@@ -404,6 +405,8 @@ struct run_end participant_read(struct run *run) {
                                  .row_limit = read->row_limit,
                                  .positions = read->positions,
                                  .accept = read_accept};
+    scan.expiry = (struct expiry_filter){read->expiry_kind, read->expiry_column,
+                                         (int64_t)read->expiry_threshold};
     struct read_answer rows = {.rows = buffer_of(run->out->arena),
                                .arena_bytes_max = run->out->arena->used_bytes + COLLECTED_BYTES_MAX,
                                .byte_limit = read->byte_limit,

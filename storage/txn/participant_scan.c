@@ -13,6 +13,9 @@
  * matching entry. A locking scan keeps the row's lock from the first entry on, so that the later
  * entries cannot disappear.
  *
+ * The filter begins with the expiry of the row (X17). A scan for expired rows checks a row before
+ * it locks it too, so that it never waits for a live row, and never delays the writers of one.
+ *
  * Each step has a budget of rows, and a work budget for the pushed-down program. The scan starts no
  * row after step_work is spent, and abandons a row at twice that. The SQL daemon then evaluates
  * that row, because it can yield in the middle of an expression.
@@ -75,6 +78,7 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
     scan->reader = reader_of(scan->positions);
     scan->position = 0;
     if (scan->position_kind > POSITION_RANGES) return STATUS_INVALID;
+    if (!expiry_filter_fits(&scan->expiry, scan->table->layout->row)) return STATUS_INVALID;
     scan->is_inverted =
         scan->ordinal > 0 && fragment_is_inverted(scan->table->fragment, scan->ordinal);
     bool is_usable = scan->position_kind == POSITION_RANGES &&
@@ -136,12 +140,18 @@ static inline bool scan_cannot_filter(const struct position_scan *scan, struct s
     return row_is_stub(row) && stub_lacks_used_value(row, scan->program, SECTION_FILTER);
 }
 
+static inline bool scan_expiry_rejects(const struct position_scan *scan, struct slice row) {
+    return scan->expiry.kind != EXPIRY_ALL_ROWS &&
+           (row_is_part(row) || expiry_rejects(&scan->expiry, scan->table->layout->row, row));
+}
+
 /* Applies the filter to a visible row, and passes the row to `accept` if it qualifies. A row that
  * the filter cannot evaluate is passed on too, but does not count towards the row limit. */
 static inline enum scan_stop scan_filter_row(struct position_scan *scan, struct slice key,
                                              struct slice row, bool *kept_out) {
     CHECK(key.size > 0);
-    *kept_out = true;
+    *kept_out = !scan_expiry_rejects(scan, row);
+    if (!*kept_out) return SCAN_STOP_NONE;
     if (scan->has_filter) {
         enum status status = scan_cannot_filter(scan, row)
                                  ? STATUS_BUSY
@@ -195,6 +205,7 @@ static bool scan_passes_held(struct position_scan *scan, const struct fragment_k
     case VERSION_VISIBLE: break;
     }
     const struct slice row = version_row(read.version);
+    if (scan_expiry_rejects(scan, row)) return true;
     if (row_is_part(row) || (scan->has_filter && scan_cannot_filter(scan, row))) return false;
     if (scan->has_filter && program_accepts(scan->program_run, row, &accepts) != STATUS_OK)
         return false;
@@ -301,6 +312,22 @@ static bool scan_is_held(const struct position_scan *scan, struct slice key) {
            !bucket_use_enter(scan->run, fragment_bucket_of(scan->table->layout, key));
 }
 
+/* Returns whether a scan for expired rows need not lock the row with this key. `seen` is the row if
+ * the caller has read it already, and is otherwise empty. */
+static bool scan_passes_live(const struct position_scan *scan, struct slice key_bytes,
+                             struct slice seen) {
+    if (scan->expiry.kind != EXPIRY_EXPIRED_ROWS) return false;
+    if (seen.size > 0) return scan_expiry_rejects(scan, seen);
+    const struct fragment_key key = fragment_key_of(key_bytes);
+    struct version_read read;
+    switch (fragment_read(scan->table->fragment, &key, &scan->view, &read)) {
+    case VERSION_MUST_WAIT: return false;
+    case VERSION_ABSENT: return true;
+    case VERSION_VISIBLE: return scan_expiry_rejects(scan, version_row(read.version));
+    }
+    UNREACHABLE();
+}
+
 /* Locks and reads one row, and filters it if it still has the index entry `entry`. For a primary
  * key lookup, `entry` is empty. */
 static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice key_bytes,
@@ -353,6 +380,7 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
     const struct bucket_set *scope = scan->run->scope;
     if (scope != NULL && !bucket_set_has(scope, fragment_bucket_of(scan->table->layout, key_bytes)))
         return SCAN_STOP_NONE;
+    if (scan_passes_live(scan, key_bytes, SLICE_EMPTY)) return SCAN_STOP_NONE;
     if (scan->lock_mode != LOCK_NONE) return scan_locked_key(scan, key_bytes, SLICE_EMPTY);
     struct fragment_key key = fragment_key_of(key_bytes);
     struct version_read read;
@@ -437,9 +465,9 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         enum scan_stop stop = SCAN_STOP_NONE;
         if (scan_is_over_work_budget(scan))
             stop = SCAN_STOP_FULL;
-        else if (is_locking)
+        else if (is_locking && !scan_passes_live(scan, row->key, row->row))
             stop = scan_locked_key(scan, row->key, row->entry);
-        else if (!scan->is_inverted || !scan_leaves_for_later(scan, row))
+        else if (!is_locking && (!scan->is_inverted || !scan_leaves_for_later(scan, row)))
             stop = scan_filter_row(scan, row->key, row->row, &kept);
         if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
         if (stop != SCAN_STOP_NONE) {
@@ -457,8 +485,9 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
 }
 
 static uint32_t scan_batch_size(const struct position_scan *scan) {
-    if (!scan->has_filter && (scan->flags & READ_ONE_OF_EACH) != 0) return 1;
-    if (scan->row_limit == 0 || scan->has_filter) return SCAN_BATCH_ROWS;
+    if (scan->has_filter || scan->expiry.kind != EXPIRY_ALL_ROWS) return SCAN_BATCH_ROWS;
+    if ((scan->flags & READ_ONE_OF_EACH) != 0) return 1;
+    if (scan->row_limit == 0) return SCAN_BATCH_ROWS;
     return MIN((uint32_t)SCAN_BATCH_ROWS, scan->row_limit - scan->accepted);
 }
 

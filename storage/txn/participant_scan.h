@@ -10,6 +10,7 @@
 #ifndef STORAGE_TXN_PARTICIPANT_SCAN_H
 #define STORAGE_TXN_PARTICIPANT_SCAN_H
 
+#include "row/table/expiry.h"
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
@@ -47,6 +48,7 @@ struct position_scan {
     struct program_run *program_run;
     const struct work_budget *work_budget; /* the work budget of program_run */
     bool has_filter;
+    struct expiry_filter expiry; /* It applies before the program's filter. */
     /* The query only counts rows, so the rows of ranges go to program_count and not to `accept`. */
     bool only_counts;
 
@@ -87,7 +89,7 @@ struct position_scan {
 MUST_USE enum status position_scan_program(struct position_scan *scan, struct slice program,
                                            struct slice parameters);
 /* Begins at the cursor `resume` and ends at `until` (PARTICIPANT-SCAN-1). Either may be empty.
- * Returns CORRUPT if one is malformed. */
+ * Returns CORRUPT if one is malformed, and INVALID if the request does not fit the table. */
 MUST_USE enum status position_scan_open(struct position_scan *scan, struct slice resume,
                                         struct slice until);
 /* Runs the scan and returns why it stopped. */

@@ -494,6 +494,8 @@ struct run_end participant_change(struct run *run) {
                                  .row_limit = change->row_limit,
                                  .positions = change->positions,
                                  .accept = change_accept};
+    scan.expiry = (struct expiry_filter){change->expiry_kind, change->expiry_column,
+                                         (int64_t)change->expiry_threshold};
     struct change_work work = {.row = buffer_of(run->out->arena),
                                .mode =
                                    change->flags & CHANGE_LENIENT ? ASSIGN_LENIENT : ASSIGN_STRICT};
