@@ -26,6 +26,7 @@
 #include "base/wait.h"
 #include "cluster/binlog/client.h"
 #include "cluster/dictionary/ddl.h"
+#include "cluster/expiry/expiry.h"
 #include "cluster/fault.h"
 #include "cluster/kept/kept.h"
 #include "row/format/row.h"
@@ -36,6 +37,7 @@
 #include "wire/pack.h"
 #include "wire/step.h"
 
+struct expiry_filter;
 struct json_builder;
 
 struct cluster;
@@ -101,6 +103,7 @@ struct cluster_options {
     uint8_t forgets_buckets;
     enum nearest_fault nearest_fault;
     enum kept_fault kept_fault;
+    enum expiry_fault expiry_fault;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -610,6 +613,11 @@ struct scan_spec {
      * the row without its long values (row/format/stub.h). The scan must push no program down to
      * the shards. */
     uint8_t takes_stubs;
+    /* Only cluster/ sets the next two fields. If `expiry` is not NULL, it replaces the filter that
+     * hides expired rows. If resume_out is not NULL, the scan ends after one reply of its one
+     * shard, and stores that reply's cursor there. It fails with OLD_MAP if buckets have moved. */
+    const struct expiry_filter *expiry;
+    struct slice *resume_out;
 };
 
 struct scan_row {
@@ -724,6 +732,9 @@ struct write_spec {
     const struct row_write *writes;
     uint32_t count;
     enum write_extent extent;
+    /* The call may have to delete expired rows that hold keys of the new ones (X17). If so, and if
+     * this is not NULL, it receives all writes that were made, in their order. */
+    struct write_list *made_out;
 };
 /* Writes all of the rows or none, and maintains the unique indexes. After DUPLICATE, txn_error
  * identifies the write and the index. OUT_OF_RANGE means that a row belongs to no partition. With

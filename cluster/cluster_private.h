@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary/schema.h"
+#include "cluster/expiry/private.h"
 #include "cluster/kept/lease.h"
 #include "cluster/replicated/table_copy.h"
 #include "cluster/rpc/backup_read.h"
@@ -57,6 +58,7 @@ struct cluster {
     struct table_copies table_copies;
     struct nearest nearest;
     struct kept_leases kept;
+    struct expiry expiry;
     struct watermark_tracker low_watermark;
     struct name_requests name_requests;
     struct sequences sequences;

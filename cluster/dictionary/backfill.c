@@ -193,7 +193,9 @@ static struct txn *backfill_open_txn(struct backfill *backfill) {
                                         .lock_wait_ms = LOCK_WAIT_MS,
                                         .session_floor = backfill->floor};
     arena_reset(backfill->batch_arena);
-    return txn_open(backfill->cluster, backfill->waiter, &options);
+    struct txn *txn = txn_open(backfill->cluster, backfill->waiter, &options);
+    txn_set_expired(txn, EXPIRED_SHOWN);
+    return txn;
 }
 
 /* Backfills one batch of rows in a transaction of its own. Returns END when the table is done. */

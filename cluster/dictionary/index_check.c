@@ -41,8 +41,12 @@ static void sums_add(const struct index_check *check, const struct scan *scan, s
 
 static enum status sums_read(const struct index_check *check, const struct table *table,
                              const struct scan_targets *targets, struct entry_sums *sums_out) {
-    const struct scan_spec spec = {
-        .table = table, .position_kind = POSITION_RANGES, .position_count = 1, .takes_stubs = 1};
+    const struct expiry_filter all_rows = {.kind = EXPIRY_ALL_ROWS};
+    const struct scan_spec spec = {.table = table,
+                                   .expiry = &all_rows,
+                                   .position_kind = POSITION_RANGES,
+                                   .position_count = 1,
+                                   .takes_stubs = 1};
     struct scan *scan;
     struct scan_batch batch;
     enum status status = scan_open_targets(check->txn, &spec, targets, check->arena, &scan);

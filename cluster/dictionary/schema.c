@@ -129,6 +129,7 @@ static struct schema *schema_make(struct schemas *schemas, uint32_t version) {
     cow_map_open(&schema->objects, schemas->source, COW_MAP_BY_NAME);
     cow_map_open(&schema->constraints, schemas->source, COW_MAP_BY_NAME);
     cow_map_open(&schema->child_keys, schemas->source, COW_MAP_BY_NAME);
+    cow_map_open(&schema->expiring, schemas->source, COW_MAP_BY_ID);
     return schema;
 }
 
@@ -141,6 +142,7 @@ static struct schema *schema_copy(struct schemas *schemas, const struct schema *
     cow_map_copy(&schema->objects, &from->objects);
     cow_map_copy(&schema->constraints, &from->constraints);
     cow_map_copy(&schema->child_keys, &from->child_keys);
+    cow_map_copy(&schema->expiring, &from->expiring);
     return schema;
 }
 
@@ -151,6 +153,7 @@ static void schema_free(struct schemas *schemas, struct schema *schema) {
     cow_map_close(&schema->objects);
     cow_map_close(&schema->constraints);
     cow_map_close(&schema->child_keys);
+    cow_map_close(&schema->expiring);
     schemas->source->give(schemas->source, schema, sizeof *schema);
 }
 
@@ -339,6 +342,7 @@ static void table_remove(struct schema *schema, struct schema_entry *entry) {
     entry->ref_count++;
     cow_map_remove(&schema->tables, entry);
     cow_map_remove(&schema->ids, entry);
+    cow_map_remove(&schema->expiring, entry);
     note_constraints(schema, entry, NOTING_REMOVE);
     schema_entry_release(schema->schemas->source, entry);
 }
@@ -362,6 +366,12 @@ static void schemas_evict_tables(struct schemas *schemas) {
 
 /* ---- updates from the controller ---- */
 
+static void push_name(struct cow_map *cow_map, const struct schema_entry *key) {
+    struct schema_entry *entry = schema_entry_make(cow_map->source, key);
+    cow_map_put(cow_map, entry);
+    schema_entry_release(cow_map->source, entry);
+}
+
 /* Adds a table. It replaces the table with the same id, which may have been renamed, and any table
  * with the same name. */
 static enum status push_table(struct schema *schema, struct schema_entry *key) {
@@ -374,14 +384,10 @@ static enum status push_table(struct schema *schema, struct schema_entry *key) {
     cow_map_put(&schema->tables, entry);
     cow_map_put(&schema->ids, entry);
     note_constraints(schema, entry, NOTING_PUT);
+    if (head.options & TABLE_EXPIRES)
+        push_name(&schema->expiring, &(struct schema_entry){.table_id = head.id});
     schema_entry_release(schema->schemas->source, entry);
     return STATUS_OK;
-}
-
-static void push_name(struct cow_map *cow_map, const struct schema_entry *key) {
-    struct schema_entry *entry = schema_entry_make(cow_map->source, key);
-    cow_map_put(cow_map, entry);
-    schema_entry_release(cow_map->source, entry);
 }
 
 static enum status push_entry(struct schema *schema, struct reader *reader) {
@@ -544,6 +550,13 @@ bool schema_object(const struct schema *schema, struct slice database, struct sl
     if (found == NULL) return false;
     *bytes_out = found->bytes;
     return true;
+}
+
+uint64_t schema_expiring_after(const struct schema *schema, uint64_t table_id) {
+    const struct schema_entry first = {.table_id = table_id + 1};
+    struct cow_map_place place = cow_map_seek(&schema->expiring, &first);
+    const struct schema_entry *entry = cow_map_next(&schema->expiring, &place);
+    return entry == NULL ? 0 : entry->table_id;
 }
 
 bool schema_next_database(const struct schema *schema, struct schema_cursor *cursor,

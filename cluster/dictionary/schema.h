@@ -71,6 +71,7 @@ struct schema {
     struct cow_map constraints;
     /* The foreign keys, sorted by the name of their parent table (DICTIONARY-SCHEMA-4). */
     struct cow_map child_keys;
+    struct cow_map expiring; /* The ids of the tables that have a time to live. */
 };
 
 struct schemas {

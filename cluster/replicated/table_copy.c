@@ -230,7 +230,10 @@ static enum status load_part(struct txn *txn, const struct table *table, struct 
     struct call_arena *call = call_arena_take(txn->cluster);
     struct copy_load load = {txn, copy_builder_of(rows, table, &call->arena), LOAD_BYTES_MAX,
                              cluster_batch_rows(txn->cluster, LOAD_ROWS_MAX)};
+    /* The copy serves transactions of other times too, and each scan of it has its own filter. */
+    const struct expiry_filter all_rows = {.kind = EXPIRY_ALL_ROWS};
     const struct scan_spec spec = {.table = table,
+                                   .expiry = &all_rows,
                                    .position_kind = POSITION_RANGES,
                                    .positions = copy_rows_rest(rows, &call->arena),
                                    .position_count = 1,

@@ -57,7 +57,8 @@
 
 /* ---- opening and closing ---- */
 
-static struct scan *scan_take(struct cluster *cluster) {
+static struct scan *scan_take(struct txn *txn, const struct scan_spec *spec) {
+    struct cluster *cluster = txn->cluster;
     struct list_link *link = list_pop_first(&cluster->free_scans);
     struct scan *scan;
     if (link != NULL) {
@@ -69,6 +70,7 @@ static struct scan *scan_take(struct cluster *cluster) {
     }
     scan->own_program.program = NULL;
     scan->copy = NULL;
+    scan->expiry = spec->expiry != NULL ? *spec->expiry : expiry_filter_of(txn, spec->table);
     return scan;
 }
 
@@ -222,6 +224,9 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
         SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);
     read->positions = arena_copy(arena, part->positions);
     read->resume = arena_copy(arena, part->resume);
+    read->expiry_kind = scan->expiry.kind;
+    read->expiry_column = scan->expiry.column;
+    read->expiry_threshold = (uint64_t)scan->expiry.threshold;
     if (part->buckets != NULL || scan->map->has_moved)
         read->buckets = route_map_name_buckets(scan->map, part->buckets, &message->header, arena);
     if (scan->keeps_program) {
@@ -411,7 +416,7 @@ static enum status scan_need_snapshot(const struct scan *scan) {
 static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec,
                                    struct copy_rows *copy, struct arena *arena,
                                    struct scan **scan_out) {
-    struct scan *scan = scan_take(txn->cluster);
+    struct scan *scan = scan_take(txn, spec);
     scan->copy = copy;
     scan->txn = txn;
     scan->spec = *spec;
@@ -433,7 +438,7 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     struct cluster *cluster = txn->cluster;
     const struct scan_split *splits = targets->splits;
     const uint32_t split_count = targets->count;
-    struct scan *scan = scan_take(cluster);
+    struct scan *scan = scan_take(txn, spec);
     scan->temp = NULL;
     scan->txn = txn;
     scan->spec = *spec;
@@ -576,6 +581,7 @@ static enum status part_moved(struct scan_part *part) {
     if (scan_is_counted(scan)) txn_note_moved(scan->txn, &part->rpc);
     enum status status = txn_await_route(scan->txn, &part->reroute);
     if (status != STATUS_OK) return scan_fail(scan, status);
+    if (scan->spec.resume_out != NULL) return scan_fail(scan, STATUS_OLD_MAP);
     scan_divide_part(part);
     if (!scan->is_newest || scan->part_count == 1) return STATUS_OK;
     scan->is_newest = false; /* SCAN-1 */
@@ -667,6 +673,10 @@ static enum status part_absorb(struct scan_part *part) {
     scan->txn->read_bytes += rows->rows.size;
     part->has_more =
         rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
+    if (scan->spec.resume_out != NULL && part->has_more) {
+        *scan->spec.resume_out = arena_copy(scan->arena, rows->resume);
+        part->has_more = false;
+    }
     part->has_keys = part->requests_keys;
     part->is_unfinished = rows->has_stubs || scan->keeps_program;
     part->resume = rows->resume;

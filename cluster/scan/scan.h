@@ -8,6 +8,7 @@
 #define CLUSTER_SCAN_SCAN_H
 
 #include "cluster/txn/reroute.h"
+#include "row/table/expiry.h"
 
 enum scan_part_state {
     PART_IDLE,      /* A READ request to this shard is due, and the scan's next call sends it. */
@@ -137,7 +138,8 @@ struct scan {
     struct copy_rows *copy; /* The copy of a fully replicated table that it reads, or NULL. */
     struct txn *txn;
     struct scan_spec spec;
-    struct arena *arena; /* The statement's arena. */
+    struct expiry_filter expiry; /* The scan treats the rows that this rejects as absent (X17). */
+    struct arena *arena;         /* The statement's arena. */
     /* The lookup for which this scan reads an index table, or NULL (struct scan_targets). */
     const struct split_spec *entries_of;
     /* The bucket map by which the scan was split. The scan holds it until it is closed. */

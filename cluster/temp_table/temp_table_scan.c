@@ -117,6 +117,8 @@ static enum status batch_row(struct temp_batch *batch, const struct temp_row *ro
     struct slice bytes = temp_row_bytes(row);
     struct scan_row *out = &batch->rows[batch->count];
     bool accepts = true;
+    if (expiry_rejects(&batch->scan->expiry, batch->scan->spec.table->layout, bytes))
+        return STATUS_OK;
     batch->is_alone = bytes.size > STEP_WORK_MAX;
     if (batch->has_filter) {
         enum status status = program_accepts(batch->run, bytes, &accepts);

@@ -99,6 +99,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, shard);
     txn_count_request(txn);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
+    const struct expiry_filter expiry = expiry_filter_of(txn, spec->table);
     message->change = (struct change){
         .incarnation = txn->incarnation,
         .txn_number = txn->watermark_entry.number,
@@ -119,6 +120,9 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .parameters = arena_copy(out, spec->parameters),
         .positions = arena_copy(out, part->split.positions),
         .resume = arena_copy(out, part->resume),
+        .expiry_kind = expiry.kind,
+        .expiry_column = expiry.column,
+        .expiry_threshold = (uint64_t)expiry.threshold,
     };
     if (part->split.buckets != NULL || change->map->has_moved)
         message->change.buckets =

@@ -78,7 +78,9 @@ struct txn {
     uint32_t snapshot_schema;
     /* The transaction reads each table by its definition at the snapshot (cluster/kept/kept.h). */
     bool is_kept;
-    uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
+    enum expired_rows expired;
+    uint64_t expiry_time_us; /* See txn_expiry_time_us. It is 0 until it is fixed. */
+    uint64_t rows_written;   /* The number of rows written in all shards, for txn_weight. */
     /* The serial number of the MAP_DEFAULT that was the newest at the first write, or 0 before that
      * (INDEX-LOOKUP-7). */
     uint64_t written_map_serial;
@@ -214,6 +216,13 @@ MUST_USE static inline enum status txn_check_writable(const struct table *table)
     bool is_frozen = (table->definition->options & TABLE_FROZEN) != 0;
     return is_frozen ? STATUS_OLD_SCHEMA : STATUS_OK;
 }
+/* A backup stores expired rows too, because the binlog after its snapshot deletes them. */
+static inline bool txn_hides_expired(const struct txn *txn, const struct table *table) {
+    return table_expires(table->definition) && txn->expired == EXPIRED_HIDDEN && !txn->is_kept;
+}
+/* Works like txn_write, but any stored row holds its keys, even if it has expired. */
+MUST_USE enum status txn_write_stored(struct txn *txn, const struct write_spec *spec,
+                                      struct arena *arena);
 /* Assigns the internal statement number for the statement's next batch of writes (TXN-3). */
 uint32_t txn_next_batch(struct txn *txn);
 /* Returns a lower bound of the internal statement numbers of all future writes. */

@@ -791,7 +791,7 @@ static enum status batch_write(struct write_batch *batch) {
     }
 }
 
-enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_temporary(spec->table)) return temp_write(txn, spec);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
@@ -811,4 +811,9 @@ enum status txn_write(struct txn *txn, const struct write_spec *spec, struct are
     route_map_release(batch.map);
     if (status == STATUS_OK) txn->rows_written += spec->count;
     return status;
+}
+
+enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+    return txn_hides_expired(txn, spec->table) ? expiry_write(txn, spec, arena)
+                                               : txn_write_stored(txn, spec, arena);
 }

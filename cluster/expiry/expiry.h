@@ -1,0 +1,105 @@
+/* cluster/expiry/expiry.h: the rows of tables with a time to live (X17).
+ *
+ * Scans and pushed-down changes never see an expired row, and txn_write deletes the expired rows
+ * that hold the keys of its new rows. Their callers therefore need none of these functions, which
+ * serve maintenance, and the purge that deletes expired rows in the background.
+ */
+#ifndef CLUSTER_EXPIRY_EXPIRY_H
+#define CLUSTER_EXPIRY_EXPIRY_H
+
+#include "base/arena.h"
+#include "base/status.h"
+
+struct cluster;
+struct row_write;
+struct schema;
+struct table;
+struct txn;
+
+/* Deliberate bugs, which the simulator must detect. */
+enum expiry_fault {
+    EXPIRY_SOUND,
+    EXPIRY_FOLLOWS_CLOCK, /* Each request of a transaction takes the time anew. */
+    EXPIRY_PURGES_EARLY,  /* The purge makes no allowance for the clocks of other daemons. */
+    EXPIRY_KEEPS_KEYS,    /* An expired row still holds its keys in unique indexes. */
+};
+
+/* Sets the clock by which rows expire, in microseconds since 1970 UTC. */
+void cluster_set_wall_clock(struct cluster *cluster, uint64_t wall_us);
+
+/* ---- transactions ---- */
+
+enum expired_rows {
+    EXPIRED_HIDDEN,
+    /* Expired rows count as ordinary ones. Work that must treat every stored row needs this, such
+     * as building an index, and so does the replay of changes that another server has decided. */
+    EXPIRED_SHOWN,
+};
+/* Chooses what the transaction's later requests see. It begins with EXPIRED_HIDDEN. */
+void txn_set_expired(struct txn *txn, enum expired_rows expired);
+/* Returns the time by which the transaction judges rows, in microseconds since 1970 UTC. The first
+ * call fixes it, and so does the first request to a table with a time to live. */
+uint64_t txn_expiry_time_us(struct txn *txn);
+/* Returns whether the transaction treats this row of the table as absent. */
+bool txn_row_is_expired(struct txn *txn, const struct table *table, struct slice row);
+
+/* A growing list of writes. A zeroed list is empty. */
+struct write_list {
+    struct row_write *items;
+    uint32_t count, capacity;
+    size_t bytes; /* The size of all their rows. */
+};
+
+/* ---- the purge ---- */
+
+/* Returns the id of the first table after `table_id` that has a time to live, or 0. */
+uint64_t schema_expiring_after(const struct schema *schema, uint64_t table_id);
+
+enum shard_choice {
+    SHARDS_ALL,
+    /* The live SQL daemons divide each table's shards among themselves. They need not agree at all
+     * times, because two daemons that purge the same shard only skip each other's rows. */
+    SHARDS_OWN,
+};
+/* Lists shards that have rows of the table in `arena`, in ascending order, and returns their count.
+ */
+uint32_t cluster_purge_shards(const struct cluster *cluster, const struct table *table,
+                              enum shard_choice choice, struct arena *arena, uint16_t **shards_out);
+
+/* The position of a pass over one shard's rows of a table. A zeroed cursor is at the start. */
+struct expired_cursor {
+    uint64_t schema_version; /* A pass starts again after the table has been altered. */
+    uint16_t partition;      /* It counts from 0. */
+    bool is_at_end;
+    struct slice entry; /* The index entry after which the pass continues, or empty. */
+};
+struct expired_search {
+    const struct table *table;
+    uint16_t shard;
+    uint8_t wait_policy; /* enum wait_policy */
+    /* The search finds the rows that had expired at `time_us` less `allowance_us`. */
+    uint64_t time_us, allowance_us;
+};
+/* Sends one request, which examines a bounded number of rows after the cursor. The shard locks
+ * those that have expired, and checks each again under its lock. Their deletions are appended to
+ * `deletes`. They and the new cursor are in `arena`. Returns the errors of a scan. */
+MUST_USE enum status txn_lock_expired(struct txn *txn, const struct expired_search *search,
+                                      struct expired_cursor *cursor_io, struct arena *arena,
+                                      struct write_list *deletes);
+
+/* A limit of the rate at which one SQL daemon adds rows that will expire to a table. */
+struct insert_limit {
+    uint64_t table_id;
+    uint32_t rows_per_s;
+    uint32_t duration_ms; /* The limit lapses after this time, unless it is set again. */
+};
+/* Makes txn_write delay the writers that exceed the limit, so that the purge can catch up. */
+void cluster_limit_inserts(struct cluster *cluster, const struct insert_limit *limit);
+
+struct expiry_counts {
+    uint64_t replaced_rows; /* The expired rows that writers have deleted to take their keys. */
+    uint64_t delay_us;      /* The total time for which insert limits have delayed writers. */
+};
+struct expiry_counts cluster_expiry_counts(const struct cluster *cluster);
+
+#endif
