@@ -110,6 +110,10 @@ MUST_USE enum status sql_server_reset_root(struct sql_server *server, struct wai
  * cancelled. Run it on one dedicated fiber per server. */
 void sql_server_answer_sql_peers(struct sql_server *server, struct waiter *waiter);
 
+/* (fiber) Deletes this daemon's share of the expired rows, until the waiter is cancelled with
+ * CANCEL_SHUTDOWN. Run it on one dedicated fiber per server. */
+void sql_server_purge(struct sql_server *server, struct waiter *waiter);
+
 /* Connection ids are unique in the cluster. The low bits are a serial number. The bits above them
  * are the index of the SQL daemon (its node number - NODE_SQL_FIRST), so that KILL can find the
  * daemon. */

@@ -95,7 +95,12 @@ static void front_answer_sql_peers(struct task *task, void *argument) {
     sql_server_answer_sql_peers(front->server, task->waiter);
 }
 
-static void front_on_sql_peers_over(void *argument) { (void)argument; }
+static void front_purge(struct task *task, void *argument) {
+    struct front *front = argument;
+    sql_server_purge(front->server, task->waiter);
+}
+
+static void front_on_service_over(void *argument) { (void)argument; }
 
 /* Starts to accept clients when the startup task has finished (FRONT-1). */
 static void front_on_ready(void *argument) {
@@ -105,9 +110,12 @@ static void front_on_ready(void *argument) {
     LIST_EACH(link, &front->listeners) listener_arm(CONTAINER_OF(link, struct listener, link));
     front->events = front_events_open(front);
     front->channels = front_channels_open(front);
-    const struct task_entry answering = {front_answer_sql_peers, front_on_sql_peers_over, front};
+    const struct task_entry answering = {front_answer_sql_peers, front_on_service_over, front};
     tasks_waiter_open(&front->tasks, &front->sql_peers);
     task_start(&front->tasks, &front->sql_peers, &answering);
+    const struct task_entry purging = {front_purge, front_on_service_over, front};
+    tasks_waiter_open(&front->tasks, &front->purger);
+    task_start(&front->tasks, &front->purger, &purging);
     if (front->options.on_ready != NULL) front->options.on_ready(front->options.context);
 }
 
@@ -440,10 +448,12 @@ void front_retire(struct front *front) {
     peers_flush(driver_peers(options->driver));
 }
 
-/* Returns true once the scheduled events and the replication channels have ended. */
+/* Returns true once the purge, the scheduled events and the replication channels have ended. */
 static bool stop_background(struct front *front) {
+    bool is_purge_over = tasks_waiter_is_parked(&front->tasks, &front->purger);
+    if (!is_purge_over) waiter_cancel(&front->purger, CANCEL_SHUTDOWN);
     bool are_events_over = front_events_stop(front->events);
-    return front_channels_stop(front->channels) && are_events_over;
+    return front_channels_stop(front->channels) && are_events_over && is_purge_over;
 }
 
 void front_stop(struct front *front) {
@@ -461,6 +471,7 @@ void front_close(struct front *front) {
     connection_close(CONTAINER_OF(link, struct connection, link));
     task_abandon(&front->tasks, &front->starter);
     if (front->is_ready) task_abandon(&front->tasks, &front->sql_peers);
+    if (front->is_ready) task_abandon(&front->tasks, &front->purger);
     if (front->events != NULL) front_events_close(front->events);
     if (front->channels != NULL) front_channels_close(front->channels);
     readiness_close(front->readiness);

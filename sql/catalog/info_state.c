@@ -47,7 +47,7 @@ enum status info_global_variables(struct info_row *row) {
 
 /* ---- status counters ---- */
 
-enum { COUNTERS_MAX = TALLY_COUNT + 60 };
+enum { COUNTERS_MAX = TALLY_COUNT + 70 };
 
 enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST, COUNTER_OWN /* per session */ };
 struct counter {
@@ -155,6 +155,19 @@ static uint32_t put_server(const struct sql_server *server, struct counter *out)
     return ARRAY_COUNT(list);
 }
 
+static uint32_t put_expiry(const struct sql_server *server, struct counter *out) {
+    const struct expiry_counts writers = cluster_expiry_counts(server->options.cluster);
+    const struct counter list[] = {
+        {"Tessera_expiry_failed_batches", server->purge_counts.failed_batches, COUNTER_ADDS},
+        {"Tessera_expiry_insert_delay_ms", writers.delay_us / 1000, COUNTER_ADDS},
+        {"Tessera_expiry_passes", server->purge_counts.passes, COUNTER_ADDS},
+        {"Tessera_expiry_purged_rows", server->purge_counts.rows, COUNTER_ADDS},
+        {"Tessera_expiry_replaced_rows", writers.replaced_rows, COUNTER_ADDS},
+    };
+    memcpy(out, list, sizeof list);
+    return ARRAY_COUNT(list);
+}
+
 /* Fills `out` with all counters, starting with the Com_* ones, and returns their number. */
 static uint32_t counters_of(const struct sql_server *server, const struct work_counts *work,
                             struct counter out[COUNTERS_MAX]) {
@@ -166,6 +179,7 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
     count += put_handlers(work, out + count);
     count += put_tables(server, work, out + count);
     count += put_server(server, out + count);
+    count += put_expiry(server, out + count);
     CHECK(count <= COUNTERS_MAX);
     return count;
 }

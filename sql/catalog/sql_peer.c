@@ -19,7 +19,8 @@
 #define ANSWER_TIMEOUT_MS 1000
 /* How long a starting SQL daemon waits for the others' global variables. It is short, because
  * daemons that start together cannot answer each other yet. */
-#define JOIN_TIMEOUT_MS 300
+#define INSERT_LIMIT_TIMEOUT_MS 20 /* The purge must not wait long for a silent daemon. */
+#define JOIN_TIMEOUT_MS         300
 
 enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, struct slice text,
                             struct peer_query_answers *answers_out) {
@@ -203,6 +204,32 @@ enum status sql_peers_join(struct sql_server *server, struct waiter *waiter) {
     return status;
 }
 
+/* ---- limits of inserts ---- */
+
+void sql_peers_limit_inserts(struct session *session, const struct insert_limit *limit) {
+    struct buffer text = buffer_of(session->frame->arena);
+    pack_u64(&text, limit->table_id);
+    pack_u32(&text, limit->rows_per_s);
+    pack_u32(&text, limit->duration_ms);
+    const struct peer_query_spec spec = {.topic = SQL_PEER_INSERT_LIMIT,
+                                         .text = buffer_slice(&text),
+                                         .timeout_ms = INSERT_LIMIT_TIMEOUT_MS};
+    struct peer_query_answers answers;
+    cluster_limit_inserts(session_cluster(session), limit);
+    const enum status status = cluster_query_peers(session_cluster(session), session->waiter, &spec,
+                                                   session->frame->arena, &answers);
+    CHECK(status == STATUS_OK || status == STATUS_CANCELLED);
+}
+
+static enum status insert_limit_answer(struct sql_server *server, struct reader *question) {
+    struct insert_limit limit = {.table_id = reader_u64(question)};
+    limit.rows_per_s = reader_u32(question);
+    limit.duration_ms = reader_u32(question);
+    if (question->failed) return STATUS_CORRUPT;
+    cluster_limit_inserts(server->options.cluster, &limit);
+    return STATUS_OK;
+}
+
 /* ---- answering ---- */
 
 static void answer(struct sql_server *server, struct incoming_query *question) {
@@ -238,6 +265,8 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         consumers_answer(server, &text);
     } else if (question->topic == SQL_PEER_SUPERSEDE) {
         consumers_supersede_answer(server, &reader, &arena);
+    } else if (question->topic == SQL_PEER_INSERT_LIMIT) {
+        status = insert_limit_answer(server, &reader);
     } else if (question->topic == SQL_PEER_FORGET_USE) {
         limit_forget_all(server);
     } else {

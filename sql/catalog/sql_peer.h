@@ -29,9 +29,10 @@ enum sql_peer_topic {
     SQL_PEER_QUOTA_CONNECTIONS, /* Requests the number of one account's connections (quota.c). */
     /* Requests the locks and waits of a daemon's sessions (metadata_lock.c). */
     SQL_PEER_METADATA_LOCKS,
-    SQL_PEER_VERDICT,   /* Ends a wait that is part of a deadlock (metadata_deadlock.c). */
-    SQL_PEER_REPLICAS,  /* Requests a daemon's rows of SHOW REPLICAS (consumer.c). */
-    SQL_PEER_SUPERSEDE, /* Ends the earlier dumps of a reconnected consumer (consumer.c). */
+    SQL_PEER_VERDICT,      /* Ends a wait that is part of a deadlock (metadata_deadlock.c). */
+    SQL_PEER_REPLICAS,     /* Requests a daemon's rows of SHOW REPLICAS (consumer.c). */
+    SQL_PEER_SUPERSEDE,    /* Ends the earlier dumps of a reconnected consumer (consumer.c). */
+    SQL_PEER_INSERT_LIMIT, /* Sends a struct insert_limit of the purge (sql_peer.c). */
 };
 
 /* Sends a request to all other SQL daemons and suspends the fiber. The replies are in the frame's
@@ -65,6 +66,10 @@ MUST_USE enum status sql_peers_set(struct session *session, enum variable variab
 /* Copies the values of SET GLOBAL from a running SQL daemon to this one, which is starting.
  * Suspends the fiber. */
 MUST_USE enum status sql_peers_join(struct sql_server *server, struct waiter *waiter);
+
+/* Limits the inserts into a table on all SQL daemons, including this one (X17). Suspends the fiber
+ * briefly. A daemon that misses the limit gets the next one. */
+void sql_peers_limit_inserts(struct session *session, const struct insert_limit *limit);
 
 struct kill_order {
     uint64_t connection_id;

@@ -30,6 +30,7 @@ uint64_t variable_session_privileges(enum variable variable) {
     case VARIABLE_global_connection_memory_tracking:
     case VARIABLE_sql_log_off:
     case VARIABLE_sql_require_primary_key:
+    case VARIABLE_tessera_show_expired_rows:
     case VARIABLE_xa_detach_on_prepare: return SETS_GLOBALS | PRIVILEGE(SESSION_VARIABLES_ADMIN);
     case VARIABLE_gtid_next:
     case VARIABLE_immediate_server_version:

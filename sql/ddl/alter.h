@@ -95,6 +95,14 @@ MUST_USE enum status alter_by_rebuild(struct ddl_alter *alter, const struct alte
 /* Alters a temporary table, which is always copied. */
 MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_definition *definition);
 
+/* ---- expiry.c ---- */
+
+/* Returns whether rows expire at other times in the `wanted` definition than in the old one. */
+bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted);
+/* Deletes the rows that have expired in the old definition, and commits that (DDL-EXPIRY-3). The
+ * session may have a newer version of the dictionary afterwards. */
+MUST_USE enum status alter_purge(const struct ddl_alter *alter);
+
 /* ---- rebuild.c ---- */
 
 /* Returns why writers must wait while the table is rebuilt with this definition, or NULL. */

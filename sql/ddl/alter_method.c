@@ -209,7 +209,8 @@ static enum status by_rebuild(struct ddl_alter *alter, const struct alter_clause
         obstacle != NULL)
         return refuse(alter->table.diagnostics, "ALGORITHM=INPLACE",
                       rule->reason != NULL ? obstacle : NULL, "ALGORITHM=COPY");
-    enum status status = alter_by_rebuild(alter, clauses, definition);
+    enum status status = alter_purge(alter);
+    if (status == STATUS_OK) status = alter_by_rebuild(alter, clauses, definition);
     /* A change that MySQL makes in place converts no value, so only a NULL in a column that becomes
      * NOT NULL can count as truncated. InnoDB has an error of its own for that. */
     struct diagnostics *diagnostics = alter->table.diagnostics;
@@ -227,6 +228,11 @@ static enum status without_rebuild(struct ddl_alter *alter, const struct alter_c
     if (clauses->algorithm_kind == ALTER_INSTANT &&
         (rule->method != METHOD_INSTANT || alter->is_forced))
         return refuse_instant(alter, rule->reason);
+    if (clauses->algorithm_kind != ALTER_INSTANT &&
+        (alter_may_be_violated(pending) || alter_changes_expiry(alter, pending))) {
+        enum status status = alter_purge(alter);
+        if (status != STATUS_OK) return status;
+    }
     if (!alter_is_same(alter, pending)) return alter_in_place(alter, pending);
     /* A RENAME TO without other changes runs as RENAME TABLE, which makes new writers wait. */
     if (alter->rename_to == NULL || !clauses->is_lock_none) return STATUS_OK;

@@ -68,6 +68,9 @@ struct ddl_table {
     uint32_t selected_count;
     bool names_disk;        /* The statement has STORAGE DISK or a tablespace with files. */
     bool resets_run_length; /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
+
+    bool resets_run_length;     /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
+    struct slice expiry_column; /* The name in the option TTL, or empty if rows do not expire. */
 };
 
 /* Returns whether the table is temporary. Such a table is private to its session, so its constraint
@@ -444,5 +447,15 @@ bool ddl_invisible_key_is_guarded(const struct ddl_alter *alter);
 /* Checks the rules for a generated invisible primary key, after all actions of an ALTER are
  * applied. */
 MUST_USE enum status ddl_invisible_key_check(const struct ddl_alter *alter);
+
+/* ---- expiry.c ---- */
+
+/* Checks the column of the option TTL, and enters the option into the finished definition. */
+MUST_USE enum status ddl_expiry_finish(struct ddl_table *table,
+                                       struct table_definition *definition);
+/* Fails with ER_CANNOT_ADD_FOREIGN (1215), because one of the key's tables has a time to live. */
+MUST_USE enum status
+ddl_expiry_refuse_foreign_key(const struct ddl_table *table,
+                              const struct foreign_key_definition *foreign_key);
 
 #endif

@@ -225,6 +225,8 @@ static enum status check_child_values(const struct ddl_table *table,
 /* ---- the table's own foreign keys ---- */
 
 static enum status check_ends(const struct ddl_table *table, struct ends *ends) {
+    if (ends->parent->options & TABLE_EXPIRES)
+        return ddl_expiry_refuse_foreign_key(table, ends->foreign_key);
     enum status status = STATUS_OK;
     for (uint16_t i = 0; i < ends->foreign_key->part_count && status == STATUS_OK; i++)
         status = check_column(table, ends, i);

@@ -13,6 +13,7 @@ sources = files(
     'copy.c',
     'database.c',
     'engine.c',
+    'expiry.c',
     'expression.c',
     'full_text.c',
     'drop.c',

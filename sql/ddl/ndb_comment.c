@@ -104,11 +104,6 @@ static enum status apply_partition_hash(struct ddl_table *table, const struct nd
     return refuse(table, option, "Remove the option, and name the shard key with PARTITION BY KEY");
 }
 
-static enum status apply_ttl(struct ddl_table *table, const struct ndb_option *option) {
-    if (!option->is_given || value_is(option, "OFF")) return STATUS_OK;
-    return refuse(table, option, "Remove the option, and delete old rows with an event");
-}
-
 /* RonDB turns the table into one ring buffer for each prefix of the primary key. */
 static enum status apply_max_rows_per_key(struct ddl_table *table,
                                           const struct ndb_option *option) {
@@ -122,7 +117,7 @@ static const struct option_rule table_rules[] = {
     {"FULLY_REPLICATED", ddl_replicated_option},
     {"PARTITION_BALANCE", apply_partition_balance},
     {"PARTITION_HASH", apply_partition_hash},
-    {"TTL", apply_ttl},
+    {"TTL", ddl_expiry_option},
     {"MAX_ROWS_PER_PK", apply_max_rows_per_key},
 };
 static_assert(ARRAY_COUNT(table_rules) <= OPTION_COUNT_MAX, "apply_list has room for each");

@@ -40,5 +40,6 @@ MUST_USE enum status ndb_option_refuse_value(struct ddl_table *table,
  * every new comment, also if the option is not given. */
 MUST_USE enum status ddl_replicated_option(struct ddl_table *table,
                                            const struct ndb_option *option);
+MUST_USE enum status ddl_expiry_option(struct ddl_table *table, const struct ndb_option *option);
 
 #endif

@@ -23,6 +23,7 @@ static enum status step_open(struct rebuild_step *step) {
     diagnostics_open(&step->diagnostics, step->arena, session->frame->diagnostics->count_max);
     if (step->old == NULL || step->successor == NULL) return STATUS_NOT_FOUND;
     step->txn = txn_open(session_cluster(session), session->waiter, &txn_options);
+    txn_set_expired(step->txn, EXPIRED_SHOWN);
     txn_begin_statement(step->txn);
     query_context(session, step->arena, &eval);
     const bool has_binlog = cluster_binlog(session_cluster(session)) != NULL;

@@ -77,6 +77,8 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
     table->column_count = table->column_capacity = columns;
     table->index_count = table->index_capacity = indexes;
     if (table_row_id_column(definition) < 0) table->primary = definition->indexes[0];
+    if (definition->options & TABLE_EXPIRES)
+        table->expiry_column = definition->columns[definition->expiry_column].name;
     ddl_partitions_of(table, definition);
 }
 
@@ -289,6 +291,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         return diagnostics_error(table->diagnostics, ER_PK_INDEX_CANT_BE_INVISIBLE);
     status = ddl_checks_finish(table, definition);
     if (status == STATUS_OK) status = ddl_global_indexes_check(table, definition);
+    if (status == STATUS_OK) status = ddl_expiry_finish(table, definition);
     if (status == STATUS_OK) status = ddl_foreign_keys_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
     if (status == STATUS_OK) status = ddl_replicated_check(table, definition);

@@ -222,6 +222,7 @@ static enum status validation_run(struct validation *validation) {
     session_stage_begin(session, STAGE_VALIDATE, validation->table->definition);
     arena_open(&validation->batch_arena, session_source(session), 0);
     validation->txn = txn_open(session_cluster(session), session->waiter, &options);
+    txn_set_expired(validation->txn, EXPIRED_SHOWN);
     status = validate_table(validation);
     txn_rollback(validation->txn, &floor);
     transaction_raise_floor(session, floor);

@@ -148,8 +148,10 @@ static enum status read_rows(const struct conflict_search *search, struct lookup
     for (uint32_t i = 0; i < lookup->count; i++) {
         lookup->states[i]->status = KEY_FREE;
         if (lookup->primary_keys[i].size == 0) continue;
-        if (lookup->index != 0 && search->use == CONFLICTS_SKIPPED) {
-            lookup->states[i]->status = KEY_STORED; /* INSERT IGNORE does not need the row. */
+        /* INSERT IGNORE needs the row only to learn whether it has expired. */
+        if (lookup->index != 0 && search->use == CONFLICTS_SKIPPED &&
+            !table_expires(search->table->definition)) {
+            lookup->states[i]->status = KEY_STORED;
             continue;
         }
         scan_add_point(&positions, lookup->primary_keys[i]);
@@ -356,9 +358,12 @@ static void state_set(const struct conflict_search *search, uint32_t index, stru
 }
 
 void conflict_batch_note(const struct conflict_search *search, const struct row_write *write) {
+    const bool takes_keys =
+        write->kind != ROW_DELETE &&
+        !txn_row_is_expired(search->execution->context->txn, search->table, write->row);
     for (uint32_t i = 0; i < search->table->definition->index_count; i++) {
         if (search->keys[i].count == 0) continue;
         if (write->kind != ROW_INSERT) state_set(search, i, write->old_row, KEY_FREE);
-        if (write->kind != ROW_DELETE) state_set(search, i, write->row, KEY_WRITTEN);
+        if (takes_keys) state_set(search, i, write->row, KEY_WRITTEN);
     }
 }

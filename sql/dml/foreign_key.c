@@ -577,7 +577,11 @@ static enum status send_mirrored(const struct dml_sending *sending, const struct
 }
 
 enum status dml_send(const struct dml_sending *sending, const struct write_spec *spec) {
-    if (sending->foreign_keys != NULL) return send_with_foreign_keys(sending, spec);
-    return sending->mirror == NULL ? txn_write(sending->txn, spec, sending->arena)
-                                   : send_mirrored(sending, spec);
+    if (sending->foreign_keys == NULL && sending->mirror == NULL)
+        return txn_write(sending->txn, spec, sending->arena);
+    struct write_list made = {0};
+    struct write_spec noted = *spec;
+    noted.made_out = &made; /* The mirror repeats the deletions of expired rows too. */
+    return sending->foreign_keys != NULL ? send_with_foreign_keys(sending, &noted)
+                                         : send_mirrored(sending, &noted);
 }

@@ -11,6 +11,7 @@ sources = files(
     'mirror.c',
     'modify.c',
     'partition.c',
+    'purge_batch.c',
     'pushdown.c',
     'foreign_key.c',
     'foreign_key_action.c',

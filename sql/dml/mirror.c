@@ -269,10 +269,13 @@ enum status dml_mirror_writes(struct dml_mirror *mirror, const struct write_spec
     txn_end_attempt(mirror->execution->context->txn);
     if (mirror->is_stale) return STATUS_OK;
     if (mirror->maker == NULL) return mark_stale(mirror);
+    const bool has_replaced = spec->made_out != NULL && spec->made_out->count > 0;
+    const struct row_write *writes = has_replaced ? spec->made_out->items : spec->writes;
+    const uint32_t count = has_replaced ? spec->made_out->count : spec->count;
     enum status status = STATUS_OK;
-    for (uint32_t at = 0; at < spec->count && status == STATUS_OK;) {
+    for (uint32_t at = 0; at < count && status == STATUS_OK;) {
         struct mirror_piece piece = {.mirror = mirror};
-        status = piece_collect(&piece, spec->writes + at, MIN(spec->count - at, PIECE_WRITES_MAX));
+        status = piece_collect(&piece, writes + at, MIN(count - at, PIECE_WRITES_MAX));
         if (status == STATUS_OK) status = piece_send(&piece);
         arena_reset(mirror->piece_arena);
         at += piece.count;

@@ -13,6 +13,9 @@
  *       cascade can lead back to the table, a segment has one change, so that no row is stale.
  *   (REPLAY-3) Columns correspond by position, as in MySQL. Extra columns of the source are
  *       dropped, and a column that an image lacks keeps its value or gets its default.
+ *   (REPLAY-4) In a table with a time to live, this cluster's purge may be ahead of the source's
+ *       changes. The deletion of a missing row is therefore skipped. The update of one inserts the
+ *       row again, if the image has all columns.
  */
 #include "row/type/temporal.h"
 #include "sql/dml/foreign_key.h"
@@ -145,7 +148,8 @@ static enum status read_change(struct replayer *replayer) {
     if (status != STATUS_OK) return status;
     replayer->rows = rest;
     replayer->changes[replayer->count++] = change;
-    replayer->insert_count += change.kind == ROW_INSERT;
+    const bool may_insert = change.kind == ROW_UPDATE && table_expires(replayer->table->definition);
+    replayer->insert_count += change.kind == ROW_INSERT || may_insert; /* REPLAY-4 */
     return exec_yield(replayer->execution);
 }
 
@@ -260,7 +264,18 @@ static enum status take_old_row(struct replayer *replayer, const struct row_chan
     return must_be_sent ? dml_batch_send(&replayer->batch, WRITE_PART) : STATUS_OK;
 }
 
-static enum status add_write(struct replayer *replayer, const struct row_change *change) {
+static bool has_whole_image(const struct row_change *change) {
+    for (uint32_t i = 0; i < change->column_count; i++)
+        if (change->images.after[i].kind != BINLOG_CELL_VALUE) return false;
+    return true;
+}
+
+static enum status add_write(struct replayer *replayer, struct row_change *change) {
+    if (change->kind != ROW_INSERT && change->sought->rows == NULL &&
+        table_expires(replayer->table->definition)) { /* REPLAY-4 */
+        if (change->kind == ROW_DELETE) return exec_yield(replayer->execution);
+        if (has_whole_image(change)) change->kind = ROW_INSERT;
+    }
     struct row_write write = {.kind = change->kind};
     enum status status = STATUS_OK;
     if (change->kind != ROW_INSERT) status = take_old_row(replayer, change, &write.old_row);

@@ -75,3 +75,11 @@ struct ast_statement *ast_make_insert(struct arena *arena, const struct ast_name
     insert->query = query;
     return statement;
 }
+
+struct ast_statement *ast_make_delete(struct arena *arena, const struct ast_name *table) {
+    struct ast_statement *statement = arena_new(arena, struct ast_statement);
+    statement->kind = AST_DELETE;
+    statement->delete = arena_new(arena, struct ast_delete);
+    statement->delete->tables = table_of(arena, table);
+    return statement;
+}

@@ -23,5 +23,7 @@ struct ast_statement *ast_make_query(struct arena *arena, struct ast_query *quer
  * is_ignore. */
 struct ast_statement *ast_make_insert(struct arena *arena, const struct ast_name *table,
                                       const struct ast_exprs *columns, struct ast_query *query);
+/* Returns the statement DELETE FROM table. */
+struct ast_statement *ast_make_delete(struct arena *arena, const struct ast_name *table);
 
 #endif

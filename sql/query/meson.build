@@ -5,6 +5,7 @@ sources = files(
     'gtid_next.c',
     'into.c',
     'pin.c',
+    'purge.c',
     'query.c',
     'read_only.c',
     'set_var.c',

@@ -27,6 +27,7 @@
 #include "sql/explain/explain.h"
 #include "sql/expr/in_set.h"
 #include "sql/parse/hint.h"
+#include "sql/query/purge.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/metadata_wait.h"
@@ -181,6 +182,8 @@ static enum status attempt_exec(struct attempt *attempt) {
         status = exec_query(&context, &attempt->result);
     } else if (attempt->query->replay != NULL) {
         status = dml_replay(&context, attempt->query->replay);
+    } else if (attempt->query->purge != NULL) {
+        status = purge_execute(session, &context, attempt->query->purge);
     } else {
         status = dml_statement(&context, &attempt->result);
     }
@@ -282,7 +285,8 @@ static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_st
 
 static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_state *retry) {
     bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
-                      attempt->query->replay == NULL && !runs_once(attempt->session->frame);
+                      attempt->query->replay == NULL && attempt->query->purge == NULL &&
+                      !runs_once(attempt->session->frame);
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 
@@ -299,6 +303,9 @@ static enum status query_attempt(struct session *session, const struct query *qu
     if (status == STATUS_OK) status = transaction_begin_statement(session, use_of(query, bound));
     if (status == STATUS_OK) {
         transaction_set_reads(session, reads_of(session, query, bound));
+        /* Another server has decided on row events, and a copy must have every stored row. */
+        if (query->replay != NULL || session->frame->copy != NULL)
+            txn_set_expired(session->transaction->txn, EXPIRED_SHOWN);
         if (may_read_nearest(session, query, bound)) txn_read_nearest(session->transaction->txn);
         if (!query->is_explained) time_limit_begin(session, entry->ast);
         status = attempt_exec_outermost(&attempt, retry);

@@ -55,6 +55,8 @@ struct query {
     uint8_t may_overlap;
     /* Row events that are applied in place of the statement's rows (sql/dml/replay.h), or NULL. */
     const struct replay *replay;
+    /* Expired rows that are deleted in place of the statement's rows (purge.h), or NULL. */
+    struct purge_batch *purge;
 };
 /* Plans and executes the statement in the session's transaction, and sends its rows to
  * session->frame->sink. It retries after a schema change or a failover if the client cannot notice

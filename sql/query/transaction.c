@@ -246,6 +246,8 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     }
     txn_begin_statement(transaction->txn);
     txn_set_lock_wait(transaction->txn, session->settings->lock_wait_ms);
+    txn_set_expired(transaction->txn,
+                    session->settings->shows_expired ? EXPIRED_SHOWN : EXPIRED_HIDDEN);
     if (writes)
         transaction->has_written = 1;
     else

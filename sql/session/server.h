@@ -19,6 +19,7 @@ struct info_schema;
 struct limit_list;
 struct persisted_list;
 struct plan_cache;
+struct purger;
 struct routine_cache;
 struct routine_call;
 struct trigger_row;
@@ -42,6 +43,11 @@ struct work_counts {
     uint64_t tallies[TALLY_COUNT + 1]; /* Statement counts, indexed by enum tally. */
 };
 void work_counts_add(struct work_counts *sum, const struct work_counts *more);
+
+/* The work of this daemon's purge of expired rows, for SHOW STATUS. */
+struct purge_counts {
+    uint64_t rows, passes, failed_batches;
+};
 
 struct sql_server {
     struct sql_server_options options;
@@ -81,6 +87,8 @@ struct sql_server {
     struct routine_cache *routines; /* Compiled stored programs (sql/routine/compile.c). */
     /* The callbacks through which a stored program runs its statements. */
     const struct routine_host *routine_host;
+    struct purger *purger; /* sql/statement/purger.c */
+    struct purge_counts purge_counts;
     struct event_scheduler *events; /* sql/statement/event_scheduler.c */
     struct waiter
         *events_waiter; /* The event scheduler's waiter while it sleeps, and otherwise NULL. */

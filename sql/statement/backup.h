@@ -61,4 +61,7 @@ MUST_USE enum status backup_send_checksum(struct session *session, const struct 
 
 MUST_USE enum status restore_rows(struct session *session, const struct table *table);
 
+/* Returns whether `tessera restore` records its progress in this table of the database `mysql`. */
+bool backup_names_progress_table(struct slice name);
+
 #endif

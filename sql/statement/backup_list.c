@@ -18,9 +18,7 @@
 #include "sql/statement/backup.h"
 #include "sql/statement/show.h"
 
-/* `tessera restore` records its progress in such a table of the database `mysql`. */
-#define RESTORE_TABLE_PREFIX SLICE_LITERAL("tessera_restore_")
-#define GRANT_LINES_MAX      UINT32_MAX
+#define GRANT_LINES_MAX UINT32_MAX
 
 struct item {
     const char *kind;
@@ -194,11 +192,15 @@ static enum status send_table(const struct listing *listing, const struct table 
     return item_send(listing, &item);
 }
 
+bool backup_names_progress_table(struct slice name) {
+    return has_prefix(name, SLICE_LITERAL("tessera_restore_"));
+}
+
 static bool table_is_listed(const struct table_definition *definition) {
     if (!table_is_published(definition)) return false;
     if (!slice_equal(definition->database, SYSTEM_DATABASE)) return true;
     return !system_table_is_named(definition->database, definition->name) &&
-           !has_prefix(definition->name, RESTORE_TABLE_PREFIX);
+           !backup_names_progress_table(definition->name);
 }
 
 static enum status send_tables(const struct listing *listing) {

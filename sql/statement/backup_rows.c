@@ -207,6 +207,7 @@ enum status backup_send_checksum(struct session *session, const struct table *ta
                                   .txn = txn_open(cluster, session->waiter, &options),
                                   .table = table,
                                   .bytes_max = UINT64_MAX};
+    txn_set_expired(reader.txn, EXPIRED_SHOWN); /* The backup has these rows too. */
     txn_begin_statement(reader.txn);
     enum status status = reader_read(&reader);
     uint64_t floor;

@@ -33,6 +33,8 @@ sources = files(
     'logged_account.c',
     'logged_text.c',
     'prepared.c',
+    'purge_pace.c',
+    'purger.c',
     'server.c',
     'set.c',
     'show.c',

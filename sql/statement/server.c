@@ -15,6 +15,7 @@
 #include "sql/catalog/sql_peer.h"
 #include "sql/query/table_lock.h"
 #include "sql/session/plan_cache.h"
+#include "sql/statement/purger.h"
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 
@@ -89,6 +90,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->routine_host = &statement_routine_host;
     server->call_routine = routine_function;
     server->events = event_scheduler_open(server);
+    server->purger = purger_open(server);
     server->fire = routine_fire;
     const struct ddl_watch watch = {metadata_deadlock_search, server, METADATA_DEADLOCK_US / 1000};
     cluster_set_ddl_watch(options->cluster, &watch);
@@ -102,6 +104,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
 }
 
 void sql_server_close(struct sql_server *server) {
+    purger_close(server->purger);
     CHECK(list_is_empty(&server->sessions));
     event_scheduler_close(server->events);
     channel_runs_close(server);
@@ -118,6 +121,7 @@ void sql_server_close(struct sql_server *server) {
 
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us) {
     server->wall_us = wall_us;
+    cluster_set_wall_clock(server->options.cluster, wall_us);
 }
 
 struct sql_counters *sql_server_counters(struct sql_server *server) {
@@ -126,6 +130,7 @@ struct sql_counters *sql_server_counters(struct sql_server *server) {
 
 bool sql_server_has_connection(const struct sql_server *server, uint64_t connection_id) {
     return map_find(&server->sessions_by_id, connection_id) != NULL ||
+           connection_id == purger_connection_id(server) ||
            channel_runs_have_id(server, connection_id);
 }
 

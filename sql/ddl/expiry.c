@@ -1,0 +1,107 @@
+/* expiry.c: the table option that gives rows a time to live (X17).
+ *
+ * The option is a part of the table's comment, as in RonDB (ndb_comment.c):
+ *
+ *     COMMENT='NDB_TABLE=TTL=3600@created_at'        COMMENT='NDB_TABLE=TTL=OFF'
+ *
+ *   (DDL-EXPIRY-1) The comment names the column, so a statement that drops or renames that column
+ *       must also change the option.
+ *   (DDL-EXPIRY-2) Only a statement that sets the comment can turn the option on. An older release
+ *       kept the option without applying it, and no other ALTER TABLE may begin to delete rows.
+ *   (DDL-EXPIRY-3) ALTER TABLE deletes the expired rows before it changes the option, checks the
+ *       rows or copies them. They then neither return nor violate anything, here or on a replica.
+ */
+#include "row/table/expiry.h"
+#include "base/format_level.h"
+#include "base/text.h"
+#include "sql/ddl/alter.h"
+#include "sql/ddl/ndb_comment.h"
+#include "sql/query/purge.h"
+
+#define OPTION_NAME "TTL"
+
+static bool option_parse(struct slice value, uint32_t *seconds_out, struct slice *column_out) {
+    const uint8_t *mark = value.size == 0 ? NULL : memchr(value.data, '@', value.size);
+    if (mark == NULL) return false;
+    const size_t digit_count = (size_t)(mark - value.data);
+    uint64_t seconds;
+    if (text_parse_u64(slice_part(value, 0, digit_count), &seconds) != STATUS_OK) return false;
+    *seconds_out = (uint32_t)seconds;
+    *column_out = slice_part(value, digit_count + 1, value.size - digit_count - 1);
+    return seconds <= UINT32_MAX && column_out->size > 0;
+}
+
+enum status ddl_expiry_option(struct ddl_table *table, const struct ndb_option *option) {
+    if (!option->is_given) {
+        if (table->expiry_column.size > 0)
+            ndb_comment_add(table, OPTION_NAME,
+                            slice_of_text(arena_printf(table->arena, "%u@%s",
+                                                       (unsigned)table->definition.expiry_s,
+                                                       ddl_text(table, table->expiry_column))));
+        return STATUS_OK;
+    }
+    table->expiry_column = SLICE_EMPTY;
+    if (slice_equal_nocase(option->value, SLICE_LITERAL("OFF"))) return STATUS_OK;
+    if (!option_parse(option->value, &table->definition.expiry_s, &table->expiry_column))
+        return ndb_option_refuse_value(table, option,
+                                       "seconds@column with at most 4294967295 seconds, or OFF");
+    if (cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_KEYS)
+        return STATUS_OK;
+    return diagnostics_error_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
+                                  OPTION_NAME " needs a newer format level than this cluster has; "
+                                              "run 'tessera upgrade --finish'");
+}
+
+static enum status refuse_column(struct ddl_table *table, const char *reason) {
+    return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+                                  "The TTL column '%.64s' %s; name another column in the table's "
+                                  "comment, or use NDB_TABLE=TTL=OFF",
+                                  ddl_text(table, table->expiry_column), reason);
+}
+
+enum status ddl_expiry_refuse_foreign_key(const struct ddl_table *table,
+                                          const struct foreign_key_definition *foreign_key) {
+    return diagnostics_error_text(table->diagnostics, ER_CANNOT_ADD_FOREIGN,
+                                  "The foreign key '%s' cannot involve a table with a TTL, because "
+                                  "rows expire without a check; drop the key or the TTL",
+                                  ddl_text(table, foreign_key->name));
+}
+
+enum status ddl_expiry_finish(struct ddl_table *table, struct table_definition *definition) {
+    definition->options &= ~(uint32_t)TABLE_EXPIRES;
+    if (table->expiry_column.size == 0) return STATUS_OK;
+    if (ddl_is_temporary(definition))
+        return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+                                      "A temporary table cannot have a TTL; create it without "
+                                      "that option");
+    const int32_t place = table_find_column(definition, table->expiry_column);
+    if (place < 0) return refuse_column(table, "would not exist"); /* DDL-EXPIRY-1 */
+    const struct column_definition *column = &definition->columns[place];
+    if (!expiry_type_is_legal(&column->type))
+        return refuse_column(table, "must be a DATETIME or a TIMESTAMP");
+    if (column->options & COLUMN_GENERATED_VIRTUAL) return refuse_column(table, "is VIRTUAL");
+    if (table->foreign_key_count > 0)
+        return ddl_expiry_refuse_foreign_key(table, &table->foreign_keys[0]);
+    definition->options |= TABLE_EXPIRES;
+    definition->expiry_column = (uint16_t)place;
+    return STATUS_OK;
+}
+
+/* ---- ALTER TABLE (DDL-EXPIRY-3) ---- */
+
+bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    const struct table_definition *old = alter->old;
+    if (!table_expires(old) || !table_expires(wanted))
+        return table_expires(old) != table_expires(wanted);
+    return old->expiry_s != wanted->expiry_s ||
+           alter->sources[wanted->expiry_column] != old->expiry_column;
+}
+
+enum status alter_purge(const struct ddl_alter *alter) {
+    struct session *session = alter->table.session;
+    /* The source of a replicated statement has logged these deletions before the statement. */
+    const bool is_replicated =
+        session->is_applier || session->binlog_input != NULL || session->gtid_next != NULL;
+    if (!table_expires(alter->old) || is_replicated) return STATUS_OK;
+    return purge_run_table(session, alter->old);
+}
