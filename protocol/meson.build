@@ -10,6 +10,8 @@ protocol_sources = files(
     'replica_client.c',
     'reply.c',
     'reply_row.c',
+    'rest.c',
+    'rest_value.c',
     'scramble.c',
     'compression.c',
 )

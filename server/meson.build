@@ -46,6 +46,7 @@ server_sources = files(
     'front/open_work.c',
     'front/password.c',
     'front/readiness.c',
+    'front/rest_reads.c',
     'front/result.c',
     'front/side.c',
     'front/source_socket.c',

@@ -10,6 +10,7 @@
 #include "server/front/http_route.h"
 #include "server/front/login.h"
 #include "server/front/readiness.h"
+#include "server/front/rest_reads.h"
 
 #define REQUEST_TIMEOUT_US 30000000
 /* The work that one request counts as, so that a pipeline of cheap requests yields (WAIT-7). */
@@ -35,7 +36,7 @@ struct http_response http_route_line(struct arena *arena, enum http_code code, c
                                   .body = slice_of_text(arena_printf(arena, "%s\n", text))};
 }
 
-enum http_code http_route_code(uint16_t error) {
+enum http_code http_route_code(uint16_t error, enum http_code otherwise) {
     switch (error) {
     case ER_ACCESS_DENIED_ERROR:
     case ER_ACCOUNT_HAS_BEEN_LOCKED:
@@ -48,8 +49,9 @@ enum http_code http_route_code(uint16_t error) {
     case ER_BAD_DB_ERROR:
     case ER_NO_SUCH_TABLE: return HTTP_NOT_FOUND;
     case ER_USER_LIMIT_REACHED: return HTTP_TOO_MANY_REQUESTS;
+    case ER_CAPACITY_EXCEEDED: return HTTP_CONTENT_TOO_LARGE;
     }
-    return HTTP_UNAVAILABLE;
+    return otherwise;
 }
 
 /* ---- routes ---- */
@@ -65,8 +67,24 @@ static struct http_response answer_ready(const struct http_call *call) {
     return response;
 }
 
+static struct http_response answer_ping(const struct http_call *call) {
+    (void)call;
+    return (struct http_response){.code = HTTP_OK, .content_type = HTTP_TEXT};
+}
+
+/* RonDB's form of the health check. */
+static struct http_response answer_health(const struct http_call *call) {
+    struct http_response response = answer_ready(call);
+    response.body = slice_of_text(response.code == HTTP_OK ? "1" : "0");
+    return response;
+}
+
 static const struct http_route routes[] = {
-    {HTTP_GET, "/ready", HTTP_PUBLIC, answer_ready},
+    {"/0.1.0/*/*/pk-read", HTTP_POST, HTTP_LOGIN, rest_reads_answer_one},
+    {"/0.1.0/batch", HTTP_POST, HTTP_LOGIN, rest_reads_answer_batch},
+    {"/0.1.0/ping", HTTP_GET, HTTP_PUBLIC, answer_ping},
+    {"/0.1.0/health", HTTP_GET, HTTP_PUBLIC, answer_health},
+    {"/ready", HTTP_GET, HTTP_PUBLIC, answer_ready},
 };
 
 static const struct http_route *route_find(struct http_call *call) {
@@ -109,7 +127,7 @@ static struct http_response log_in_as(struct conversation *conversation,
         return (struct http_response){.code = HTTP_OK};
     }
     login_end(connection);
-    return login_refusal(arena, http_route_code(refusal.error),
+    return login_refusal(arena, http_route_code(refusal.error, HTTP_UNAVAILABLE),
                          arena_printf(arena, "ERROR %u: %s", refusal.error, refusal.text));
 }
 

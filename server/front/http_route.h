@@ -22,15 +22,15 @@ enum http_access {
 };
 
 struct http_route {
-    enum http_method method; /* HTTP_GET also serves HEAD. */
     const char *pattern;     /* See http_match_path. */
+    enum http_method method; /* HTTP_GET also serves HEAD. */
     enum http_access access;
     struct http_response (*answer)(const struct http_call *call); /* (fiber) */
 };
 
 /* Returns a response whose body is `text` and a newline. */
 struct http_response http_route_line(struct arena *arena, enum http_code code, const char *text);
-/* Returns the status code that stands for a MySQL error. */
-enum http_code http_route_code(uint16_t error);
+/* Returns the status code that stands for a MySQL error, or `otherwise` if it has none. */
+enum http_code http_route_code(uint16_t error, enum http_code otherwise);
 
 #endif

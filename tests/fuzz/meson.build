@@ -5,6 +5,7 @@ fuzzers = {
     'geometry': sql_dep,
     'hand_over': declare_dependency(dependencies: storage_dep,
         sources: files('../storage/fake_disk.c', '../storage/shard_world.c')),
+    'http': protocol_dep,
     'json': row_dep,
     'match': sql_dep,
     'message': wire_dep,

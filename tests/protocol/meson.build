@@ -2,6 +2,7 @@
 protocol_tests = [
     'connection',
     'conversation',
+    'http',
     'login',
     'packet',
     'parameter',
@@ -32,4 +33,8 @@ test('replay',
         '../fuzz/protocol/login_tls',
         '../fuzz/protocol/compressed_packets',
     ),
+    suite: ['unit', 'protocol'], timeout: 120)
+test('replay_http',
+    executable('replay_http', '../fuzz/fuzz_http.c', '../fuzz/replay.c', dependencies: [protocol_dep]),
+    args: files('../fuzz/http/batch', '../fuzz/http/pk_read', '../fuzz/http/skipped'),
     suite: ['unit', 'protocol'], timeout: 120)
