@@ -10,7 +10,7 @@ project('tessera', 'c',
         'debug=true',
         'warning_level=2',
         'werror=true',
-        'b_staticpic=false', # Tessera has no shared library, and without PIC more calls are inlined.
+        'b_staticpic=false', # Without PIC more calls are inlined. Only client/ needs it.
     ],
 )
 
@@ -66,6 +66,7 @@ subdir('cluster')
 subdir('sql')
 subdir('protocol')
 subdir('io')
+subdir('client')
 subdir('server')
 subdir('sim')
 subdir('bench')

@@ -53,7 +53,8 @@ enum tessera_status {
     /* A deadlock or a failover aborted the transaction, or a lock wait timed out. Nothing was
      * written, and another attempt may succeed. */
     TESSERA_CONFLICT = 3,
-    /* The transaction was rolled back because of another operation's failure. */
+    /* The transaction was rolled back because another operation failed, or because the connection
+     * was lost between two of its batches. */
     TESSERA_ABORTED = 4,
     /* No host could be reached, or the connection was lost. Nothing was written. */
     TESSERA_UNAVAILABLE = 5,
@@ -204,7 +205,7 @@ struct tessera_options {
     const char *database; /* The database of tables and statements that name none. */
     enum tessera_isolation isolation;
     /* One statement that runs after each login, such as "SET time_zone = '+00:00'". It must not
-     * change autocommit or the character set. */
+     * change autocommit or the character set, nor turn off the strict SQL mode. */
     const char *init_sql;
 
     enum tessera_tls tls;
@@ -227,7 +228,8 @@ struct tessera_options {
 
 /* Logs in at the first host that accepts the login. This call blocks, and tries each host once. It
  * sets *connection_out also after a failure, so that tessera_last_error can explain it, and the
- * caller must always close it. It is NULL only with TESSERA_NO_MEMORY. */
+ * caller must always close it. It is NULL only with TESSERA_NO_MEMORY. A wrong password ends the
+ * attempt at the first host, because more attempts could lock the account. */
 TESSERA_API enum tessera_status tessera_connect(const struct tessera_options *options,
                                                 struct tessera_connection **connection_out);
 /* Frees the connection with all its tables, statements and batches. The server rolls back an open
@@ -248,7 +250,8 @@ struct tessera_table_options {
     const char *name;
     /* All columns of one unique index, in any order. NULL means the primary key, in its order. */
     const char *key;
-    /* NULL means all columns outside the key, in the table's order. "" means none. */
+    /* NULL means all columns outside the key that are neither generated nor invisible, in the
+     * table's order. "" means none. */
     const char *columns;
 };
 

@@ -1,0 +1,33 @@
+client_sources = files(
+    'batch.c',
+    'collector.c',
+    'connection.c',
+    'failure.c',
+    'login.c',
+    'memory.c',
+    'packet.c',
+    'pipeline.c',
+    'reply.c',
+    'request.c',
+    'statement.c',
+    'table.c',
+    'value.c',
+)
+
+# The library links nothing of the server, so a call of CHECK, which would end the application,
+# fails to link. The last -fPIC overrides the project's -fPIE.
+client_below = [root_dep, dependency('openssl')]
+client_static = static_library('tessera', client_sources, 'transport.c',
+    dependencies: client_below, c_args: '-fPIC', pic: true, gnu_symbol_visibility: 'hidden', install: true)
+client_dep = declare_dependency(link_with: client_static, dependencies: client_below)
+
+# Raise the first number, which is that of the soname, when a change breaks compiled applications.
+# clang links the runtime of a sanitizer only into programs, so its symbols stay undefined here.
+client_shared = shared_library('tessera', link_whole: client_static, dependencies: client_below,
+    version: '0.1.0', install: true, link_args: '-shared', # This overrides the project's -pie.
+    override_options: ['b_lundef=' + (get_option('b_sanitize') == 'none' and not get_option('fuzzers')).to_string()])
+
+install_headers('tessera.h')
+import('pkgconfig').generate(name: 'tessera', libraries: ['-L${libdir}', '-ltessera'], requires_private: 'openssl',
+    description: 'Batches of reads and writes by key, for Tessera and MySQL')
+install_subdir('examples', install_dir: get_option('datadir') / 'doc' / 'tessera')
