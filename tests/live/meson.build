@@ -11,6 +11,7 @@ live_tests = {
     'binlog/stream_nodes': [],
     'clients/drivers': ['extended'],
     'clients/frameworks': ['extended'],
+    'clients/libtessera': [],
     'clients/migration': ['extended'],
     'clients/mysql_tools': ['extended'],
     'clients/sysbench': ['extended', 'alone'],
@@ -121,7 +122,7 @@ live_tests = {
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
     test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
-        depends: [server_executables, older_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
+        depends: [server_executables, client_shared, older_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
         suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : []],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
 endforeach
