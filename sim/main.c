@@ -78,6 +78,9 @@ static const struct {
     [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_OMIT_OWN_SHARDS] = {"omit-own-shards", FOUND_INDEX, SCENARIO_LOOKUPS},
     [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, SCENARIO_LOOKUPS},
+    [FAULT_FOLLOW_CLOCK] = {"follow-clock", FOUND_SNAPSHOT, SCENARIO_EXPIRY},
+    [FAULT_PURGE_EARLY] = {"purge-early", FOUND_LOST, SCENARIO_EXPIRY},
+    [FAULT_KEEP_EXPIRED_KEYS] = {"keep-expired-keys", FOUND_GHOST, SCENARIO_EXPIRY},
     [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
     [FAULT_FORGET_CHANGES] = {"forget-changes", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
     [FAULT_PROGRESS_APART] = {"progress-apart", FOUND_APPLIER, SCENARIO_APPLIER},
@@ -460,6 +463,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "backups") == 0) return SCENARIO_BACKUPS;
     if (strcmp(name, "lookups") == 0) return SCENARIO_LOOKUPS;
     if (strcmp(name, "replicated") == 0) return SCENARIO_REPLICATED;
+    if (strcmp(name, "expiry") == 0) return SCENARIO_EXPIRY;
     if (strcmp(name, "applier") == 0) return SCENARIO_APPLIER;
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
@@ -502,6 +506,7 @@ static const char usage[] =
     "                  backups: clients read kept snapshots while tables change and go.\n"
     "                  lookups: keys move between shards while clients look them up.\n"
     "                  replicated: clients read the copies of a fully replicated table.\n"
+    "                  expiry: rows expire and are purged while the daemons' clocks differ.\n"
     "                  applier: the cluster follows a modelled MySQL.\n"
     "                  upgrades: nodes change between two releases, and the format level rises.\n"
     "                  restarts: planned moves of primaries in every seed.\n"

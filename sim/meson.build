@@ -23,6 +23,7 @@ sim_sources = files(
     'elastic.c',
     'election.c',
     'election_checker.c',
+    'expiry_client.c',
     'history.c',
     'host_model.c',
     'hosts.c',

@@ -368,7 +368,9 @@ static void busy(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + (changes_members ? MEMBERS_BUSY_US : BUSY_US);
     if (sim_cluster_options(run->sim_cluster)->has_host_records)
         end_us = sim_now(run->sim) + (run->zones.hosts != NULL ? BUSY_US : HOSTS_BUSY_US);
-    if (sim_cluster_options(run->sim_cluster)->has_upgrades) end_us += BUSY_US;
+    if (sim_cluster_options(run->sim_cluster)->has_upgrades ||
+        sim_cluster_options(run->sim_cluster)->has_expiry_clients)
+        end_us += BUSY_US;
     while (sim_now(run->sim) < end_us) {
         members_step(&run->members);
         hosts_step(&run->joins);

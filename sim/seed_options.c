@@ -196,6 +196,14 @@ static void add_replicated_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->oltp_client_count = 0;
 }
 
+/* Adds the clients of SCENARIO_EXPIRY, in two SQL daemons whose clocks differ. */
+static void add_expiry_clients(struct sim_cluster_options *sim_cluster) {
+    sim_cluster->has_expiry_clients = true;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 /* Adds the clients of SCENARIO_BACKUPS, in two SQL daemons that share their snapshots. */
 static void add_backup_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->has_backup_clients = true;
@@ -331,6 +339,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_rebuild_clients(side_random, scenario, &sim_cluster);
     if (scenario == SCENARIO_LOOKUPS) add_lookup_clients(&sim_cluster);
     if (scenario == SCENARIO_REPLICATED) add_replicated_clients(&sim_cluster);
+    if (scenario == SCENARIO_EXPIRY) add_expiry_clients(&sim_cluster);
     if (scenario == SCENARIO_APPLIER) add_applier_clients(&sim_cluster);
     if (scenario == SCENARIO_BACKUPS) add_backup_clients(&sim_cluster);
     if (has_restarts) add_contention(&sim_cluster);

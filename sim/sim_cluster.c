@@ -400,6 +400,7 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
         return false;
     if (sim_cluster->options.has_migration_clients && !sim_cluster->migration_history.is_audited)
         return false;
+    if (sim_cluster->options.has_expiry_clients && !sim_cluster->is_expiry_audited) return false;
     bool is_oltp_audited =
         sim_cluster->options.oltp_client_count == 0 || sim_cluster->oltp_history.is_audited;
     bool is_bulk_audited =

@@ -9,6 +9,7 @@
  */
 #include "sim/applier_client.h"
 #include "sim/atomicity_client.h"
+#include "sim/expiry_client.h"
 #include "sim/lookup_client.h"
 #include "sim/replicated_client.h"
 #include "sim/sim_cluster_private.h"
@@ -39,6 +40,8 @@ struct sql_node_machine {
     struct backup_client backup_clients[BACKUP_ROLE_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
+    struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
+    struct sql_client purger;
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     struct applier_client applier_client;
@@ -191,6 +194,35 @@ static void sql_node_open_shop_clients(struct sql_node_machine *sql_node,
     }
 }
 
+/* Returns the daemon's wall clock at the simulator's time 0. */
+static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node) {
+    return WALL_US +
+           (node->sim_cluster->options.has_expiry_clients ? node->index * EXPIRY_SKEW_US : 0);
+}
+
+static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < EXPIRY_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct expiry_client *client = &sql_node->expiry_clients[i];
+        client->epoch_us = sql_node_epoch_us(sql_node->node);
+        client->is_audited = &sql_node->node->sim_cluster->is_expiry_audited;
+        expiry_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+    const struct sql_client_options purger = sql_client_options(sql_node, common, 0);
+    expiry_client_open_purger(&sql_node->purger, &purger);
+    sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->purger;
+}
+
+static enum expiry_fault expiry_fault_of(enum planted_fault fault) {
+    static const enum expiry_fault faults[FAULT_COUNT] = {
+        [FAULT_FOLLOW_CLOCK] = EXPIRY_FOLLOWS_CLOCK,
+        [FAULT_PURGE_EARLY] = EXPIRY_PURGES_EARLY,
+        [FAULT_KEEP_EXPIRED_KEYS] = EXPIRY_KEEPS_KEYS};
+    return faults[fault];
+}
+
 static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
     static const enum nearest_fault faults[FAULT_COUNT] = {
         [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
@@ -211,7 +243,7 @@ static bool has_sql_clients(const struct sim_cluster_options *options) {
            options->has_migration_clients || options->has_rebuild_clients ||
            options->has_lookup_clients || options->has_nearest_clients ||
            options->has_backup_clients || options->has_replicated_clients ||
-           options->has_upgrades || options->has_bucket_clients;
+           options->has_expiry_clients || options->has_upgrades || options->has_bucket_clients;
 }
 
 static void plant_sql_fault(const struct sim_cluster_options *options,
@@ -223,19 +255,30 @@ static void plant_sql_fault(const struct sim_cluster_options *options,
     server->commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
 }
 
+static void sql_node_open_server(struct sql_node_machine *sql_node,
+                                 const struct workload_options *common) {
+    const struct sim_cluster_options *options = &sql_node->node->sim_cluster->options;
+    const struct slice name = SLICE_LITERAL("tessera_expiry_allowance_ms");
+    const struct slice value = SLICE_LITERAL(EXPIRY_ALLOWANCE_MS);
+    struct sql_server_options server = {.cluster = sql_node->cluster,
+                                        .source = common->source,
+                                        .node = sql_node->node->node,
+                                        .version_comment = SLICE_LITERAL("sim"),
+                                        .seed = common->seed,
+                                        .variable_names = &name,
+                                        .variable_values = &value,
+                                        .variable_count = options->has_expiry_clients};
+    plant_sql_fault(options, &server);
+    sql_node->server = sql_server_open(&server);
+}
+
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
     if (!has_sql_clients(options)) return;
-    struct sql_server_options server = {.cluster = sql_node->cluster,
-                                        .source = common->source,
-                                        .node = sql_node->node->node,
-                                        .version_comment = SLICE_LITERAL("sim"),
-                                        .seed = common->seed};
-    plant_sql_fault(options, &server);
-    sql_node->server = sql_server_open(&server);
+    sql_node_open_server(sql_node, common);
     sql_client_open_peer_server(
         &sql_node->peer_server,
         &(struct sql_client_options){.common = *common, .server = sql_node->server});
@@ -285,6 +328,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_nearest_clients) sql_node_open_nearest_clients(sql_node, common);
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
+    if (options->has_expiry_clients) sql_node_open_expiry_clients(sql_node, common);
     if (options->has_backup_clients) sql_node_open_backup_clients(sql_node, common);
     if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
@@ -321,6 +365,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.trusts_old_entries = node->sim_cluster->options.fault == FAULT_TRUST_OLD_ENTRY;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
     options.nearest_fault = nearest_fault_of(node->sim_cluster->options.fault);
+    options.expiry_fault = expiry_fault_of(node->sim_cluster->options.fault);
     options.kept_fault = kept_fault_of(node->sim_cluster->options.fault);
     options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);
@@ -359,7 +404,8 @@ static struct waiter *sql_node_waiter(struct sql_node_machine *sql_node, uint32_
 static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) {
     struct sql_node_machine *sql_node = machine;
     cluster_bind(sql_node->cluster, out, now_us);
-    if (sql_node->server != NULL) sql_server_set_clock(sql_node->server, WALL_US + now_us);
+    if (sql_node->server != NULL)
+        sql_server_set_clock(sql_node->server, sql_node_epoch_us(sql_node->node) + now_us);
     if (sql_node->node->sim_cluster->options.has_applier_clients)
         applier_client_follow_phase(&sql_node->applier_client);
     uint32_t count = sql_node->client_count + sql_node->sql_client_count;
