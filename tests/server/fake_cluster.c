@@ -43,3 +43,9 @@ enum status cluster_probe(struct cluster *cluster, struct waiter *waiter, uint32
     *shard_out = 0;
     return cluster_wait_ready(cluster, waiter, timeout_ms);
 }
+
+uint32_t kept_count_below(const struct cluster *cluster, uint64_t timestamp) {
+    (void)cluster;
+    (void)timestamp;
+    return 0;
+}
