@@ -136,6 +136,9 @@ static struct http_response log_in(struct conversation *conversation) {
     struct http_login login;
     if (!call->connection->front->is_ready)
         return http_route_line(call->arena, HTTP_UNAVAILABLE, "this SQL daemon is starting");
+    /* The port stays open for health checks, but new sessions could prolong the drain forever. */
+    if (call->connection->front->is_draining && call->connection->session == NULL)
+        return http_route_line(call->arena, HTTP_UNAVAILABLE, "this SQL daemon is stopping");
     if (!http_read_login(call->head, call->arena, &login))
         return login_refusal(call->arena, HTTP_UNAUTHORIZED,
                              "log in with a SQL account, by Basic authentication or with the "
