@@ -14,6 +14,7 @@ live_tests = {
     'clients/libtessera': [],
     'clients/migration': ['extended'],
     'clients/mysql_tools': ['extended'],
+    'clients/rest': [],
     'clients/sysbench': ['extended', 'alone'],
     'clients/websites': ['extended'],
     'cluster/backup_reads': ['alone'],

@@ -7,7 +7,8 @@ import pytest
 
 from live import Cluster, free_port, wait_until
 
-CONNECTIONS_MAX = 32
+# With --max-connections 1, this many connections may wait for their login (server/front/admission.c).
+CONNECTIONS_MAX = 260
 
 
 def send(port, request):
@@ -39,11 +40,11 @@ def descriptor_count(pid):
 @pytest.fixture
 def cluster():
     port = free_port()
-    with Cluster("--storage", "4", "--shards", "1", "--memory", "1G", "--http-port", str(port)) as running:
+    with Cluster("--storage", "4", "--shards", "1", "--memory", "1G", "--http-port", str(port), "--max-connections", "1") as running:
         running.http = port
         becomes(running, "200 ready")
         yield running
-        assert "[warn]" not in running.tool("logs", "sql1", "--lines", "1000"), "libevent complains"
+        assert "[warn]" not in running.tool("logs", "sql1", "--lines", "1000")
 
 
 def shard_nodes(cluster, shard):
@@ -82,30 +83,32 @@ def test_a_starting_daemon_is_not_ready(cluster):
     cluster.tool("down")
     cluster.tool("start", "sql1", "--timeout", "1", check=False)
     becomes(cluster, "503 not ready: starting")
+    assert " 503 " in send(cluster.http, b"POST /0.1.0/batch HTTP/1.0\r\n\r\n")
+    assert send(cluster.http, b"GET /0.1.0/health HTTP/1.0\r\n\r\n").endswith("\r\n\r\n0")
 
 
 def test_other_requests_are_refused(cluster):
     assert " 404 " in send(cluster.http, b"GET / HTTP/1.0\r\n\r\n")
     assert send(cluster.http, b"HEAD /ready HTTP/1.0\r\n\r\n").endswith("\r\n\r\n")
-    for request in (b"POST /ready HTTP/1.0\r\n\r\n", b"\0\xff\n\n", b"GET /ready HTTP/1.0\r\nA: " + b"a" * 5000 + b"\r\n\r\n",
+    for request in (b"POST /ready HTTP/1.0\r\n\r\n", b"\0\xff\n\n", b"GET /ready HTTP/1.0\r\nA: " + b"a" * 9000 + b"\r\n\r\n",
                     b"GET /" + b"a" * 100000, b"GET /ready HTTP/1.1\r\nContent-Length: 1\r\n\r\na"):
         assert " 200 " not in send(cluster.http, request)
     becomes(cluster, "200")
 
 
 @pytest.mark.parametrize("request_bytes", [b"GET /rea", b"GET /ready HTTP/1.0\r\n\r\n"], ids=["unfinished", "waiting"])
-def test_a_flood_takes_few_descriptors_and_locks_no_check_out(cluster, request_bytes):
+def test_a_flood_takes_bounded_descriptors_and_locks_no_check_out(cluster, request_bytes):
     paused = ["meta1", shard_nodes(cluster, 2)[0]]  # Complete requests then wait for the probe's timeout.
     for node in paused:
         cluster.tool("pause", node)
     pid = cluster.pid("sql1")
     before = descriptor_count(pid)
     with contextlib.ExitStack() as stack:
-        for _ in range(300):
+        for _ in range(600):
             with contextlib.suppress(ConnectionError):
                 stack.enter_context(socket.create_connection(("127.0.0.1", cluster.http))).sendall(request_bytes)
         assert " 404 " in send(cluster.http, b"GET / HTTP/1.0\r\n\r\n")
-        assert descriptor_count(pid) <= before + CONNECTIONS_MAX + 4
+        assert wait_until(lambda: descriptor_count(pid) <= before + CONNECTIONS_MAX + 4, 5)
         becomes(cluster, "503")
     for node in reversed(paused):
         cluster.tool("resume", node)

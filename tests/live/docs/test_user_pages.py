@@ -1,7 +1,8 @@
 """Runs the commands and SQL of the user documentation, and compares the output that it shows.
 
 Each page gets a new cluster with the sample database, as ./quickstart leaves it. The page's code
-blocks run in order. The port 3306 in a page stands for that cluster's port.
+blocks run in order. The ports 3306, 6379 and 8306 in a page stand for that cluster's ports for
+MySQL, Redis and HTTP clients. The last two are open only if the page's options name them.
 
     ```sql       Every statement must succeed.
     ```sh        The script must succeed.
@@ -39,7 +40,7 @@ import live  # noqa: E402
 
 ROOT = pathlib.Path(live.ROOT)
 PAGES = [ROOT / "README.md", ROOT / "docs/start.md", *sorted(ROOT.glob("docs/concepts/*.md")),
-         *sorted(ROOT.glob("docs/operating/*.md"))]
+         *sorted(ROOT.glob("docs/interfaces/*.md")), *sorted(ROOT.glob("docs/operating/*.md"))]
 DEFAULT_CLUSTER = "--storage 2 --shards 1 --sql 1"
 TIMEOUT_SECONDS = 120
 ATTEMPTS = 3
@@ -142,6 +143,12 @@ def execute(connection, statement):
         return f"ERROR {error.args[0]}: {error.args[-1]}"
 
 
+def with_ports(cluster, text):
+    """The cluster owns a block of consecutive ports, and its SQL daemons take the first few."""
+    offsets = {"3306": 0, "6379": 12, "8306": 16}
+    return re.sub(r"(?<!\d)(3306|6379|8306)\b", lambda port: str(cluster.port + offsets[port[0]]), text)
+
+
 class Reader:
     """Follows one page as a user would, in the directory that holds the cluster's data."""
 
@@ -169,7 +176,7 @@ class Reader:
                 connection.close()
 
     def with_port(self, text):
-        return re.sub(r"(?<!\d)3306\b", str(self.cluster.port), text)
+        return with_ports(self.cluster, text)
 
     def shell(self, script, check):
         run = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", self.with_port(script)],
@@ -235,6 +242,7 @@ class Reader:
 def run_blocks(blocks):
     options = next(filter(None, (block.comment("cluster:") for block in blocks)), DEFAULT_CLUSTER)
     cluster = live.Cluster(*options.split(), "--memory", "1G")
+    cluster.options = [with_ports(cluster, option) for option in cluster.options]
     cluster.data = os.path.join(cluster.directory, "tessera-data")
     with cluster:
         reader = Reader(cluster)
