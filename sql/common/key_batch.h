@@ -7,7 +7,7 @@
  *   (KEY-BATCH-1) The operations take effect in the order of the list. A read sees the writes
  *       before it in the list.
  *   (KEY-BATCH-2) Consecutive reads without locks share one round of requests, in which the keys of
- *       one table make one request for each shard. All such reads of a transaction see one snapshot.
+ *       one table make one request for each shard. A transaction has one snapshot for them.
  *   (KEY-BATCH-3) A write means what the SQL statement beside its kind means, in strict mode.
  *   (KEY-BATCH-4) A batch that is a whole transaction is repeated after a failover, a deadlock or a
  *       schema change, because its caller has seen no result yet.

@@ -54,8 +54,9 @@ enum status key_take_error(struct key_run *run, enum status status) {
     answer_send(session, status);
     diagnostics_clear(diagnostics);
     run->error->is_transient = is_transient(cause) && !session_must_close(session);
-    bool is_over = fails_batch(cause) || session_must_close(session) ||
-                   waiter_must_stop(session->waiter) ||
+    /* A wait for a table lock that times out leaves only its error, and no cause. */
+    bool is_over = fails_batch(cause) || run->error->number == ER_LOCK_WAIT_TIMEOUT ||
+                   session_must_close(session) || waiter_must_stop(session->waiter) ||
                    (run->has_transaction && session->transaction->txn == NULL);
     if (!is_over) return STATUS_OK;
     run->batch->error = run->error;

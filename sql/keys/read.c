@@ -11,7 +11,7 @@
  *       travel together (KEY-BATCH-2).
  *   (KEYS-READ-2) Locking scans run one after the other in the order of the table ids, and each
  *       locks its keys in index order (X15). Two such steps therefore cannot deadlock.
- *   (KEYS-READ-3) A wait for a table lock replaces the session's version of the dictionary, to which
+ *   (KEYS-READ-3) A wait for a table lock replaces the session's dictionary version, to which
  *       all readers and scans refer. The step then begins again.
  */
 #include "sql/keys/private.h"

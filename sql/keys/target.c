@@ -67,8 +67,7 @@ static enum status find_table(struct session *session, const struct key_target *
                                       slice_part(given->table, 0, SHOWN_BYTES_MAX));
     const struct table *table = schema_table(session->schema, given->database, given->table);
     if (catalog_is_virtual(given->database) ||
-        (table == NULL && given->table.size > 0 &&
-         schema_object(session->schema, given->database, given->table, &object)))
+        (table == NULL && catalog_view(session, given->database, given->table, &object)))
         return diagnostics_error(diagnostics, ER_WRONG_OBJECT, shown(session, given->database),
                                  shown(session, given->table), "BASE TABLE");
     if (table == NULL)
