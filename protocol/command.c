@@ -106,10 +106,10 @@ static bool read_command(const struct protocol *protocol, struct reader *reader,
     return false;
 }
 
-enum status command_decode(struct protocol *protocol, struct slice payload) {
+enum status command_decode(const struct protocol *protocol, struct slice payload,
+                           struct client_command *command) {
     struct reader reader = reader_of(payload);
     if (payload.size == 0) return STATUS_UNSUPPORTED;
-    struct client_command *command = &protocol->command;
     *command = (struct client_command){.kind = (enum client_command_kind)reader_u8(&reader)};
     if (!read_command(protocol, &reader, command)) return STATUS_UNSUPPORTED;
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;

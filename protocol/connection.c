@@ -195,6 +195,26 @@ static enum status connection_packet(struct protocol *protocol, struct slice *pa
     return STATUS_END;
 }
 
+bool protocol_has_input(const struct protocol *protocol) {
+    return input_size(&protocol->input) > 0;
+}
+
+bool protocol_peek(const struct protocol *protocol, size_t *offset_io,
+                   struct client_command *command_out) {
+    const struct input *input = &protocol->input;
+    if (protocol->machine.state != EXECUTING ||
+        input_size(input) < *offset_io + PACKET_HEADER_BYTES)
+        return false;
+    const uint8_t *header = input->data + input->start + *offset_io;
+    const size_t size = load_le24(header), end = *offset_io + PACKET_HEADER_BYTES + size;
+    if (header[3] != 0 || size >= PACKET_PIECE_BYTES_MAX || size > protocol->packet_bytes_max ||
+        end > input_size(input))
+        return false;
+    *offset_io = end;
+    return command_decode(protocol, slice_of(header + PACKET_HEADER_BYTES, size), command_out) ==
+           STATUS_OK;
+}
+
 /* ---- Packet handlers ---- */
 
 static void on_greeting_packet(struct protocol *protocol, struct slice payload) {
@@ -240,7 +260,7 @@ static void on_change_user(struct protocol *protocol, struct slice payload) {
 }
 
 static void on_command_packet(struct protocol *protocol, struct slice payload) {
-    enum status status = command_decode(protocol, payload);
+    enum status status = command_decode(protocol, payload, &protocol->command);
     if (status != STATUS_OK) {
         bool is_unknown = status == STATUS_UNSUPPORTED;
         enum mysql_error error = is_unknown ? ER_UNKNOWN_COM_ERROR : ER_MALFORMED_PACKET;

@@ -98,9 +98,10 @@ bool login_wants_packet(const struct protocol *protocol);
 void login_packet(struct protocol *protocol, struct slice payload);
 bool login_is_authenticated(const struct protocol *protocol);
 
-/* Decodes a packet into protocol->command. Returns STATUS_CORRUPT if it is malformed, and
+/* Decodes a packet into *command. Returns STATUS_CORRUPT if it is malformed, and
  * STATUS_UNSUPPORTED if the command is unknown. */
-MUST_USE enum status command_decode(struct protocol *protocol, struct slice payload);
+MUST_USE enum status command_decode(const struct protocol *protocol, struct slice payload,
+                                    struct client_command *command);
 /* Fills protocol->command for a packet that is being discarded, of which only the beginning is
  * known. */
 void command_note_dropped(struct protocol *protocol, struct slice beginning);

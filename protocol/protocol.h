@@ -396,6 +396,13 @@ MUST_USE enum status protocol_decode_execute(const struct protocol *protocol,
                                              const struct client_command *command,
                                              struct parameter_binding *binding, struct arena *arena,
                                              struct parameter_list *list_out);
+/* Returns whether bytes wait in the input after the running command. */
+bool protocol_has_input(const struct protocol *protocol);
+/* Decodes a later command without consuming it. *offset_io is 0 for the one after the running
+ * command, and advances past the decoded one. Returns false unless the command is complete and
+ * well-formed. Its fields point into the input, until the next protocol_receive. */
+bool protocol_peek(const struct protocol *protocol, size_t *offset_io,
+                   struct client_command *command_out);
 /* Decodes the query attributes of a COMMAND_QUERY. Their strings get `collation`. The statuses are
  * those of protocol_decode_execute. */
 MUST_USE enum status protocol_decode_attributes(const struct command_query *query,

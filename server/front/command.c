@@ -28,6 +28,7 @@ struct statement {
     uint8_t *long_flags;
     size_t long_bytes; /* The bytes that COM_STMT_SEND_LONG_DATA has sent for all parameters. */
     enum long_data_fault fault;
+    bool has_long_data; /* COM_STMT_SEND_LONG_DATA has come since the last execution or reset. */
     struct column_type *cursor_types;
     size_t cursor_types_size;
 };
@@ -55,6 +56,8 @@ static void statement_give(const struct statement *statement, void *chunk, size_
 }
 
 static void statement_drop_long_data(struct statement *statement) {
+    if (!statement->has_long_data) return;
+    statement->has_long_data = false;
     for (uint32_t i = 0; i < statement->binding.count; i++) {
         statement_give(statement, statement->long_data[i].bytes, statement->long_data[i].capacity);
         statement->long_data[i] = (struct long_data){0};
@@ -67,6 +70,7 @@ static void statement_drop_long_data(struct statement *statement) {
 static void statement_lose_long_data(struct statement *statement, enum long_data_fault fault) {
     statement_drop_long_data(statement);
     statement->fault = fault;
+    statement->has_long_data = true;
 }
 
 static size_t statement_size(uint32_t parameter_count) {
@@ -142,6 +146,20 @@ static void reply_unknown_statement(struct connection *connection, uint32_t id, 
         mysql_error_print(ER_UNKNOWN_STMT_HANDLER, message, sizeof message, size, number, who));
 }
 
+static struct value *parameter_values(const struct connection *connection,
+                                      const struct statement *statement,
+                                      const struct parameter_list *list, struct arena *arena) {
+    struct value *values = arena_alloc(arena, statement->binding.count * sizeof *values);
+    for (uint32_t i = 0; i < statement->binding.count; i++) {
+        const struct long_data *data = &statement->long_data[i];
+        values[i] = list->items[i].value;
+        if (list->items[i].is_long_data)
+            values[i] =
+                value_of_string(slice_of(data->bytes, data->size), connection->collation_id);
+    }
+    return values;
+}
+
 /* Decodes the parameter values of COM_STMT_EXECUTE, including long data. Returns NULL after it has
  * sent an error. */
 static struct value *execute_values(struct connection *connection, struct statement *statement,
@@ -159,15 +177,7 @@ static struct value *execute_values(struct connection *connection, struct statem
                          "Incorrect arguments to mysqld_stmt_execute");
         return NULL;
     }
-    struct value *values = arena_array(arena, struct value, statement->binding.count);
-    for (uint32_t i = 0; i < statement->binding.count; i++) {
-        const struct long_data *data = &statement->long_data[i];
-        values[i] = list.items[i].value;
-        if (list.items[i].is_long_data)
-            values[i] =
-                value_of_string(slice_of(data->bytes, data->size), connection->collation_id);
-    }
-    return values;
+    return parameter_values(connection, statement, &list, arena);
 }
 
 static void cursor_keep_types(struct statement *statement, const struct result *result) {
@@ -261,6 +271,7 @@ static void on_long_data(struct connection *connection, const struct client_comm
     uint16_t index = command->long_data.parameter_index;
     /* This command never gets a reply, not even an error. */
     if (statement == NULL || index >= statement->binding.count) return;
+    statement->has_long_data = true;
     struct long_data *data = &statement->long_data[index];
     struct slice piece = command->long_data.bytes;
     uint64_t bytes_max = session_packet_bytes_max(connection->session);
@@ -430,6 +441,46 @@ static void command_dispatch(struct connection *connection, struct task *task,
     UNREACHABLE();
 }
 
+/* ---- pipelined commands ---- */
+
+static bool pipeline_has_input(struct pipeline *pipeline) {
+    return protocol_has_input(CONTAINER_OF(pipeline, struct connection, pipeline)->protocol);
+}
+
+/* Decodes a later COM_STMT_EXECUTE that needs no cursor and no long data. This saves its parameter
+ * types, which does no harm if the command is decoded again in its turn. */
+static bool peek_execute(struct connection *connection, struct client_command *command,
+                         struct arena *arena, struct pipelined_command *out) {
+    struct statement *statement = map_find(&connection->statements, command->execute.statement_id);
+    struct parameter_list list;
+    out->prepared = session_prepared(connection->session, command->execute.statement_id);
+    if (statement == NULL || out->prepared == NULL || statement->has_long_data ||
+        (command->execute.flags & ~CURSOR_COUNT_AVAILABLE) != 0)
+        return false;
+    /* The strings point into the command, and the input may move before the statement runs. */
+    command->execute.bytes = arena_copy(arena, command->execute.bytes);
+    statement->binding.collation = connection->collation_id;
+    if (protocol_decode_execute(connection->protocol, command, &statement->binding, arena, &list) !=
+        STATUS_OK)
+        return false;
+    out->values = parameter_values(connection, statement, &list, arena);
+    return true;
+}
+
+static bool pipeline_peek(struct pipeline *pipeline, size_t *offset_io, struct arena *arena,
+                          struct pipelined_command *command_out) {
+    struct connection *connection = CONTAINER_OF(pipeline, struct connection, pipeline);
+    struct client_command command;
+    *command_out = (struct pipelined_command){0};
+    if (!protocol_peek(connection->protocol, offset_io, &command)) return false;
+    if (command.kind == COMMAND_STMT_EXECUTE)
+        return peek_execute(connection, &command, arena, command_out);
+    if (command.kind == COMMAND_QUERY) command_out->text = command.query.text;
+    return command.kind == COMMAND_QUERY;
+}
+
+/* ---- any command ---- */
+
 /* Waits until the client has read its pending replies. A client may send commands without reading,
  * and the replies then fill the connection's memory. Returns false if the client does not read in
  * time. */
@@ -442,8 +493,15 @@ void command_execute(struct connection *connection, struct task *task,
                      const struct client_command *command) {
     struct front *front = connection->front;
     front->counters->threads_running++;
-    result_begin(&connection->result, RESULT_TEXT, &task->arena);
-    command_dispatch(connection, task, command);
+    connection->pipeline = (struct pipeline){pipeline_has_input, pipeline_peek};
+    session_set_pipeline(connection->session, &connection->pipeline);
+    bool is_queued = session_has_queued(connection->session);
+    bool is_binary = is_queued && command->kind == COMMAND_STMT_EXECUTE;
+    result_begin(&connection->result, is_binary ? RESULT_BINARY : RESULT_TEXT, &task->arena);
+    if (is_queued)
+        session_run_queued(connection->session, &connection->result.sink);
+    else
+        command_dispatch(connection, task, command);
     front->counters->threads_running--;
     if (session_must_close(connection->session) ||
         (connection->meter.is_exhausted && !command_await_reader(connection)))

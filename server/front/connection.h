@@ -50,6 +50,7 @@ struct connection {
             struct protocol *protocol;
             struct protocol_effect effect;
             struct result result;
+            struct pipeline pipeline; /* Shows the session the commands that wait (command.c). */
             /* Maps the id of a prepared statement to its struct statement (command.c). */
             struct map statements;
             uint16_t collation_id;

@@ -178,9 +178,19 @@ static enum scan_order scan_order_of(const struct execution *execution,
     return merges ? SCAN_INDEX_ORDER : plan->order;
 }
 
+/* Takes over the scan that exec_start_early has opened for this operator, if there is one. */
+static bool scan_is_early(struct scan_stage *self, const struct execution *execution) {
+    struct early_scan *early = execution->context->early_scan;
+    if (early == NULL || early->scan == NULL || early->node != self->stage.node) return false;
+    self->scan = early->scan;
+    self->is_open = true;
+    early->scan = NULL;
+    return true;
+}
+
 static enum status scan_start(struct scan_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->scan;
-    if (scan_is_gathered(self, execution)) return STATUS_OK;
+    if (scan_is_gathered(self, execution) || scan_is_early(self, execution)) return STATUS_OK;
     struct access_list list;
     struct access_positions positions;
     enum status status = plan->path->skips
@@ -296,4 +306,52 @@ struct stage *exec_scan_open(struct execution *execution, const struct plan_node
     self->stage.close = scan_stage_close;
     self->arena = execution->arena;
     return &self->stage;
+}
+
+/* ---- early scans ---- */
+
+/* Returns whether the operator pulls rows from its input before it computes anything that the input
+ * may read. */
+static bool begins_with_input(const struct plan_node *node) {
+    switch ((int)node->kind) {
+    case PLAN_FILTER:
+    case PLAN_PROJECT:
+    case PLAN_GROUP:
+    case PLAN_DISTINCT:
+    case PLAN_LIMIT:
+    case PLAN_WINDOW:
+    case PLAN_LOOKUP:
+    case PLAN_SORT: return node->gate.count == 0;
+    case PLAN_APPLY: return node->gate.count == 0 && !node->apply.is_first;
+    }
+    return false;
+}
+
+/* Returns the scan with which the query begins, if it depends on no other operator, or NULL. */
+static const struct plan_node *first_scan(const struct plan *plan) {
+    const struct plan_node *node = plan->query->root;
+    while (begins_with_input(node)) node = node->input;
+    if (node->kind != PLAN_SCAN || node->gate.count > 0 || plan->bound->match_count > 0)
+        return NULL;
+    const struct plan_scan *scan = node->scan;
+    bool is_plain = scan->loose == NULL && scan->trial == NULL && !scan->path->skips &&
+                    scan->bloom_filter_count == 0;
+    return is_plain ? node : NULL;
+}
+
+void exec_start_early(struct exec_context *context, struct early_scan *early_out) {
+    *early_out = (struct early_scan){.node = first_scan(context->plan)};
+    if (early_out->node == NULL) return;
+    struct exec_counts *counts = context->counts;
+    struct execution execution;
+    context->counts = NULL; /* The execution itself counts the plan's kinds of reads. */
+    enum status status = execution_open(&execution, context);
+    context->counts = counts;
+    struct scan_stage self = {.stage.node = early_out->node, .arena = context->arena};
+    if (status == STATUS_OK) status = scan_start(&self, &execution);
+    if (status == STATUS_OK && self.is_open && context->eval->diagnostics->warning_count == 0)
+        early_out->scan = self.scan;
+    else
+        scan_stage_close(&self.stage, &execution);
+    execution_close(&execution);
 }

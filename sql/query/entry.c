@@ -30,6 +30,7 @@
 #include "sql/catalog/system_table.h"
 #include "sql/common/redact.h"
 #include "sql/parse/normalise.h"
+#include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 
@@ -414,6 +415,25 @@ static enum status entry_acquire(struct session *session, const struct query *qu
     return STATUS_OK;
 }
 
+bool entry_plan_ahead(struct session *session, const struct query *query,
+                      struct plan_entry **entry_out) {
+    struct plan_entry *entry;
+    if (entry_acquire(session, query, &entry) != STATUS_OK) return false;
+    *entry_out = entry;
+    return check_privileges(session, entry->bound, QUERY_TO_RUN) == STATUS_OK;
+}
+
+/* Takes the plan that was found when the statement was queued, if it is still valid. */
+static bool entry_take_queued(struct session *session, const struct query *query,
+                              struct plan_entry **entry_out) {
+    const struct queued_read *read = query->may_overlap ? session->read_group->running : NULL;
+    if (read == NULL || read->entry->schema_version != schema_version(session->schema))
+        return false;
+    *entry_out = read->entry;
+    read->entry->use_count++;
+    return true;
+}
+
 /* Checks that the session may execute the plan: first its privileges, then the table locks. */
 static enum status entry_check(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
@@ -437,7 +457,9 @@ static enum status entry_check(struct session *session, const struct query *quer
 enum status entry_open(struct session *session, const struct query *query,
                        struct plan_entry **entry_out) {
     for (;;) {
-        enum status status = entry_acquire(session, query, entry_out);
+        enum status status = entry_take_queued(session, query, entry_out)
+                                 ? STATUS_OK
+                                 : entry_acquire(session, query, entry_out);
         if (status == STATUS_INVALID &&
             (status = table_lock_pass_missing(session, status)) == STATUS_OLD_SCHEMA)
             continue;

@@ -7,6 +7,7 @@ sources = files(
     'pin.c',
     'purge.c',
     'query.c',
+    'read_group.c',
     'read_only.c',
     'set_var.c',
     'setup_update.c',

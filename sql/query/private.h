@@ -8,8 +8,18 @@
 
 /* ---- entry.c ---- */
 
+/* Finds or builds the plan of a statement that will run later, and returns whether the account may
+ * run it. If *entry_out is set, the caller must release it. */
+bool entry_plan_ahead(struct session *session, const struct query *query,
+                      struct plan_entry **entry_out);
 struct bind_input query_bind_input(const struct query *query, struct arena *arena,
                                    const struct catalog *catalog);
+
+/* ---- query.c ---- */
+
+struct queued_read;
+/* Opens the first scan of a queued read in `txn`, with the memory of the current frame. */
+void query_start_early(struct session *session, struct queued_read *read, struct txn *txn);
 
 /* ---- value.c ---- */
 

@@ -28,6 +28,7 @@
 #include "sql/expr/in_set.h"
 #include "sql/parse/hint.h"
 #include "sql/query/purge.h"
+#include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/metadata_wait.h"
@@ -121,6 +122,25 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
     };
 }
 
+void query_start_early(struct session *session, struct queued_read *read, struct txn *txn) {
+    const struct attempt attempt = {
+        .session = session, .query = &read->query, .entry = read->entry};
+    struct exec_context context;
+    struct eval_context eval;
+    exec_context_fill(&attempt, &eval, &context);
+    eval.now_epoch_us = session->read_group->now_us;
+    context.txn = txn;
+    exec_start_early(&context, &read->early);
+}
+
+/* Gives a read of a group the group's time, and the scan that was opened for it (READ-GROUP-2). */
+static void exec_context_join(const struct attempt *attempt, struct exec_context *context) {
+    struct read_group *group = attempt->session->read_group;
+    context->eval->now_epoch_us = group->now_us;
+    if (group->running != NULL && group->running->entry == attempt->entry)
+        context->early_scan = &group->running->early;
+}
+
 /* Updates LAST_INSERT_ID() and the id in the reply (DML-INSERT-1). As in MySQL, only INSERT and
  * UPDATE put the argument of LAST_INSERT_ID(expr) into the reply. */
 static void insert_id_keep(const struct attempt *attempt, const struct eval_context *eval) {
@@ -171,6 +191,8 @@ static enum status attempt_exec(struct attempt *attempt) {
     struct exec_context context;
     struct eval_context eval;
     exec_context_fill(attempt, &eval, &context);
+    if (attempt->query->may_overlap && session->read_group->reader != NULL)
+        exec_context_join(attempt, &context);
     enum status status;
     if (attempt->query->is_analyzed) {
         status = explain_analyze(&context, &attempt->result);
@@ -308,7 +330,8 @@ static enum status query_attempt(struct session *session, const struct query *qu
             txn_set_expired(session->transaction->txn, EXPIRED_SHOWN);
         if (may_read_nearest(session, query, bound)) txn_read_nearest(session->transaction->txn);
         if (!query->is_explained) time_limit_begin(session, entry->ast);
-        status = attempt_exec_outermost(&attempt, retry);
+        if (query->may_overlap) status = read_group_join(session, query, entry);
+        if (status == STATUS_OK) status = attempt_exec_outermost(&attempt, retry);
         status = time_limit_end(session, cause_of(session, status));
         bool needs_no_transaction = bound->access_count + bound->temporary_count == 0 &&
                                     !session->transaction->is_explicit &&
@@ -476,6 +499,7 @@ bool query_run_text(struct session *session, struct slice text, enum status *sta
     struct query query;
     if (!query_normalise(session, text, session->frame->arena, &query)) return false;
     if (query.parameter_count > 0) return false; /* Only a prepared statement may contain `?`. */
+    query.may_overlap = 1;
     *status_out = query_run(session, &query);
     return true;
 }

@@ -23,6 +23,7 @@
 #include "sql/exec/exec.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/query.h"
+#include "sql/query/read_group.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 
@@ -108,6 +109,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);
     if (session->origin_server_id != 0) txn_set_origin(transaction->txn, session->origin_server_id);
+    transaction->isolation = (uint8_t)options.isolation;
     transaction->is_read_only = is_read_only;
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;
     transaction->is_explicit = 0;
@@ -184,6 +186,7 @@ static enum status transaction_commit(struct session *session) {
 /* Rolls back without suspending, so the caller need not run on the session's fiber. */
 static void roll_back_at_once(struct session *session) {
     struct transaction *transaction = transaction_of(session);
+    read_group_dissolve(session); /* Its scans may belong to the transaction. */
     session->counts.transactions.rollbacks += transaction->txn != NULL;
     if (transaction->txn != NULL) txn_rollback(transaction->txn, &transaction->floor);
     transaction_forget(session);

@@ -35,6 +35,7 @@ struct transaction {
     struct cluster_fault fault; /* Why the cluster has ended the last transaction, if it has. */
     /* BEGIN opened the transaction, or autocommit is off and a statement has used a table. */
     uint8_t is_explicit;
+    uint8_t isolation;     /* The enum isolation of the open transaction. */
     uint8_t is_read_only;  /* The open transaction is READ ONLY. */
     uint8_t is_autocommit; /* The open transaction ends with its statement. */
     /* The transaction is one autocommit statement without triggers or stored functions, so a write

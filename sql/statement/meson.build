@@ -32,6 +32,7 @@ sources = files(
     'logged.c',
     'logged_account.c',
     'logged_text.c',
+    'pipeline.c',
     'prepared.c',
     'purge_pace.c',
     'purger.c',

@@ -17,6 +17,7 @@
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/parse/ast_make.h"
+#include "sql/query/read_group.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/statement.h"
 
@@ -268,7 +269,7 @@ static const struct value *values_of(struct session *session,
                                      const struct value *given) {
     uint32_t literals = prepared->query.literal_count, count = prepared->ast->parameter_count;
     struct arena *arena = session->frame->arena;
-    struct value *values = arena_array(arena, struct value, literals + count);
+    struct value *values = arena_alloc(arena, ((size_t)literals + count) * sizeof *values);
     if (literals > 0) memcpy(values, prepared->query.parameters, literals * sizeof *values);
     for (uint32_t i = 0; i < count; i++) {
         struct value *value = &values[literals + i];
@@ -301,6 +302,8 @@ static enum status prepared_run(struct session *session, struct prepared_stateme
     if (statement_is_query(prepared->ast->kind)) {
         struct query query = prepared->query;
         query.parameters = frame->parameters;
+        query.may_overlap =
+            session->command->kind == COMMAND_EXECUTE && frame->below == &session->lowest;
         status = query_run(session, &query);
     } else {
         status = binlog_check_parse_mode(session, prepared->ast->kind, prepared->parse_mode);
@@ -354,15 +357,43 @@ static struct value text_as_kept(struct session *session, const struct value *va
     return value_of_string(text, charset_find(client)->collation_default);
 }
 
-void session_execute(struct session *session, struct prepared_statement *prepared,
-                     const struct value *values, enum cursor_kind cursor,
-                     struct result_sink *sink) {
+/* Returns the values that a client has sent, as statements take them. */
+static const struct value *sent_values(struct session *session,
+                                       const struct prepared_statement *prepared,
+                                       const struct value *values) {
+    const uint32_t count = prepared->ast->parameter_count;
+    uint32_t first = 0;
+    while (first < count && values[first].kind != VALUE_STRING) first++;
+    if (first == count) return values;
+    struct value *kept = arena_alloc(session->frame->arena, count * sizeof *kept);
+    for (uint32_t i = 0; i < count; i++) kept[i] = text_as_kept(session, &values[i]);
+    return kept;
+}
+
+void prepared_begin_execution(struct session *session, struct prepared_statement *prepared,
+                              struct result_sink *sink) {
     session->counts.tallies[TALLY_stmt_execute]++;
     statement_begin(session, sink, prepared->text, COMMAND_EXECUTE);
     cursor_close(prepared);
-    uint32_t count = prepared->ast->parameter_count;
-    struct value *kept = arena_array(session->frame->arena, struct value, count);
-    for (uint32_t i = 0; i < count; i++) kept[i] = text_as_kept(session, &values[i]);
+}
+
+bool prepared_look_ahead(struct session *session, const struct pipelined_command *command,
+                         struct queued_read *read) {
+    struct prepared_statement *prepared = command->prepared;
+    if (prepared->ast->kind != AST_SELECT || prepared->query.key.size == 0) return false;
+    read->prepared = prepared;
+    read->database = prepared->database;
+    read->query = prepared->query;
+    read->query.parameters =
+        values_of(session, prepared, sent_values(session, prepared, command->values));
+    return true;
+}
+
+void session_execute(struct session *session, struct prepared_statement *prepared,
+                     const struct value *values, enum cursor_kind cursor,
+                     struct result_sink *sink) {
+    prepared_begin_execution(session, prepared, sink);
+    const struct value *kept = sent_values(session, prepared, values);
     bool may_have_cursor = cursor == CURSOR_READ && prepared->ast->kind == AST_SELECT;
     enum status status = statement_check_password(session, prepared->ast->kind);
     if (status == STATUS_OK) status = statement_admit(session);

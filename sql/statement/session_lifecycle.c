@@ -4,7 +4,8 @@
  *
  * SQL text arrives in the client's character set and is converted to utf8mb4 first. Text that can
  * be normalised for the plan cache is a single query, and skips the parser if its plan is cached.
- * Any other text is parsed statement by statement, and each statement gets its own reply.
+ * Any other text is parsed statement by statement, and each statement gets its own reply. Reads in
+ * such a text use the plan cache too, and overlap (pipeline.c).
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
@@ -13,6 +14,7 @@
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
 #include "sql/query/gtid_next.h"
+#include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/metadata_wait.h"
@@ -46,6 +48,7 @@ static void state_open(struct session *session) {
 }
 
 static void state_close(struct session *session) {
+    read_group_clear(session);
     /* This ends the session's XA branch, or rolls back an ordinary transaction. */
     transaction_end_branch(session);
     gtid_next_forget(session);
@@ -119,6 +122,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     session->lowest.principal = &session->client;
     session_set_database(session, options->database);
     statement_open(session);
+    pipeline_open(session);
     transaction_open_part(session);
     table_lock_open(session);
     metadata_wait_open(session);
@@ -193,7 +197,7 @@ struct slice statement_in_utf8(struct session *session, struct slice text) {
     return converted;
 }
 
-static bool is_blank(struct slice text, size_t from) {
+bool statement_is_blank(struct slice text, size_t from) {
     for (size_t i = from; i < text.size; i++) {
         uint8_t byte = text.data[i];
         bool is_space = byte == ' ' || (byte >= '\t' && byte <= '\r') || byte == ';' || byte == 0;
@@ -222,12 +226,26 @@ static enum status refuse_more(struct session *session, struct slice text, size_
 #define STATEMENT_WORK (WAIT_TURN_BYTES / 64)
 
 /* Parses and runs the statement that starts at *offset, and advances *offset past it. */
-static enum status run_next(struct session *session, struct slice text, size_t *offset) {
+static enum status run_parsed(struct session *session, struct slice text, size_t *offset) {
     struct parse_input input = {.text = text,
                                 .offset = *offset,
                                 .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                 .waiter = session->waiter};
     struct parse_result result;
+    enum status status = parse_statement(session->frame->arena, &input, &result);
+    *offset = text.size;
+    if (status != STATUS_OK) return query_parse_error(session, status, &result.error);
+    *offset = result.next_offset;
+    bool has_more = !statement_is_blank(text, result.next_offset);
+    if (has_more && (session->capabilities & CLIENT_MULTI_STATEMENTS) == 0)
+        return refuse_more(session, text, result.next_offset);
+    statement_announce_more(session, has_more ? MORE_RESULTS : LAST_RESULT);
+    if (!has_more) *offset = text.size;
+    return statement_dispatch(session, result.statement);
+}
+
+/* Runs the statement that starts at *offset, without the parser if its plan is cached. */
+static enum status run_next(struct session *session, struct slice text, size_t *offset) {
     /* One packet may hold a million statements that never wait, so yield and check for KILL between
      * them. */
     if (*offset > 0) {
@@ -235,16 +253,15 @@ static enum status run_next(struct session *session, struct slice text, size_t *
         if (waiter_must_stop(session->waiter))
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     }
-    enum status status = parse_statement(session->frame->arena, &input, &result);
+    if (session->must_change_password || session->gtid_next != NULL)
+        return run_parsed(session, text, offset);
+    enum status status;
+    bool may_have_more = (session->capabilities & CLIENT_MULTI_STATEMENTS) != 0 && text.size > 0;
+    if (may_have_more && pipeline_run_in_text(session, text, offset, &status)) return status;
+    if (*offset > 0 || !query_run_text(session, text, &status))
+        return run_parsed(session, text, offset);
     *offset = text.size;
-    if (status != STATUS_OK) return query_parse_error(session, status, &result.error);
-    *offset = result.next_offset;
-    bool has_more = !is_blank(text, result.next_offset);
-    if (has_more && (session->capabilities & CLIENT_MULTI_STATEMENTS) == 0)
-        return refuse_more(session, text, result.next_offset);
-    statement_announce_more(session, has_more ? MORE_RESULTS : LAST_RESULT);
-    if (!has_more) *offset = text.size;
-    return statement_dispatch(session, result.statement);
+    return status;
 }
 
 void session_query(struct session *session, struct slice query_text, struct result_sink *sink) {
@@ -254,14 +271,9 @@ void session_query(struct session *session, struct slice query_text, struct resu
         statement_begin(session, sink, query_text, COMMAND_QUERY);
         struct slice text = statement_in_utf8(session, query_text);
         enum status status = statement_admit(session);
-        bool is_done = status != STATUS_OK ||
-                       (offset == 0 && !session->must_change_password &&
-                        session->gtid_next == NULL && query_run_text(session, text, &status));
-        if (is_done)
-            offset = text.size;
-        else
-            status = run_next(session, text, &offset);
+        if (status == STATUS_OK) status = run_next(session, text, &offset);
         if (status != STATUS_OK) {
+            if (offset < text.size) read_group_clear(session); /* PIPELINE-1 */
             statement_announce_more(session, LAST_RESULT);
             offset = text.size;
         }

@@ -73,8 +73,28 @@ struct prepared_list {
 /* Converts SQL text from the client's character set to utf8mb4. Returns `text` itself if it needs
  * no conversion. */
 struct slice statement_in_utf8(struct session *session, struct slice text);
+/* Begins the statement of a COM_STMT_EXECUTE, as statement_begin does. */
+void prepared_begin_execution(struct session *session, struct prepared_statement *prepared,
+                              struct result_sink *sink);
+struct queued_read;
+/* Describes a later execution in `read`. Returns false unless it is a query with a cached plan. */
+bool prepared_look_ahead(struct session *session, const struct pipelined_command *command,
+                         struct queued_read *read);
 void prepared_open_all(struct session *session);
 void prepared_close_all(struct session *session);
+
+/* ---- pipeline.c ---- */
+
+void pipeline_open(struct session *session);
+/* Runs the statement at *offset_io in a text of several statements, and advances the offset, if it
+ * is a read that can overlap with others. Otherwise it returns false, and has done nothing. */
+bool pipeline_run_in_text(struct session *session, struct slice text, size_t *offset_io,
+                          enum status *status_out);
+
+/* ---- session_lifecycle.c ---- */
+
+/* Returns whether the text has no further statement after the offset `from`. */
+bool statement_is_blank(struct slice text, size_t from);
 
 /* ---- handler.c ---- */
 
