@@ -120,6 +120,7 @@ static enum status link_next(struct source_link *link, struct waiter *waiter, ui
                              struct slice *event_out) {
     struct source_model *model = CONTAINER_OF(link, struct source_model, link);
     const struct gtid_source source = source_of_model();
+    model->is_applying_ddl = false;
     if (waiter_must_stop(waiter)) return STATUS_CANCELLED;
     if (waiter->now_us < MIN(model->ready_us, until_us)) {
         waiter->deadline_us = MIN(model->ready_us, until_us);
@@ -136,6 +137,7 @@ static enum status link_next(struct source_link *link, struct waiter *waiter, ui
     }
     enum status status = binlog_next_event(&model->events, event_out);
     CHECK(status == STATUS_OK);
+    model->is_applying_ddl = !source_model_has_rows(model->number);
     if (random_chance(&model->random, model->events.size == 0 ? 0.3 : 0.01))
         model->ready_us = waiter->now_us + random_below(&model->random, PAUSE_US_MAX);
     return STATUS_OK;
@@ -145,6 +147,7 @@ static void link_close(struct source_link *link) {
     struct source_model *model = CONTAINER_OF(link, struct source_model, link);
     arena_reset(&model->link_arena);
     model->events = SLICE_EMPTY;
+    model->is_applying_ddl = false;
 }
 
 void source_model_open(struct source_model *model, struct chunk_source *source, uint64_t seed) {

@@ -24,6 +24,8 @@ struct source_model {
     uint64_t number;     /* The transaction that is being sent. */
     uint64_t ready_us;   /* When the next transaction commits on the source. */
     struct slice events; /* The rest of the transaction. */
+    /* The applier has an event of a DDL statement, and has not asked for the next event yet. */
+    bool is_applying_ddl;
 };
 
 void source_model_open(struct source_model *model, struct chunk_source *source, uint64_t seed);
