@@ -10,6 +10,7 @@ protocol_sources = files(
     'replica_client.c',
     'reply.c',
     'reply_row.c',
+    'resp.c',
     'rest.c',
     'rest_value.c',
     'scramble.c',

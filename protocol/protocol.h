@@ -27,6 +27,7 @@
 #include "base/status.h"
 #include "protocol/http.h"
 #include "protocol/replica_client.h"
+#include "protocol/resp.h"
 #include "protocol/rest.h"
 #include "row/mysql_error.h"
 #include "row/type/type.h"
