@@ -19,6 +19,7 @@
 #include "row/mysql_error.h"
 #include "row/type/value.h"
 #include "sql/common/key_batch.h"
+#include "sql/common/redis_client.h"
 #include "sql/common/source_link.h"
 #include "sql/common/spill.h"
 

@@ -61,5 +61,6 @@ struct dialect {
 
 extern const struct dialect mysql_dialect;
 extern const struct dialect http_dialect;
+extern const struct dialect redis_dialect;
 
 #endif

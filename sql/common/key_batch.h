@@ -117,6 +117,7 @@ struct key_batch {
     struct slice description; /* What SHOW PROCESSLIST shows as the statement's text. */
     /* The number of queries that count against MAX_QUERIES_PER_HOUR. 0 counts as 1. */
     uint32_t query_count;
+    bool is_counted; /* The batch continues or repeats queries that have been counted already. */
     /* An operation that fails makes the whole batch fail. Otherwise only that operation is undone,
      * and the others commit together. */
     bool is_atomic;

@@ -236,7 +236,7 @@ bool session_run_keys(struct session *session, struct key_batch *batch) {
     struct key_run run;
     run_open(&run, session, batch);
     fix_settings(session);
-    enum status status = admit(session, batch->query_count);
+    enum status status = batch->is_counted ? STATUS_OK : admit(session, batch->query_count);
     status = status == STATUS_OK ? run_attempts(&run) : fail_batch(&run, status);
     if (status != STATUS_OK) transaction_roll_back(session);
     statement_end(session);
