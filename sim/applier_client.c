@@ -45,8 +45,8 @@ static void supervise(struct fiber *fiber, void *argument) {
     }
 }
 
-/* A DDL statement that CANCEL_SHUTDOWN ends keeps its table lock until its daemon exits. This daemon
- * lives on for the audit, so the statement may finish first. */
+/* A DDL statement that CANCEL_SHUTDOWN ends keeps its table lock until its daemon exits. This
+ * daemon lives on for the audit, so the statement may finish first. */
 void applier_client_follow_phase(struct applier_client *client) {
     if (*client->reader.options.common.phase == WORKLOAD_BUSY) return;
     for (size_t i = 0; i < APPLIER_RUN_COUNT; i++) {
