@@ -121,6 +121,7 @@ server_sources = files(
     'tool/options.c',
     'tool/rolling.c',
     'tool/root_password.c',
+    'tool/server_url.c',
     'tool/sql.c',
     'tool/sql_link.c',
     'tool/sql_servers.c',

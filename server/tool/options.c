@@ -28,3 +28,9 @@ struct setting tool_size_setting(enum tool_size size, uint64_t *value, const cha
 struct setting tool_flag_setting(const char *name, bool *value, const char *help) {
     return (struct setting){.name = name, .kind = SETTING_FLAG, .value = value, .help = help};
 }
+
+struct setting tool_text_setting(const char *name, char **value, const char *what,
+                                 const char *help) {
+    return (struct setting){
+        .name = name, .kind = SETTING_TEXT, .value = value, .what = what, .help = help};
+}

@@ -10,23 +10,17 @@
 enum { PORT_DEFAULT = 3306, OPTION_FILE_BYTES_MAX = 4096 };
 static_assert(SQL_ADDRESSES_MAX >= DEPLOYMENT_SQL_MAX, "all daemons of a host fit");
 
-static struct setting text_setting(const char *name, char **value, const char *what,
-                                   const char *help) {
-    return (struct setting){
-        .name = name, .kind = SETTING_TEXT, .value = value, .what = what, .help = help};
-}
-
 void sql_options_settings(struct sql_options *options,
                           struct setting settings_out[SQL_SETTING_COUNT]) {
     settings_out[0] = tool_data_setting(&options->directory);
-    settings_out[1] = text_setting("host", &options->hosts, "HOST[:PORT],..",
-                                   "Use these SQL daemons instead of those of --data.");
+    settings_out[1] = tool_text_setting("host", &options->hosts, "HOST[:PORT],..",
+                                        "Use these SQL daemons instead of those of --data.");
     settings_out[2] =
-        text_setting("user", &options->user, "NAME", "The account. The default is root.");
-    settings_out[3] = text_setting("password-file", &options->password_file, "FILE",
-                                   "A file whose first line is the account's password.");
-    settings_out[4] = text_setting("ssl-ca", &options->ca_file, "FILE",
-                                   "Require TLS with a certificate that this CA has signed.");
+        tool_text_setting("user", &options->user, "NAME", "The account. The default is root.");
+    settings_out[3] = tool_text_setting("password-file", &options->password_file, "FILE",
+                                        "A file whose first line is the account's password.");
+    settings_out[4] = tool_text_setting("ssl-ca", &options->ca_file, "FILE",
+                                        "Require TLS with a certificate that this CA has signed.");
 }
 
 bool sql_address_parse(struct slice text, struct sql_address *address_out) {

@@ -51,6 +51,9 @@ enum tool_size {
 /* These return the definition of such an option, and of an option without a value. */
 struct setting tool_size_setting(enum tool_size size, uint64_t *value, const char *help);
 struct setting tool_flag_setting(const char *name, bool *value, const char *help);
+/* Returns the definition of an option that takes any text. `what` stands for it in --help. */
+struct setting tool_text_setting(const char *name, char **value, const char *what,
+                                 const char *help);
 /* Returns the data directory: `given` unless it is NULL, or else $TESSERA_DATA or the default. */
 const char *tool_data_directory(const char *given);
 enum { TOOL_DATA_OPTION_BYTES_MAX = 4 * DEPLOYMENT_PATH_BYTES_MAX + 16 };

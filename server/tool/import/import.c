@@ -19,6 +19,7 @@
 #include <stdlib.h>
 
 #include "server/tool/import/import.h"
+#include "server/tool/server_url.h"
 #include "server/tool/tool.h"
 
 static const char usage[] =
@@ -28,7 +29,6 @@ static const char usage[] =
     "Without a database it moves all of them, and the accounts. Run it again to resume, or to\n"
     "compare again. MySQL's password may also be given in the environment variable MYSQL_PWD.";
 
-#define URL_SCHEME "mysql://"
 enum { THREADS_DEFAULT = 4, SNAPSHOT_ATTEMPTS_MAX = 3, CATCH_UP_ROUNDS_MAX = 20 };
 /* The cut-over begins only when the target has caught up within this time. */
 #define CUT_OVER_LAG_US_MAX 2000000
@@ -42,40 +42,17 @@ struct import_options {
 
 /* ---- the address ---- */
 
-/* Returns the text with its percent escapes replaced. */
-static const char *url_decode(struct arena *arena, const char *text, size_t size) {
-    char *decoded = arena_alloc_zeroed(arena, size + 1), *to = decoded;
-    for (size_t i = 0; i < size; i++) {
-        const bool is_escape =
-            text[i] == '%' && size - i > 2 && strspn(text + i + 1, "0123456789abcdefABCDEF") >= 2;
-        *to++ =
-            is_escape ? (char)strtoul((char[]){text[i + 1], text[i + 2], '\0'}, NULL, 16) : text[i];
-        if (is_escape) i += 2;
-    }
-    return decoded;
-}
-
-static bool url_parse(struct import *import, const char *url) {
-    struct sql_servers *source = &import->source_servers;
-    if (strncmp(url, URL_SCHEME, strlen(URL_SCHEME)) != 0) return false;
-    const char *user = url + strlen(URL_SCHEME), *at_sign = strrchr(user, '@');
-    if (at_sign == NULL) return false;
-    const size_t user_size = MIN(strcspn(user, ":"), (size_t)(at_sign - user));
-    const char *colon = user + user_size, *host = at_sign + 1, *password = getenv("MYSQL_PWD");
-    if (colon < at_sign)
-        password = url_decode(import->arena, colon + 1, (size_t)(at_sign - colon) - 1);
-    if (password != NULL && strlen(password) >= sizeof source->password) return false;
-    snprintf(source->password, sizeof source->password, "%s", password == NULL ? "" : password);
-    source->user = url_decode(import->arena, user, user_size);
-    source->count = 1;
-    const char *path = host + strcspn(host, "/");
-    if (!sql_address_parse(slice_of(host, (size_t)(path - host)), &source->addresses[0]))
+static bool url_parse(struct import *import, const char *text) {
+    struct server_url url;
+    if (!server_url_parse(import->arena, text, &url) || strcmp(url.scheme, "mysql") != 0 ||
+        url.user == NULL || !server_url_apply(&url, "MYSQL_PWD", &import->source_servers))
         return false;
-    while (path[0] != '\0' && path[1] != '\0') {
-        const size_t size = strcspn(++path, ",");
+    for (const char *path = url.path; *path != '\0';) {
+        const size_t size = strcspn(path, ",");
         if (size == 0 || import->database_count == IMPORT_DATABASES_MAX) return false;
-        import->databases[import->database_count++] = url_decode(import->arena, path, size);
-        path += size;
+        import->databases[import->database_count++] =
+            server_url_decode(import->arena, slice_of(path, size));
+        path += size + (path[size] == ',');
     }
     return true;
 }
