@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/bench/command.h"
 #include "server/process/suggestion.h"
 #include "server/tool/tool.h"
 
@@ -26,6 +27,7 @@ static const char usage[] =
     "  restore      Load a backup, or one database or table of it, into the cluster.\n"
     "  sql          Run the MySQL command-line client on the cluster.\n"
     "  import       Move a running MySQL server into the cluster.\n"
+    "  bench        Run a benchmark against the cluster, MySQL or Redis, and check its results.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
     "  upgrade      Restart the daemons into the installed programs, while the cluster serves.\n"
@@ -81,6 +83,7 @@ static const struct {
     {"upgrade", tool_upgrade},
     {"backup", tool_backup},
     {"restore", tool_restore},
+    {"bench", tool_bench},
 };
 
 static int refuse_command(const char *name) {
