@@ -255,6 +255,10 @@ struct program_run;
 MUST_USE enum status program_start(const struct program *program, const struct value *params,
                                    uint32_t param_count, struct arena *arena,
                                    struct program_run **out);
+/* Works like program_start for parameters that were encoded with value_encode. Returns CORRUPT if
+ * they are malformed. */
+MUST_USE enum status program_start_encoded(const struct program *program, struct slice params,
+                                           struct arena *arena, struct program_run **out);
 /* Sets the arena for temporary values, such as large decimals and cast strings. The caller may
  * reset it between rows. By default the run's own arena is used. */
 void program_set_scratch(struct program_run *run, struct arena *scratch);

@@ -482,6 +482,16 @@ enum status program_start(const struct program *program, const struct value *par
     return status;
 }
 
+enum status program_start_encoded(const struct program *program, struct slice params,
+                                  struct arena *arena, struct program_run **out) {
+    struct value *values = arena_array(arena, struct value, program->param_count + 1u);
+    struct reader reader = reader_of(params);
+    uint32_t count = 0;
+    while (count < program->param_count && reader_left(&reader) > 0 && !reader.failed)
+        values[count++] = value_decode(&reader, arena);
+    return reader.failed ? STATUS_CORRUPT : program_start(program, values, count, arena, out);
+}
+
 void program_set_scratch(struct program_run *run, struct arena *scratch) { run->scratch = scratch; }
 struct work_budget *program_work(struct program_run *run) {
     return &run->work_budget;
