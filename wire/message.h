@@ -222,6 +222,11 @@ MUST_USE enum status message_frame(struct slice stream, size_t *size_out);
  * bytes, which a higher format level may have added. The values of the fields are not validated, so
  * the receiver must check them. */
 MUST_USE enum status message_decode(struct slice frame, struct message *message_out);
+/* Returns whether no node waits for the message, so that a driver may keep it until it sends the
+ * next one to the same node (X19). */
+static inline bool message_can_wait(const struct message *message) {
+    return message->header.kind == MESSAGE_WRITE && message->write.is_deferred;
+}
 /* Returns the lowest format level that has all fields which the message uses. */
 uint8_t message_level(const struct message *message);
 /* Appends the message as one line of text, for example "STATISTICS 201 -> 11 shard 2 term 5.1 id 7:

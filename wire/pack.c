@@ -33,6 +33,13 @@ void pack_op(struct buffer *buffer, const struct pack_op *op) {
     pack_slice(buffer, op->row);
 }
 
+void pack_locked_row(struct buffer *buffer, const struct pack_locked_row *locked) {
+    buffer_append_byte(buffer, (uint8_t)locked->lock_mode);
+    buffer_append_byte(buffer, locked->is_written);
+    pack_slice(buffer, locked->key);
+    pack_slice(buffer, locked->row);
+}
+
 void pack_piece(struct buffer *buffer, const struct pack_piece *piece) {
     pack_slice(buffer, piece->name);
     pack_u32(buffer, piece->number);
@@ -112,6 +119,17 @@ bool unpack_range(struct reader *reader, struct pack_range *range_out) {
     range_out->flags = reader_u8(reader);
     range_out->lower = reader_slice(reader);
     range_out->upper = reader_slice(reader);
+    return !reader->failed;
+}
+
+bool unpack_locked_row(struct reader *reader, struct pack_locked_row *locked_out) {
+    if (reader_left(reader) == 0) return false;
+    const uint8_t lock_mode = reader_u8(reader);
+    if (lock_mode != LOCK_SHARED && lock_mode != LOCK_EXCLUSIVE) reader_fail(reader);
+    locked_out->lock_mode = (enum lock_mode)lock_mode;
+    locked_out->is_written = reader_u8(reader) != 0;
+    locked_out->key = reader_slice(reader);
+    locked_out->row = reader_slice(reader);
     return !reader->failed;
 }
 

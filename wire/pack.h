@@ -17,6 +17,12 @@ struct pack_op {
     enum write_kind kind;
     struct slice key, row; /* `row` is empty for WRITE_DELETE. */
 };
+/* A primary key that a transaction has locked (X18). */
+struct pack_locked_row {
+    enum lock_mode lock_mode;
+    bool is_written;       /* The row is the transaction's own uncommitted version. */
+    struct slice key, row; /* `row` is empty if the key has none. */
+};
 struct pack_row {
     uint32_t ordinal; /* The index of the point or range in the request that matched this row. */
     struct slice bytes;
@@ -57,6 +63,7 @@ struct pack_history {
 void pack_point(struct buffer *buffer, struct slice key);
 void pack_range(struct buffer *buffer, const struct pack_range *range);
 void pack_op(struct buffer *buffer, const struct pack_op *op);
+void pack_locked_row(struct buffer *buffer, const struct pack_locked_row *locked);
 
 /* Begins a row that the caller builds in place. This reserves the row's header and returns its
  * offset. The caller then appends only the row's bytes, and pack_row_close fills in their size. */
@@ -92,6 +99,7 @@ void pack_history(struct buffer *buffer, const struct pack_history *history);
 bool unpack_history(struct reader *reader, struct pack_history *history_out);
 /* Reads the next write operation. An unknown kind of operation makes the reader fail. */
 bool unpack_op(struct reader *reader, struct pack_op *op_out);
+bool unpack_locked_row(struct reader *reader, struct pack_locked_row *locked_out);
 static inline bool unpack_row(struct reader *reader, struct pack_row *row_out) {
     if (reader_left(reader) == 0) return false;
     row_out->ordinal = reader_u32(reader);

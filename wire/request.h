@@ -98,6 +98,22 @@ enum read_lock_flags {
     F(u8, expiry_kind, FORMAT_LEVEL_KEYS)                                                          \
     F(u16, expiry_column, FORMAT_LEVEL_KEYS) F(u64, expiry_threshold, FORMAT_LEVEL_KEYS)
 
+/* The reply to a locking READ, a WRITE or a CHANGE has these fields if cache_bytes_max is not 0:
+ *
+ *     locked_rows         About cache_bytes_max of the keys that the request has locked, with their
+ *                         rows (struct pack_locked_row), for the SQL daemon to cache (X18). It is
+ *                         empty for a WRITE, whose sender knows the rows.
+ *     deferred_bytes_max  How much the transaction may write to this shard without a reply (X19).
+ */
+#define CACHE_REQUEST_FIELDS(F) F(u32, cache_bytes_max, FORMAT_LEVEL_KEYS)
+#define CACHE_REPLY_FIELDS(F)                                                                      \
+    F(bytes, locked_rows, FORMAT_LEVEL_KEYS) F(u32, deferred_bytes_max, FORMAT_LEVEL_KEYS)
+#define LOCKED_ROW_BYTES_MAX  8192u
+#define LOCKED_ROWS_BYTES_MAX 262144u
+
+/* The fields that READ and CHANGE gain at FORMAT_LEVEL_KEYS. */
+#define LEVEL_KEYS_FIELDS(F) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
+
 /* READ: SQL daemon -> primary. It reads the rows at a list of keys or key ranges of one index.
  *
  *     snapshot    0 reads the newest committed versions (T8). A locking read always does that.
@@ -133,7 +149,7 @@ enum read_lock_flags {
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
     F(bytes, parameters)                                                                           \
-    F(bytes, positions) F(bytes, resume) F(bytes, until) F(bytes, buckets, 3) EXPIRY_FIELDS(F)
+    F(bytes, positions) F(bytes, resume) F(bytes, until) F(bytes, buckets, 3) LEVEL_KEYS_FIELDS(F)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -157,7 +173,8 @@ enum rows_more {
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
     F(u8, more)                                                                                    \
-    F(u8, has_stubs) F(u32, row_count) F(bytes, rows) F(bytes, resume) F(bytes, owners, 3)
+    F(u8, has_stubs)                                                                               \
+    F(u32, row_count) F(bytes, rows) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F)
 
 enum write_kind {
     WRITE_INSERT = 1, /* Fails with DUPLICATE if the key exists. */
@@ -178,6 +195,9 @@ enum commit_mode {
  *
  * A long row is written as a stub (row/format/stub.h), and later requests insert its parts. When a
  * stub is replaced or deleted, the shard deletes its parts too.
+ *
+ * With is_deferred, the transaction already holds the exclusive locks. The request gets no reply,
+ * and the shard aborts the transaction if it cannot apply the request (X19).
  */
 #define WRITE_FIELDS(F)                                                                            \
     F(u32, incarnation)                                                                            \
@@ -187,7 +207,10 @@ enum commit_mode {
     F(u32, weight)                                                                                 \
     F(u32, table_id)                                                                               \
     F(u8, wait_policy)                                                                             \
-    F(u32, lock_wait_ms) F(u32, lock_round) F(u8, commit_mode) F(u32, op_count) F(bytes, ops)
+    F(u32, lock_wait_ms)                                                                           \
+    F(u32, lock_round)                                                                             \
+    F(u8, commit_mode)                                                                             \
+    F(u32, op_count) F(bytes, ops) F(u8, is_deferred, FORMAT_LEVEL_KEYS) CACHE_REQUEST_FIELDS(F)
 
 /* These flags share the `flags` field of CHANGE with enum read_flags. */
 enum change_flags {
@@ -219,7 +242,8 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u32, row_limit)                                                                              \
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
-    F(bytes, parameters) F(bytes, positions) F(bytes, resume) F(bytes, buckets, 3) EXPIRY_FIELDS(F)
+    F(bytes, parameters)                                                                           \
+    F(bytes, positions) F(bytes, resume) F(bytes, buckets, 3) LEVEL_KEYS_FIELDS(F)
 
 /* Whether a refused write has met a range that another transaction has locked (X12). */
 enum met_range {
@@ -239,7 +263,8 @@ enum met_range {
     F(u32, error_detail)                                                                           \
     F(u8, met_range)                                                                               \
     F(u32, matched)                                                                                \
-    F(u32, changed) F(u8, more) F(u64, timestamp) F(bytes, resume) F(bytes, owners, 3)
+    F(u32, changed)                                                                                \
+    F(u8, more) F(u64, timestamp) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F)
 
 /* ROLL_BACK: undoes all statements of the transaction from statement_number on. As in InnoDB, their
  * locks stay. Requests of the transaction that still wait in the shard end with CANCELLED, so that
