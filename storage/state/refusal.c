@@ -4,7 +4,7 @@
 uint8_t refusal_kind_of(const struct message *request) {
     switch (request->header.kind) {
     case MESSAGE_READ: return MESSAGE_ROWS;
-    case MESSAGE_WRITE:
+    case MESSAGE_WRITE: return request->write.is_deferred ? 0 : MESSAGE_WRITTEN;
     case MESSAGE_CHANGE: return MESSAGE_WRITTEN;
     case MESSAGE_PREPARE: return MESSAGE_PREPARED;
     case MESSAGE_UNLOCK:   /* an UNLOCK needs a reply only if it has a request id */

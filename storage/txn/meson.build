@@ -8,6 +8,7 @@ sources = files(
     'inherited_range.c',
     'orphan_resolver.c',
     'participant.c',
+    'participant_cache.c',
     'participant_commit.c',
     'participant_end.c',
     'participant_entry.c',

@@ -342,12 +342,37 @@ static void roll_back_end_waits(struct run *run) {
     txn_run_queued(run->shard, txn);
 }
 
+/* Returns whether the request is a deferred write that has not run, and that belongs to a statement
+ * before `statement_number`. */
+static bool request_is_kept_write(const struct shard_txn *txn, const struct request *request,
+                                  uint32_t statement_number) {
+    const struct message *message = request->message;
+    return message->header.kind == MESSAGE_WRITE && message->write.is_deferred &&
+           message->write.request_number > txn->request_count &&
+           message->write.statement_number < statement_number;
+}
+
+/* Returns whether a ROLL_BACK would cancel a write whose statement has succeeded (X19). */
+static bool roll_back_loses_write(const struct shard_txn *txn, uint32_t statement_number) {
+    if (txn->suspended == NULL) return false;
+    LIST_EACH(link, &txn->queued) {
+        if (request_is_kept_write(txn, CONTAINER_OF(link, struct request, link), statement_number))
+            return true;
+    }
+    return request_is_kept_write(txn, txn->suspended, statement_number);
+}
+
 /* Accepts a ROLL_BACK if its request number is the next one (X2). It marks the writes of the named
  * statement and of all later ones to be undone (PARTICIPANT-5). */
 static enum status roll_back_enter(struct run *run) {
     const struct roll_back *roll_back = &run->message->roll_back;
     struct shard_txn *txn = run->txn;
     if (roll_back->request_number != txn_arrived_count(txn) + 1) return STATUS_WRONG_ORDER;
+    if (roll_back_loses_write(txn, roll_back->statement_number)) {
+        participant_end(run->shard, txn, STATUS_ABORTED, run->out);
+        run->txn = NULL;
+        return STATUS_ABORTED;
+    }
     if (txn->suspended != NULL) roll_back_end_waits(run);
     txn->request_count = roll_back->request_number;
     uint32_t kept = txn_statement_search(txn, roll_back->statement_number);

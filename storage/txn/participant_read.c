@@ -325,7 +325,10 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
                                 .more = (uint8_t)more,
                                 .has_stubs = rows->has_stubs,
                                 .row_count = rows->row_count,
-                                .rows = buffer_slice(&rows->rows)};
+                                .rows = buffer_slice(&rows->rows),
+                                .locked_rows = buffer_slice(&scan->locked_rows.packed)};
+    if (read->cache_bytes_max > 0)
+        answer.rows.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
     if (more != ROWS_MORE_NONE) answer.rows.resume = position_scan_resume(scan);
     leader_check_answer(run->shard, &answer, read_leader_check(run), run->out);
 }
@@ -387,7 +390,10 @@ static enum status read_open_locking(struct position_scan *scan, struct read_ans
     scan->reports_locks = is_probe || read->lock_round != 0;
     scan->is_semi_consistent = (read->lock_flags & READ_SEMI_CONSISTENT) != 0 &&
                                read->position_kind == POSITION_RANGES && scan->ordinal == 0;
-    if (!is_probe) return STATUS_OK;
+    if (!is_probe) {
+        scan->locked_rows = locked_rows_of(scan->run, read->cache_bytes_max);
+        return STATUS_OK;
+    }
     scan->accept = read_accept_probe;
     answer->is_collected = false;
     return STATUS_OK;

@@ -44,14 +44,8 @@ enum status position_scan_program(struct position_scan *scan, struct slice progr
     enum status status =
         table_program_open(&run->shard->schema, scan->table, program_bytes, &scan->program);
     if (status != STATUS_OK || scan->program == NULL) return status;
-    uint32_t count = program_param_count(scan->program), read_count = 0;
-    struct value *values = arena_array(run->out->arena, struct value, count + 1);
-    struct reader reader = reader_of(parameters);
-    while (read_count < count && reader_left(&reader) > 0 && !reader.failed)
-        values[read_count++] = value_decode(&reader, run->out->arena);
-    if (reader.failed) return STATUS_CORRUPT;
     scan->has_filter = program_has_filter(scan->program);
-    status = program_start(scan->program, values, read_count, run->out->arena, &scan->program_run);
+    status = program_start_encoded(scan->program, parameters, run->out->arena, &scan->program_run);
     if (status != STATUS_OK) return status;
     struct work_budget *work_budget = program_work(scan->program_run);
     work_budget->limit = 2 * (uint64_t)run->shard->store->options.step_work;
@@ -370,6 +364,8 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
                        (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
     if (is_unneeded && !scan_is_probe(scan) && !scan->covers_rows)
         lock_release_rejected(scan->run->shard->locks, name, scan->run->txn->slot);
+    if (scan->locked_rows.bytes_max > 0 && (stop == SCAN_STOP_NONE || stop == SCAN_STOP_LIMIT))
+        locked_rows_add(&scan->locked_rows, scan->run, scan->table, &key);
     return stop;
 }
 

@@ -11,7 +11,7 @@
 #define STORAGE_TXN_PARTICIPANT_SCAN_H
 
 #include "row/table/expiry.h"
-#include "storage/txn/run.h"
+#include "storage/txn/participant_cache.h"
 #include "wire/pack.h"
 
 enum scan_stop {
@@ -79,6 +79,7 @@ struct position_scan {
     /* After SCAN_STOP_LOCKED in a semi-consistent read, the row's last committed version. It may be
      * empty. */
     struct slice locked_row;
+    struct locked_rows locked_rows; /* the rows for the SQL daemon to cache (X18) */
     uint32_t waits_for;
     enum status status;
     uint32_t error_detail;

@@ -18,6 +18,9 @@
  *   (PARTICIPANT-WRITE-5) A CHANGE fails with UNSUPPORTED if it needs a long value that is stored
  *       in parts, or if one row exceeds the step's work budget. The SQL daemon then reads and
  *       writes the rows itself.
+ *   (PARTICIPANT-WRITE-6) A deferred WRITE has no reply, and its client has had OK (X19). It
+ *       takes no lock, never waits once it has begun, and may use the reserves of memory and disk.
+ *       If it fails nevertheless, the shard aborts the transaction.
  */
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
@@ -203,6 +206,10 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
     return true;
 }
 
+static bool run_is_deferred(const struct run *run) {
+    return run->message->header.kind == MESSAGE_WRITE && run->message->write.is_deferred;
+}
+
 /* Writes one pending version. If it replaces a long row, the separately stored parts of that row
  * are deleted too. Returns TOO_LARGE if the row fits into no log record (PARTICIPANT-WRITE-4), and
  * DISK_FULL if a replica has no space for it (D6). */
@@ -212,13 +219,18 @@ static enum status write_row(struct run *run, struct shard_table *table,
     struct record_op op = {.key = write.key.bytes, .row = write.row};
     if (record_op_size(&op) > txn_op_bytes_max(run->shard)) return STATUS_TOO_LARGE;
     if (run->shard->store->disks.is_any_full) {
-        enum disk_level refusing = write.kind == WRITE_DELETE ? DISK_EXHAUSTED : DISK_SHORT;
+        const bool uses_reserve = write.kind == WRITE_DELETE || run_is_deferred(run);
+        enum disk_level refusing = uses_reserve ? DISK_EXHAUSTED : DISK_SHORT;
         enum status room =
             replica_check_disks(run->shard, refusing, &run->message->header, run->out);
         if (room != STATUS_OK) return room;
     }
     write.replaced_out = &replaced;
     enum status status = fragment_write(table->fragment, &write);
+    if (status == STATUS_FULL && run_is_deferred(run)) {
+        write.need = MEMORY_SHRINK;
+        status = fragment_write(table->fragment, &write);
+    }
     bool was_stub = replaced.size > STUB_KEPT_BYTES && row_is_stub(replaced);
     return status == STATUS_OK && was_stub ? parts_follow(run, table, &write, replaced) : status;
 }
@@ -286,15 +298,39 @@ static enum status write_use_table(struct run *run, uint32_t table_id,
     if (table_id_is_dictionary(table_id)) return STATUS_DENIED; /* TXN-DICTIONARY-2 */
     enum status status =
         schema_use(&run->shard->schema, table_id, run->message->header.schema_version, table_out);
+    return status == STATUS_OK ? txn_use_table(run->txn, *table_out) : status;
+}
+
+/* Applies a deferred WRITE. The transaction's locks prove that the shard owns the rows (E5). Its
+ * schema version is still valid, because the transaction has held back schema changes since it
+ * locked the rows (PARTICIPANT-CACHE-2). */
+static enum status deferred_apply(struct run *run) {
+    const struct write *write = &run->message->write;
+    struct shard_table *table;
+    enum status status = write_use_table(run, write->table_id, &table);
     if (status != STATUS_OK) return status;
-    uint32_t before = run->txn->table_count;
-    if (!(*table_out)->is_closing) {
-        txn_note_table(run->txn, *table_out);
-        return STATUS_OK;
+    struct op_walk walk;
+    op_walk_open(&walk, write);
+    uint32_t count = 0, *left = &run->shard->participants->work_left;
+    for (const struct op_ahead *next; (next = op_walk_next(&walk)) != NULL; count++) {
+        const struct lock_name name = {write->table_id, next->key.hash};
+        if (next->op.kind != WRITE_UPDATE && next->op.kind != WRITE_DELETE) return STATUS_INVALID;
+        if (lock_held(run->shard->locks, name, run->txn->slot) != LOCK_EXCLUSIVE)
+            return STATUS_INVALID;
+        status = write_op(run, table, next);
+        if (status != STATUS_OK) return status;
     }
-    for (uint32_t i = 0; i < before; i++)
-        if (run->txn->tables[i] == table_id) return STATUS_OK;
-    return STATUS_OLD_SCHEMA;
+    *left -= MIN(*left, count);
+    return walk.reader.failed || count != write->op_count ? STATUS_CORRUPT : STATUS_OK;
+}
+
+/* PARTICIPANT-WRITE-6. A request that is out of order is not counted, so a lost one still shows as
+ * a gap (X2). */
+static struct run_end write_deferred(struct run *run, enum status entered) {
+    if (entered == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
+    if (entered == STATUS_OK && deferred_apply(run) != STATUS_OK)
+        participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
+    return run_done();
 }
 
 struct run_end participant_write(struct run *run) {
@@ -307,6 +343,7 @@ struct run_end participant_write(struct run *run) {
     struct shard_table *table = NULL;
     uint32_t at = 0;
     enum status status = txn_enter(run, &request);
+    if (write->is_deferred) return write_deferred(run, status);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     status = write_use_table(run, write->table_id, &table);
     if (status != STATUS_OK) return write_failed(run, status, 0);
@@ -327,6 +364,8 @@ struct run_end participant_write(struct run *run) {
     }
     struct written written = {
         .status = STATUS_OK, .matched = write->op_count, .changed = write->op_count};
+    if (write->cache_bytes_max > 0)
+        written.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
     return write_done(run, &written, write->commit_mode);
 }
 
@@ -451,6 +490,11 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
     struct written written = {
         .status = STATUS_OK, .matched = work->matched, .changed = work->changed, .more = has_more};
     if (has_more) written.resume = position_scan_resume(scan);
+    /* The reply to a commit is sent in a later step, when the rows would be freed. */
+    if (change->cache_bytes_max > 0 && change->commit_mode == COMMIT_NO) {
+        written.locked_rows = buffer_slice(&scan->locked_rows.packed);
+        written.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
+    }
     return write_done(run, &written, change->commit_mode);
 }
 
@@ -500,6 +544,7 @@ struct run_end participant_change(struct run *run) {
                                .mode =
                                    change->flags & CHANGE_LENIENT ? ASSIGN_LENIENT : ASSIGN_STRICT};
     scan.context = &work;
+    scan.locked_rows = locked_rows_of(run, change->cache_bytes_max);
     enum status status = txn_enter(run, &request);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     status = change_open(run, &scan);

@@ -94,6 +94,9 @@ MUST_USE enum status txn_begin(struct run *run, struct writer_id id);
 uint32_t txn_statement_first(const struct shard_txn *txn, uint32_t statement_number);
 /* Records that the transaction writes to the table, so that schema changes wait for it (V3). */
 void txn_note_table(struct shard_txn *txn, struct shard_table *table);
+/* Works like txn_note_table, but returns OLD_SCHEMA if a pending schema change has closed the table
+ * to new writers (V3). */
+MUST_USE enum status txn_use_table(struct shard_txn *txn, struct shard_table *table);
 /* Undoes the writes of the current request at once. They are at most one step's work. */
 void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number);
 /* Starts a single-shard commit. The reply to run->message is sent when the commit is confirmed. */

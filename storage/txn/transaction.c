@@ -198,6 +198,12 @@ void txn_note_table(struct shard_txn *txn, struct shard_table *table) {
     table->use_count++;
 }
 
+enum status txn_use_table(struct shard_txn *txn, struct shard_table *table) {
+    if (table->is_closing && !txn_has_table(txn, table->table_id)) return STATUS_OLD_SCHEMA;
+    txn_note_table(txn, table);
+    return STATUS_OK;
+}
+
 bool participant_has_writer(const struct shard *shard, uint64_t opened_count, uint32_t table_id) {
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
