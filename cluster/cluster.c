@@ -73,10 +73,10 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
 }
 
 void cluster_close(struct cluster *cluster) {
+    txns_close(cluster); /* This gives back the arenas of their caches. */
     list_append(&cluster->free_calls, &cluster->open_calls);
     LIST_EACH(link, &cluster->free_calls)
     arena_close(&CONTAINER_OF(link, struct call_arena, link)->arena);
-    txns_close(cluster);
     scans_close(cluster);
     committers_close(cluster);
     statistics_close(cluster);
@@ -584,6 +584,8 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "commits", cluster->commit_count);
     json_add_number(json, "aborts", cluster->abort_count);
     json_add_number(json, "requests", cluster->request_count);
+    json_add_number(json, "cached_reads", cluster->cached_read_count);
+    json_add_number(json, "deferred_writes", cluster->deferred.count);
     json_add_number(json, "reroutes", cluster->reroute_count);
     json_add_number(json, "table_copy_bytes", cluster->table_copies.bytes);
     json_add_number(json, "table_copy_loads", cluster->table_copies.load_count);

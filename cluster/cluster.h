@@ -52,6 +52,14 @@ enum nearest_fault {
     NEAREST_NEVER_EXPIRES
 };
 
+/* Deliberate bugs around the cache of locked rows, which the simulator must detect (X18, X19). */
+enum row_cache_fault {
+    ROW_CACHE_SOUND,
+    ROW_CACHE_SURVIVES_UNDO,
+    ROW_CACHE_IGNORES_SNAPSHOT,
+    ROW_CACHE_DEFERS_ENTRIES
+};
+
 struct cluster_options {
     uint16_t node;
     struct slice node_name, node_address, node_host;
@@ -104,6 +112,7 @@ struct cluster_options {
     enum nearest_fault nearest_fault;
     enum kept_fault kept_fault;
     enum expiry_fault expiry_fault;
+    enum row_cache_fault row_cache_fault;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -739,7 +748,7 @@ struct write_spec {
 /* Writes all of the rows or none, and maintains the unique indexes. After DUPLICATE, txn_error
  * identifies the write and the index. OUT_OF_RANGE means that a row belongs to no partition. With
  * WRITE_WHOLE_STATEMENT this call may already commit an autocommit transaction, but the caller must
- * still call txn_commit. */
+ * still call txn_commit. Writes to locked rows may be sent without waiting for a reply (X19). */
 MUST_USE enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena);
 
 struct change_spec {

@@ -622,6 +622,7 @@ void entry_table_open(struct entry_table *entry, const struct table *table, uint
     CHECK(index_table->definition != NULL);
     *entry = (struct entry_table){.keys = {index_table->key}};
     entry->schema_table.index_tables = &entry->no_index_table;
+    entry->schema_table.is_index_table = true;
     entry->schema_table.table = (struct table){.definition = index_table->definition,
                                                .layout = index_table->layout,
                                                .index_keys = entry->keys,

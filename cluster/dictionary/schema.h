@@ -45,6 +45,7 @@ struct schema_table {
     struct table table;               /* The public part, which sql/ sees. */
     struct index_table *index_tables; /* Parallel to definition->indexes. */
     bool has_index_tables;
+    bool is_index_table; /* It is the view of an index table (entry_table_open). */
     /* Whether a pin of each kind is outdated in the dictionary version `compared_version`. */
     bool is_outdated[PIN_KIND_COUNT];
     uint32_t compared_version;

@@ -180,11 +180,15 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
     case MESSAGE_ROWS:
         rpc->answer.rows.rows = arena == NULL ? none : arena_copy(arena, message->rows.rows);
         rpc->answer.rows.resume = arena == NULL ? none : arena_copy(arena, message->rows.resume);
+        rpc->answer.rows.locked_rows =
+            arena == NULL ? none : arena_copy(arena, message->rows.locked_rows);
         rpc->answer.rows.owners = none;
         return;
     case MESSAGE_WRITTEN:
         rpc->answer.written.resume =
             arena == NULL ? none : arena_copy(arena, message->written.resume);
+        rpc->answer.written.locked_rows =
+            arena == NULL ? none : arena_copy(arena, message->written.locked_rows);
         rpc->answer.written.owners = none;
         return;
     case MESSAGE_STATISTICS_REPLY:

@@ -71,6 +71,7 @@ static struct scan *scan_take(struct txn *txn, const struct scan_spec *spec) {
     scan->own_program.program = NULL;
     scan->copy = NULL;
     scan->expiry = spec->expiry != NULL ? *spec->expiry : expiry_filter_of(txn, spec->table);
+    scan->is_cached = false;
     return scan;
 }
 
@@ -299,6 +300,10 @@ static enum status part_request(struct scan_part *part) {
     part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
     part_fill_read(part, entry, message);
     if (scan_is_locking(scan)) part_fill_lock(part, &message->read);
+    part->cache = (struct cache_request){0};
+    if (scan_is_counted(scan))
+        part->cache = row_cache_request(txn, scan->spec.table, cached_scan_bytes_wanted(scan));
+    message->read.cache_bytes_max = part->cache.bytes_max;
     txn->read_count++;
     txn_count_request(txn);
     arena_reset(&part->part_arena);
@@ -320,12 +325,6 @@ static enum status scan_request_idle(struct scan *scan) {
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
-}
-
-/* Returns the spec's lock mode, or LOCK_SHARED if the statement's plain reads must lock (SCAN-4).
- */
-static enum lock_mode scan_lock_mode(const struct txn *txn, const struct scan_spec *spec) {
-    return spec->lock_mode == LOCK_NONE && txn_reads_lock(txn) ? LOCK_SHARED : spec->lock_mode;
 }
 
 static struct absent_key scan_absent_key(const struct scan_spec *spec) {
@@ -402,22 +401,16 @@ static void scan_choose_locks(struct scan *scan) {
     if (has_rounds && scan->part_count > 0 && scan->orders_locks) lock_scan_open(scan);
 }
 
-/* Makes sure that the transaction has a snapshot. Returns OLD_SNAPSHOT if the table was created,
- * truncated or rebuilt after that snapshot, which would wrongly see it as empty. */
-static enum status scan_need_snapshot(const struct scan *scan) {
-    enum status status = txn_need_snapshot(scan->txn);
-    if (status != STATUS_OK || scan->txn->is_kept) return status;
-    bool is_older = scan->txn->snapshot_schema < scan->spec.table->definition->creation_version;
+enum status scan_need_snapshot(struct txn *txn, const struct table *table) {
+    enum status status = txn_need_snapshot(txn);
+    if (status != STATUS_OK || txn->is_kept) return status;
+    bool is_older = txn->snapshot_schema < table->definition->creation_version;
     return is_older ? STATUS_OLD_SNAPSHOT : STATUS_OK;
 }
 
-/* Opens a scan of `copy`, or of a temporary table if that is NULL. The rows are in this process, so
- * no request is sent. */
-static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec,
-                                   struct copy_rows *copy, struct arena *arena,
-                                   struct scan **scan_out) {
+struct scan *scan_open_without_parts(struct txn *txn, const struct scan_spec *spec,
+                                     struct arena *arena) {
     struct scan *scan = scan_take(txn, spec);
-    scan->copy = copy;
     scan->txn = txn;
     scan->spec = *spec;
     scan->arena = arena;
@@ -425,6 +418,16 @@ static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec
     scan->part_count = scan->rows_given = 0;
     scan->lock_flags = 0;
     list_push_last(&txn->cluster->open_scans, &scan->link);
+    return scan;
+}
+
+/* Opens a scan of `copy`, or of a temporary table if that is NULL. The rows are in this process, so
+ * no request is sent. */
+static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec,
+                                   struct copy_rows *copy, struct arena *arena,
+                                   struct scan **scan_out) {
+    struct scan *scan = scan_open_without_parts(txn, spec, arena);
+    scan->copy = copy;
     enum status status =
         temp_scan_open(scan, copy != NULL ? copy->indexes : temp_table_of(spec->table)->indexes);
     if (status != STATUS_OK) scan_close(scan);
@@ -467,7 +470,7 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
         !scan_is_locking(scan) && split_count <= 1 && scan_spec_may_be_newest(txn, spec);
     list_push_last(&cluster->open_scans, &scan->link);
     enum status status = STATUS_OK;
-    if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(scan);
+    if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(txn, spec->table);
     bool sends_at_once = scan->locking.round == ROUND_NONE && !scan->locks_unique_key;
     if (status == STATUS_OK && sends_at_once) status = scan_request_idle(scan);
     if (status != STATUS_OK) {
@@ -484,6 +487,14 @@ enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec, s
     if (spec->lock_mode != LOCK_NONE) {
         enum status writable = txn_check_writable(spec->table);
         if (writable != STATUS_OK) return writable;
+    }
+    if (txn->row_cache.tables != NULL) {
+        enum status cached = cached_scan_open(txn, spec, arena, scan_out);
+        if (cached != STATUS_NOT_FOUND) return cached;
+    }
+    if (txn_reads_dirty(txn) && scan_lock_mode(txn, spec) == LOCK_NONE) {
+        enum status admitted = dirty_reads_admit(txn);
+        if (admitted != STATUS_OK) return admitted;
     }
     const struct split_spec split_spec = scan_split_spec(spec);
     struct scan_split one;
@@ -661,6 +672,7 @@ static enum status part_absorb(struct scan_part *part) {
     if (scan_is_counted(scan)) {
         struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
         if (entry != NULL) entry->is_answered = true;
+        row_cache_absorb(scan->txn, scan->spec.table, &part->cache, &part->rpc);
     }
     bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
     if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);
@@ -920,6 +932,7 @@ static enum status scan_await_batch(struct scan *scan) {
 
 enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
+    if (scan->is_cached) return cached_scan_next(scan, batch_out);
     if (scan->temp != NULL) return temp_scan_next(scan, batch_out);
     if (scan_is_locking(scan)) txn_count_lock_steps(scan->txn, scan->rows_in_use);
     if (scan->locks_unique_key) {

@@ -38,6 +38,7 @@ struct scan_part {
     /* The buckets that the part reads, or NULL for all that scan->map gives its shard. */
     const struct bucket_set *buckets;
     struct reroute reroute;
+    struct cache_request cache; /* What the last request has asked for (X18). */
     bool has_more;
     /* The next READ was sent before the current rows were consumed (SCAN-11). */
     bool is_prefetching;
@@ -136,6 +137,9 @@ struct scan {
     /* The state of a scan of rows in this daemon's memory, or NULL if the scan asks shards. */
     struct temp_scan *temp;
     struct copy_rows *copy; /* The copy of a fully replicated table that it reads, or NULL. */
+    /* The rows come from the transaction's cache, and are the first cached_count of `rows`. */
+    bool is_cached;
+    uint32_t cached_count;
     struct txn *txn;
     struct scan_spec spec;
     struct expiry_filter expiry; /* The scan treats the rows that this rejects as absent (X17). */
@@ -216,6 +220,27 @@ struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *spl
 enum scan_merge scan_merge_of(const struct scan *scan);
 /* Sends UNLOCK for the row locks that scan_reject has collected. */
 void scan_unlock_rejected(struct scan *scan);
+
+/* Returns the spec's lock mode, or LOCK_SHARED if the statement's plain reads must lock (SCAN-4).
+ */
+static inline enum lock_mode scan_lock_mode(const struct txn *txn, const struct scan_spec *spec) {
+    return spec->lock_mode == LOCK_NONE && txn_reads_lock(txn) ? LOCK_SHARED : spec->lock_mode;
+}
+/* Makes sure that the transaction has a snapshot. Returns OLD_SNAPSHOT if the table was created,
+ * truncated or rebuilt after that snapshot, which would wrongly see it as empty. */
+MUST_USE enum status scan_need_snapshot(struct txn *txn, const struct table *table);
+/* Opens a scan that sends no request. The caller gives it a source of rows. */
+struct scan *scan_open_without_parts(struct txn *txn, const struct scan_spec *spec,
+                                     struct arena *arena);
+
+/* ---- cached_scan.c ---- */
+
+/* Works like scan_open, but returns NOT_FOUND unless the transaction's cache has all the rows. */
+MUST_USE enum status cached_scan_open(struct txn *txn, const struct scan_spec *spec,
+                                      struct arena *arena, struct scan **scan_out);
+MUST_USE enum status cached_scan_next(struct scan *scan, struct scan_batch *batch_out);
+/* Returns how many bytes of locked rows the next request of a locking scan should fetch. */
+uint32_t cached_scan_bytes_wanted(const struct scan *scan);
 
 /* ---- cluster/kept/bucket_scan.c ---- */
 

@@ -49,6 +49,7 @@ struct table_change {
     uint32_t lock_round;
     uint32_t waiting_round; /* Tags the locks while lock_round is 0, or is 0 itself. */
     bool is_commit;
+    struct cache_request cache;
     struct change_result result;
 };
 
@@ -123,6 +124,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
         .expiry_kind = expiry.kind,
         .expiry_column = expiry.column,
         .expiry_threshold = (uint64_t)expiry.threshold,
+        .cache_bytes_max = change->cache.bytes_max,
     };
     if (part->split.buckets != NULL || change->map->has_moved)
         message->change.buckets =
@@ -191,6 +193,7 @@ static enum status part_absorb(struct table_change *change, struct change_part *
     struct txn_shard *entry = txn_shard_find(change->txn, part->split.shard);
     if (entry != NULL) entry->is_answered = true;
     change_count_rows(change, (struct change_result){written->matched, written->changed});
+    row_cache_absorb(change->txn, change->spec->table, &change->cache, &part->rpc);
     part->resume = written->resume;
     part->reroute.refusal_count = 0;
     uint32_t limit = change->spec->row_limit;
@@ -359,20 +362,19 @@ static enum status change_lock_absent_key(struct table_change *change) {
     return is_there ? STATUS_END : STATUS_OK;
 }
 
-enum status txn_change(struct txn *txn, const struct change_spec *spec, struct arena *arena,
-                       struct change_result *result_out) {
-    *result_out = (struct change_result){0};
-    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    /* A temporary table is in this process, so pushing the change down would save nothing. */
-    if (table_is_temporary(spec->table)) return STATUS_UNSUPPORTED;
-    /* The SQL daemon needs the old and new rows to write their images (V10). */
-    if (spec->table->definition->successor != NULL && !txn->cluster->options.skips_mirror)
-        return STATUS_UNSUPPORTED;
-    if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
-    if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
-    enum status status = txn_check_writable(spec->table);
-    if (status == STATUS_OK) status = change_check(spec, arena);
-    if (status != STATUS_OK) return status;
+/* Removes the cached rows that the change may replace. A change by primary key fetches the new rows
+ * for later statements. */
+static struct cache_request change_leave_cache(struct txn *txn, const struct change_spec *spec) {
+    if (spec->index != 0 || spec->position_kind != POSITION_POINTS) {
+        row_cache_forget_table(txn, spec->table);
+        return (struct cache_request){0};
+    }
+    row_cache_forget_keys(txn, spec->table, spec->positions);
+    return row_cache_request(txn, spec->table, txn_is_autocommit(txn) ? 0 : ROW_CACHE_GUESS_BYTES);
+}
+
+static enum status change_in_shards(struct txn *txn, const struct change_spec *spec,
+                                    struct arena *arena, struct change_result *result_out) {
     const struct split_spec split_spec = change_split_spec(spec);
     struct scan_split one;
     struct table_change change = {.txn = txn, .spec = spec, .arena = arena};
@@ -389,6 +391,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     for (uint32_t i = 0; i < change.part_count; i++)
         change.parts[i] = part_of_split(&change, &splits[i]);
     change.statement = txn_next_batch(txn);
+    change.cache = change_leave_cache(txn, spec);
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        txn->origin == 0 && change.part_count == 1 && txn->shard_count == 0;
     change.lock_flags = change_lock_flags(&change);
@@ -402,7 +405,8 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
         txn_begin_attempt(txn);
         change.lock_round = txn->attempt_round;
     }
-    status = is_unique_key ? change_run_unique(&change, &split_spec) : change_run(&change);
+    enum status status =
+        is_unique_key ? change_run_unique(&change, &split_spec) : change_run(&change);
     if (status == STATUS_OK && change.result.matched == 0) {
         status = change_lock_absent_key(&change);
         if (status == STATUS_END) status = change_run(&change);
@@ -411,4 +415,22 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     route_map_release(change.map);
     *result_out = change.result;
     return status;
+}
+
+enum status txn_change(struct txn *txn, const struct change_spec *spec, struct arena *arena,
+                       struct change_result *result_out) {
+    *result_out = (struct change_result){0};
+    if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    /* A temporary table is in this process, so pushing the change down would save nothing. */
+    if (table_is_temporary(spec->table)) return STATUS_UNSUPPORTED;
+    /* The SQL daemon needs the old and new rows to write their images (V10). */
+    if (spec->table->definition->successor != NULL && !txn->cluster->options.skips_mirror)
+        return STATUS_UNSUPPORTED;
+    if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
+    if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    enum status status = txn_check_writable(spec->table);
+    if (status == STATUS_OK) status = change_check(spec, arena);
+    if (status != STATUS_OK) return status;
+    if (deferred_change_try(txn, spec, arena, result_out)) return STATUS_OK;
+    return change_in_shards(txn, spec, arena, result_out);
 }

@@ -85,6 +85,7 @@ static struct committer *committer_open(struct txn *txn, enum committer_state fi
     }
     low_watermark_move(&txn->watermark_entry, &committer->watermark_entry);
     txn->shard_count = 0;
+    row_cache_clear(txn);
     list_push_last(&cluster->committers, &committer->link);
     return committer;
 }

@@ -26,11 +26,6 @@
 #define INCARNATION_WAIT_US 1000000
 #define CONFIRMS_AT_ONCE    16
 
-/* Statements and requests have 32-bit numbers. A transaction that reaches this number, for instance
- * in a stored procedure's endless loop, is rolled back. The numbers above it have special meanings.
- */
-#define TXN_NUMBER_END (UINT32_MAX - 2)
-
 /* ---- opening and freeing ---- */
 
 static struct txn *txn_new(struct cluster *cluster) {
@@ -67,6 +62,7 @@ static void txn_raise_read_floor(const struct txn *txn, uint64_t timestamp) {
 static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     struct cluster *cluster = txn->cluster;
     CHECK(!list_holds(&txn->watermark_entry.link));
+    row_cache_clear(txn);
     snapshot_cancel(&txn->pending_snapshot);
     snapshot_drop(cluster, txn);
     *session_floor_out = cluster->timestamp_seen;
@@ -77,6 +73,7 @@ static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
 }
 
 void txns_close(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->txns) row_cache_clear(CONTAINER_OF(link, struct txn, link));
     list_append(&cluster->free_txns, &cluster->txns);
     LIST_EACH(link, &cluster->free_txns)
     arena_close(&CONTAINER_OF(link, struct txn, link)->txn_arena);
@@ -336,6 +333,7 @@ static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
 }
 
 static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unlock unlock) {
+    row_cache_clear(txn);
     /* Set these even if the UNLOCK cannot be sent, because the shard may still hold the locks. */
     entry->has_unconfirmed_unlock = txn->has_unlocked = true;
     struct message *message = txn_tell_shard(txn, entry, MESSAGE_UNLOCK);
@@ -407,6 +405,7 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
 void txn_undo_from(struct txn *txn, uint32_t statement) {
     if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, statement, txn->waiter);
     if (txn->phase != TXN_PHASE_OPEN) return;
+    if (txn->cluster->options.row_cache_fault != ROW_CACHE_SURVIVES_UNDO) row_cache_clear(txn);
     for (uint32_t i = 0; i < txn->shard_count; i++) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;

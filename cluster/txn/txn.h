@@ -16,7 +16,13 @@
 #include "cluster/rpc/route.h"
 #include "cluster/rpc/rpc.h"
 #include "cluster/txn/low_watermark.h"
+#include "cluster/txn/row_cache.h"
 #include "cluster/txn/snapshot.h"
+
+/* Statements and requests have 32-bit numbers. A transaction that reaches this number, for instance
+ * in a stored procedure's endless loop, is rolled back. The numbers above it have special meanings.
+ */
+#define TXN_NUMBER_END (UINT32_MAX - 2)
 
 enum txn_phase {
     TXN_PHASE_OPEN,
@@ -52,6 +58,7 @@ struct txn_shard {
     /* A Bloom filter of the tables whose rows the transaction has written in this shard. Each table
      * sets its txn_table_bit (INDEX-LOOKUP-3). */
     uint64_t written_tables;
+    uint32_t deferred_bytes_left; /* What the shard's last reply still allows (DEFERRED-WRITE-2). */
     /* The last request to this shard was an UNLOCK, so the shard may still hold those locks. */
     bool has_unconfirmed_unlock;
     bool has_written;
@@ -126,6 +133,7 @@ struct txn {
     struct slice branch_owner; /* The account that prepared the XA branch, in txn_arena. */
     uint16_t branch_shard;     /* The shard that records the outcome of the XA branch. */
     struct txn_error error;
+    struct row_cache row_cache;
     /* The session's temporary tables if the transaction has written to one, and otherwise NULL. */
     struct temp_tables *temp_tables;
     struct arena txn_arena; /* It keeps a chunk of memory when the struct is reused. */

@@ -59,6 +59,8 @@
  * writes, and later pieces double in size. So a batch with many locked rows is not resent as a
  * whole after every wait. */
 #define PIECE_WRITES_FIRST 16
+/* The rows of a larger batch are seldom needed again, so they are not cached. */
+#define CACHED_WRITES_MAX 16
 
 /* The row write and the index from which an operation came, for error reports. */
 struct write_origin {
@@ -140,6 +142,7 @@ struct write_batch {
     /* Some row is too long even after its long values are moved out, because the key lists of its
      * multi-valued indexes must stay in the row. */
     bool is_too_large;
+    struct cache_request cache; /* Its bytes_max is 0 unless the written rows are to be cached. */
 };
 
 /* ---- building ---- */
@@ -477,6 +480,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
         .lock_wait_ms = txn->options.lock_wait_ms,
         .lock_round = batch->lock_round,
         .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,
+        .cache_bytes_max = batch->cache.bytes_max,
         .op_count = group->op_count,
         .ops = arena_copy(txn->cluster->out->arena, buffer_slice(&group->ops)),
     };
@@ -705,6 +709,34 @@ static enum status batch_send_parts(struct write_batch *batch) {
     return STATUS_OK;
 }
 
+/* ---- the cache of locked rows (X18) ---- */
+
+/* Decides whether the batch's rows will replace their entries in the cache. If not, it removes all
+ * entries of the table. */
+static struct cache_request batch_leave_cache(struct txn *txn, const struct write_spec *spec) {
+    const size_t row_bytes_max = MIN(LOCKED_ROW_BYTES_MAX, txn->cluster->options.row_bytes_max);
+    bool is_cached = !txn_is_autocommit(txn) && spec->count <= CACHED_WRITES_MAX;
+    for (uint32_t i = 0; i < spec->count && is_cached; i++)
+        is_cached = spec->writes[i].row.size <= row_bytes_max;
+    const struct cache_request request =
+        row_cache_request(txn, spec->table, is_cached ? ROW_CACHE_GUESS_BYTES : 0);
+    if (request.bytes_max == 0) row_cache_forget_table(txn, spec->table);
+    return request;
+}
+
+static void batch_cache_rows(const struct write_batch *batch) {
+    for (uint32_t i = 0; i < batch->group_count; i++) {
+        const struct write_group *group = batch->groups[i];
+        if (group->target->index != 0) continue;
+        row_cache_absorb(batch->txn, batch->spec->table, &batch->cache, &group->rpc);
+        struct reader ops = reader_of(buffer_slice(&group->ops));
+        for (struct pack_op op; unpack_op(&ops, &op);)
+            row_cache_write(
+                batch->txn, batch->spec->table,
+                &(struct cached_row){op.key, op.row, LOCK_EXCLUSIVE, group->shard, true});
+    }
+}
+
 /* ---- the batch ---- */
 
 /* Returns the number that tags the locks of the writes to be sent, or 0 if they may wait for locks.
@@ -749,6 +781,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct write_group *group = batch_refused(batch);
     if (group == NULL) {
         if (batch->is_commit) txn_committed_with_write(txn);
+        if (batch->cache.bytes_max > 0) batch_cache_rows(batch);
         return STATUS_OK;
     }
     if (group->status == STATUS_OLD_MAP) return batch_meet_move(batch, group);
@@ -798,6 +831,7 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     if (spec->count == 0) return STATUS_OK;
     enum status status = txn_check_writable(spec->table);
     if (status != STATUS_OK) return status;
+    if (deferred_write_try(txn, spec, arena)) return STATUS_OK;
     struct write_batch batch = {.txn = txn,
                                 .spec = spec,
                                 .entry = schema_table_of(spec->table),
@@ -806,10 +840,13 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
                                 .locked_at = UINT32_MAX,
                                 .statement = txn_next_batch(txn)};
     batch.statement_first = batch.statement;
+    batch.cache = batch_leave_cache(txn, spec);
     txn_note_write_map(txn);
     status = batch_write(&batch);
     route_map_release(batch.map);
     if (status == STATUS_OK) txn->rows_written += spec->count;
+    /* A killed batch may have been written in part, and has not been undone yet. */
+    if (status != STATUS_OK) row_cache_forget_table(txn, spec->table);
     return status;
 }
 
