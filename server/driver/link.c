@@ -6,11 +6,12 @@
 #include "wire/admin_command.h"
 
 /* The kernel repeats a SYN at doubling intervals, so a new attempt finds a returned host first. */
-#define CONNECT_US       1000000
-#define GREETING_US      5000000
-#define SLICE_US         1000
-#define RECEIVE_BYTES    CHANNEL_RING_BYTES
-#define UNSENT_BYTES_MAX (512 * MIB)
+#define CONNECT_US        1000000
+#define GREETING_US       5000000
+#define SLICE_US          1000
+#define RECEIVE_BYTES     CHANNEL_RING_BYTES
+#define UNSENT_BYTES_MAX  (512 * MIB)
+#define WAITING_BYTES_MAX (16 * KIB)
 
 enum { JUMBO_PACKET_BYTES = 9000, GUEST_FRAME_BYTES_MAX = 4096 };
 
@@ -41,6 +42,9 @@ void message_append(struct stream_bytes *bytes, const struct message *message) {
 
 void link_encode(struct link *link, const struct message *message) {
     message_append(&link->stream.out, message);
+    /* A deferred write shares the system call and the wake-up of the next message. */
+    if (message_can_wait(message) && stream_bytes_held(&link->stream.out).size < WAITING_BYTES_MAX)
+        return;
     link_mark_dirty(link);
 }
 
