@@ -75,6 +75,9 @@ static const struct {
     [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, SCENARIO_REBUILD},
     [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, SCENARIO_REBUILD},
     [FAULT_ABANDON_JOB] = {"abandon-job", FOUND_JOB, SCENARIO_MIGRATIONS},
+    [FAULT_CACHE_UNDONE] = {"cache-undone", FOUND_GHOST, SCENARIO_CACHED},
+    [FAULT_CACHE_OVER_SNAPSHOT] = {"cache-over-snapshot", FOUND_SNAPSHOT, SCENARIO_CACHED},
+    [FAULT_DEFER_ENTRIES] = {"defer-entries", FOUND_TWICE, SCENARIO_CACHED},
     [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_OMIT_OWN_SHARDS] = {"omit-own-shards", FOUND_INDEX, SCENARIO_LOOKUPS},
     [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, SCENARIO_LOOKUPS},
@@ -462,6 +465,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
     if (strcmp(name, "backups") == 0) return SCENARIO_BACKUPS;
     if (strcmp(name, "lookups") == 0) return SCENARIO_LOOKUPS;
+    if (strcmp(name, "cached") == 0) return SCENARIO_CACHED;
     if (strcmp(name, "replicated") == 0) return SCENARIO_REPLICATED;
     if (strcmp(name, "expiry") == 0) return SCENARIO_EXPIRY;
     if (strcmp(name, "applier") == 0) return SCENARIO_APPLIER;
@@ -505,6 +509,7 @@ static const char usage[] =
     "                  power: all replicas lose power with `replicated` durability.\n"
     "                  backups: clients read kept snapshots while tables change and go.\n"
     "                  lookups: keys move between shards while clients look them up.\n"
+    "                  cached: transactions read and write rows that they have locked.\n"
     "                  replicated: clients read the copies of a fully replicated table.\n"
     "                  expiry: rows expire and are purged while the daemons' clocks differ.\n"
     "                  applier: the cluster follows a modelled MySQL.\n"

@@ -2,6 +2,7 @@ sim_sources = files(
     'census.c',
     'checker.c',
     'backup_client.c',
+    'cache_client.c',
     'column_client.c',
     'config_store.c',
     'cycle_client.c',

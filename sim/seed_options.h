@@ -19,6 +19,7 @@ enum scenario {
     SCENARIO_REBUILD,
     SCENARIO_ROUTING, /* Like SCENARIO_LOCK_ORDER, but the table has short runs of ids (K2). */
     SCENARIO_LOOKUPS,
+    SCENARIO_CACHED,
     SCENARIO_REPLICATED,
     SCENARIO_EXPIRY,
     SCENARIO_APPLIER,

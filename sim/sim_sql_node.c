@@ -9,6 +9,7 @@
  */
 #include "sim/applier_client.h"
 #include "sim/atomicity_client.h"
+#include "sim/cache_client.h"
 #include "sim/expiry_client.h"
 #include "sim/lookup_client.h"
 #include "sim/replicated_client.h"
@@ -38,6 +39,7 @@ struct sql_node_machine {
     struct migration_client migration_clients[MIGRATION_CLIENTS];
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
     struct backup_client backup_clients[BACKUP_ROLE_COUNT];
+    struct sql_client cache_clients[CACHE_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
@@ -116,6 +118,15 @@ static void sql_node_open_rebuild_clients(struct sql_node_machine *sql_node,
         rebuild_client_open(client, &sql_client, &sql_node->node->sim_cluster->rebuild_history,
                             sql_node->node->index * REBUILD_CLIENT_COUNT + i);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_cache_clients(struct sql_node_machine *sql_node,
+                                        const struct workload_options *common) {
+    for (uint32_t i = 0; i < CACHE_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        cache_client_open(&sql_node->cache_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->cache_clients[i];
     }
 }
 
@@ -223,6 +234,14 @@ static enum expiry_fault expiry_fault_of(enum planted_fault fault) {
     return faults[fault];
 }
 
+static enum row_cache_fault row_cache_fault_of(enum planted_fault fault) {
+    static const enum row_cache_fault faults[FAULT_COUNT] = {
+        [FAULT_CACHE_UNDONE] = ROW_CACHE_SURVIVES_UNDO,
+        [FAULT_CACHE_OVER_SNAPSHOT] = ROW_CACHE_IGNORES_SNAPSHOT,
+        [FAULT_DEFER_ENTRIES] = ROW_CACHE_DEFERS_ENTRIES};
+    return faults[fault];
+}
+
 static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
     static const enum nearest_fault faults[FAULT_COUNT] = {
         [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
@@ -241,9 +260,10 @@ static bool has_sql_clients(const struct sim_cluster_options *options) {
            options->has_applier_clients || options->has_ddl_clients || options->has_xa_clients ||
            options->has_lock_clients || options->has_order_clients || options->has_column_clients ||
            options->has_migration_clients || options->has_rebuild_clients ||
-           options->has_lookup_clients || options->has_nearest_clients ||
-           options->has_backup_clients || options->has_replicated_clients ||
-           options->has_expiry_clients || options->has_upgrades || options->has_bucket_clients;
+           options->has_cache_clients || options->has_lookup_clients ||
+           options->has_nearest_clients || options->has_backup_clients ||
+           options->has_replicated_clients || options->has_expiry_clients ||
+           options->has_upgrades || options->has_bucket_clients;
 }
 
 static void plant_sql_fault(const struct sim_cluster_options *options,
@@ -326,6 +346,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     }
     if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
     if (options->has_nearest_clients) sql_node_open_nearest_clients(sql_node, common);
+    if (options->has_cache_clients) sql_node_open_cache_clients(sql_node, common);
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
     if (options->has_expiry_clients) sql_node_open_expiry_clients(sql_node, common);
@@ -364,6 +385,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.trusts_old_snapshots = node->sim_cluster->options.fault == FAULT_TRUST_OLD_SNAPSHOT;
     options.trusts_old_entries = node->sim_cluster->options.fault == FAULT_TRUST_OLD_ENTRY;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
+    options.row_cache_fault = row_cache_fault_of(node->sim_cluster->options.fault);
     options.nearest_fault = nearest_fault_of(node->sim_cluster->options.fault);
     options.expiry_fault = expiry_fault_of(node->sim_cluster->options.fault);
     options.kept_fault = kept_fault_of(node->sim_cluster->options.fault);

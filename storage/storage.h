@@ -86,6 +86,9 @@ enum planted_fault {
     FAULT_SKIP_MIRROR,          /* a pushed-down write is not mirrored in an online rebuild (V10) */
     FAULT_SKIP_ROW_COUNTS,      /* an online rebuild ends without comparing the row counts (V10) */
     FAULT_ABANDON_JOB,          /* a statement leaves its job if the controller stays away (V11) */
+    FAULT_CACHE_UNDONE,         /* a transaction's cached rows survive an undo (X18) */
+    FAULT_CACHE_OVER_SNAPSHOT,  /* a plain read gets a cached row that is newer than its snapshot */
+    FAULT_DEFER_ENTRIES,        /* a write that changes an index entry is deferred (X19) */
     FAULT_HIDE_VIOLATIONS,    /* a write does not report that it violates a new constraint (V12) */
     FAULT_OMIT_OWN_SHARDS,    /* a lookup skips the shards with its transaction's rows (K3) */
     FAULT_TRUST_OLD_SNAPSHOT, /* a lookup reads an index table from before its backfill (K3) */
