@@ -112,6 +112,7 @@ live_tests = {
     'transactions/kill': ['extended'],
     'transactions/lock_memory': [],
     'transactions/lock_order': ['extended'],
+    'transactions/locked_rows': [],
     'transactions/named_locks': [],
     'transactions/range_locks': ['extended'],
     'transactions/session_cleanup': [],

@@ -1,0 +1,194 @@
+"""Tests the cache of locked rows and deferred writes on a pool with two SQL daemons (X18 to X20).
+
+The tests count the requests that a session waits for, and check that nothing else shows the saving.
+"""
+import contextlib
+import os
+import signal
+
+import pymysql
+import pytest
+
+from live import Cluster, wait_until
+
+ER_RECORD_FILE_FULL, ER_LOCK_WAIT_TIMEOUT, ER_LOCK_DEADLOCK = 1114, 1205, 1213
+ER_DUP_ENTRY, ER_WARN_DATA_OUT_OF_RANGE = 1062, 1264
+ROW_COUNT = 200
+
+
+class Session:
+    def __init__(self, port):
+        self.connection = pymysql.connect(host="127.0.0.1", port=port, user="root", autocommit=True, read_timeout=120)
+        self.cursor = self.connection.cursor()
+        self("CREATE DATABASE IF NOT EXISTS d", "USE d")
+
+    def __call__(self, *statements):
+        """Runs the statements, and returns the first column of the last one, or its count of changed rows."""
+        for sql in statements:
+            self.cursor.execute(sql)
+        return [row[0] for row in self.cursor.fetchall()] if self.cursor.description else self.cursor.rowcount
+
+    def request_count(self):
+        self.cursor.execute("SHOW SESSION STATUS LIKE 'Tessera_shard_requests'")
+        return int(self.cursor.fetchone()[1])
+
+    def counted(self, sql):
+        """Returns the result of the statement, and the number of requests that it has waited for."""
+        before = self.request_count()
+        return self(sql), self.request_count() - before
+
+    def error_of(self, *statements):
+        with pytest.raises(pymysql.MySQLError) as caught:
+            self(*statements)
+        return caught.value.args[0]
+
+
+@contextlib.contextmanager
+def sessions_of(cluster):
+    """Yields a session on the first SQL daemon and one on the last, and fills the table t."""
+    ports = cluster.sql_ports()
+    ann, bob = Session(ports[0]), Session(ports[-1])
+    ann("DROP TABLE IF EXISTS t",
+        "CREATE TABLE t (id INT PRIMARY KEY, v INT, grade INT, code INT, pad VARCHAR(4000), KEY (grade), UNIQUE (code))",
+        "INSERT INTO t VALUES " + ",".join(f"({i}, 0, {i}, {i}, '')" for i in range(1, ROW_COUNT + 1)))
+    with ann.connection, bob.connection:
+        yield ann, bob
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--storage", "2", "--shards", "4", "--sql", "2") as pool:
+        yield pool
+
+
+@pytest.fixture
+def sessions(cluster):
+    with sessions_of(cluster) as pair:
+        yield pair
+
+
+def test_a_locked_row_is_read_and_written_without_a_request(sessions):
+    ann, bob = sessions
+    ann("BEGIN")
+    assert ann.counted("SELECT v FROM t WHERE id = 1 FOR UPDATE") == ([0], 1)
+    assert ann.counted("SELECT grade FROM t WHERE id = 1 FOR SHARE") == ([1], 0)
+    assert ann.counted("UPDATE t SET v = v + 5 WHERE id = 1") == (1, 0)
+    assert ann.counted("UPDATE t SET v = v * 2 WHERE id = 1 ORDER BY v") == (1, 0)
+    assert ann.counted("UPDATE t SET v = 10 WHERE id = 1") == (0, 0)
+    assert ann.counted("UPDATE t SET v = 11 WHERE id = 1 AND v < 0") == (0, 0)
+    assert ann.counted("SELECT v FROM t WHERE id = 1") == ([10], 0)
+    assert ann("SELECT SUM(v) FROM t") == [10]
+    assert bob("SELECT SUM(v) FROM t") == [0]
+    ann("UPDATE t SET v = v + 1 WHERE id = 1", "COMMIT")
+    assert bob("SELECT SUM(v) FROM t") == [11]
+
+
+def test_a_written_row_is_not_read_again(sessions):
+    ann, _ = sessions
+    ann("CREATE TABLE plain (id INT PRIMARY KEY, v INT)", "INSERT INTO plain VALUES (1, 1)", "BEGIN")
+    assert ann.counted("UPDATE plain SET v = v + 1 WHERE id = 1") == (1, 1)
+    assert ann.counted("INSERT INTO plain VALUES (2, 7)") == (1, 1)
+    assert ann.counted("SELECT v FROM plain WHERE id IN (1, 2)") == ([2, 7], 0)
+    assert ann.counted("INSERT INTO plain VALUES (2, 1) ON DUPLICATE KEY UPDATE v = v + 1") == (2, 0)
+    assert ann.counted("DELETE FROM plain WHERE id = 1") == (1, 0)
+    assert ann.counted("SELECT v FROM plain WHERE id = 1") == ([], 0)
+    assert ann("COMMIT", "SELECT v FROM plain") == [8]
+
+
+def test_a_batch_of_locked_rows_is_written_with_the_commit(sessions):
+    ann, bob = sessions
+    keys = ",".join(map(str, range(1, 101)))
+    ann("BEGIN", f"SELECT v FROM t WHERE id IN ({keys}) FOR UPDATE")
+    assert ann.counted(f"UPDATE t SET v = id WHERE id IN ({keys})") == (100, 0)
+    ann("COMMIT")
+    assert bob("SELECT SUM(v) FROM t") == [5050]
+
+
+def test_a_plain_read_keeps_its_snapshot(sessions):
+    ann, bob = sessions
+    ann("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    bob("UPDATE t SET v = 1 WHERE id IN (1, 2)")
+    assert ann("SELECT v FROM t WHERE id = 1 FOR UPDATE") == [1]
+    assert ann("SELECT v FROM t WHERE id = 1") == [0]
+    # The first plain read fixes the snapshot even if the cache answers it.
+    assert ann("BEGIN", "UPDATE t SET v = 2 WHERE id = 1", "SELECT v FROM t WHERE id = 1") == [2]
+    bob("UPDATE t SET v = 9 WHERE id = 2")
+    assert ann("SELECT v FROM t WHERE id = 2") == [1]
+
+
+def test_errors_and_waits_come_at_their_statement(sessions):
+    ann, bob = sessions
+    ann("SET innodb_lock_wait_timeout = 1", "BEGIN", "SELECT v FROM t WHERE id IN (1, 2) FOR UPDATE")
+    ann("UPDATE t SET v = 1 WHERE id = 1")
+    assert ann.error_of("UPDATE t SET v = IF(id = 1, 2, 1 << 40) WHERE id IN (1, 2)") == ER_WARN_DATA_OUT_OF_RANGE
+    ann("SELECT v FROM t WHERE id = 1 FOR UPDATE")
+    assert ann.error_of("UPDATE t SET code = 3 WHERE id = 1") == ER_DUP_ENTRY
+    bob("BEGIN", "SELECT id FROM t WHERE grade = 1000 FOR UPDATE")
+    ann("SELECT v FROM t WHERE id = 1 FOR UPDATE")
+    assert ann.error_of("UPDATE t SET grade = 1000 WHERE id = 1") == ER_LOCK_WAIT_TIMEOUT
+    assert ann("COMMIT", "SELECT CONCAT_WS(',', v, grade, code) FROM t WHERE id <= 2") == ["1,1,1", "0,2,2"]
+
+
+def test_savepoints_and_xa_include_deferred_writes(sessions):
+    ann, bob = sessions
+    ann("XA START 'x'", "SELECT v FROM t WHERE id = 1 FOR UPDATE", "UPDATE t SET v = v + 1 WHERE id = 1", "SAVEPOINT s",
+        "UPDATE t SET v = v + 10 WHERE id = 1", "ROLLBACK TO s", "UPDATE t SET v = v + 100 WHERE id = 1",
+        "UPDATE t SET v = v + 1000 WHERE id = 1", "XA END 'x'", "XA PREPARE 'x'")
+    assert bob("XA COMMIT 'x'", "SELECT v FROM t WHERE id = 1") == [1101]
+
+
+def test_unanswered_writes_and_cached_rows_are_bounded(sessions):
+    ann, _ = sessions
+    ann("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
+    before = ann.request_count()
+    for i in range(300):
+        ann(f"UPDATE t SET v = v + 1, pad = '{'x' * 3000}{i}' WHERE id = 1")
+    assert 3 <= ann.request_count() - before <= 30
+    assert ann("COMMIT", "SELECT v FROM t WHERE id = 1") == [300]
+
+
+def test_an_upsert_makes_at_most_twice_the_requests_of_an_insert(sessions):
+    ann, _ = sessions
+    ann("CREATE TABLE features (id INT PRIMARY KEY, v INT)")
+    rows = ",".join(f"({i}, 1)" for i in range(100))
+    _, inserting = ann.counted(f"INSERT INTO features VALUES {rows}")
+    changed, upserting = ann.counted(f"INSERT INTO features VALUES {rows} ON DUPLICATE KEY UPDATE v = v + 1")
+    assert changed == 200 and upserting <= inserting
+    assert ann.counted(f"REPLACE INTO features VALUES {rows}, (100, 1)")[1] <= 2 * inserting
+
+
+def test_a_dirty_read_sees_a_deferred_write_of_another_daemon():
+    with Cluster("--storage", "2", "--shards", "2", "--sql", "2") as pool, sessions_of(pool) as (ann, bob):
+        bob("SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED")
+        ann("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
+        assert ann.counted("UPDATE t SET v = 1 WHERE id = 1") == (1, 0)
+        for value in range(1, 20):
+            assert bob("SELECT v FROM t WHERE id = 1") == [value]
+            ann("UPDATE t SET v = v + 1 WHERE id = 1")
+
+
+def test_a_lost_lock_aborts_the_transaction():
+    with Cluster("--storage", "2", "--shards", "2", "--sql", "1") as pool, sessions_of(pool) as (ann, bob):
+        ann("BEGIN", "SELECT v FROM t WHERE id <= 20 FOR UPDATE")
+        keys = ",".join(map(str, range(1, 21)))
+        assert ann.counted(f"UPDATE t SET v = 1 WHERE id IN ({keys})") == (20, 0)
+        os.kill(pool.pid("store2"), signal.SIGKILL)
+        wait_until(lambda: bob("SELECT id FROM t WHERE id <= 20 FOR UPDATE SKIP LOCKED"))
+        assert ann.error_of("COMMIT") == ER_LOCK_DEADLOCK
+        assert bob("SELECT SUM(v) FROM t") == [0]
+
+
+def test_full_memory_fails_the_statement_and_not_the_transaction():
+    with Cluster("--embedded", "--memory", "16M") as server, sessions_of(server) as (ann, bob):
+        ann("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
+        with pytest.raises(pymysql.MySQLError) as caught:
+            for i in range(1000, 100000):
+                bob(f"INSERT INTO t (id, pad) VALUES ({i}, REPEAT('x', 4000))")
+        assert caught.value.args[0] == ER_RECORD_FILE_FULL
+        # The first writes were allowed before the memory filled up, and use the reserve.
+        done = 0
+        with pytest.raises(pymysql.MySQLError) as caught:
+            for done in range(1000):
+                ann(f"UPDATE t SET v = v + 1, pad = '{'x' * 4000}' WHERE id = 1")
+        assert caught.value.args[0] == ER_RECORD_FILE_FULL and done > 0
+        assert ann("COMMIT", "SELECT v FROM t WHERE id = 1") == [done]
