@@ -107,6 +107,11 @@ struct table_definition *job_definition(struct slice bytes, struct arena *arena)
     return definition;
 }
 
+uint32_t job_options_of(const struct table_definition *now, const struct table_definition *target) {
+    const uint32_t declared = TABLE_REPLICATED | TABLE_EXPIRES;
+    return (now->options & ~declared) | (target->options & declared);
+}
+
 struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
     table_encode(definition, &bytes);

@@ -119,7 +119,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     target->name = now->name;
     target->creation_version = now->creation_version;
     if (table_is_replicated(target) != table_is_replicated(now)) return STATUS_UNSUPPORTED;
-    target->options = now->options;
+    target->options = job_options_of(now, target);
     enum status status = alter_check(now, target, decision->arena);
     if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
     if (status == STATUS_OK && !alter_may_prepare(now, target, decision->arena))

@@ -152,6 +152,9 @@ void job_work(struct controller *controller, struct running_job *running);
  * validated when its request arrived. */
 struct table_definition *job_definition(struct slice bytes, struct arena *arena);
 struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
+/* Returns the flags of a table after an ALTER TABLE. The statement's `target` decides those that a
+ * user declares, and the controller keeps the others. */
+uint32_t job_options_of(const struct table_definition *now, const struct table_definition *target);
 /* Adds to the decision the new definitions of all other tables that reference a renamed parent or
  * its renamed columns (foreign_key.c). */
 void foreign_keys_rename(struct decision *decision, const struct table_definition *before,

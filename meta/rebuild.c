@@ -62,8 +62,7 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     const struct table_definition *now = meta_table_definition(table, decision->arena);
     target->database = now->database;
     target->name = now->name;
-    target->options =
-        (now->options & ~(uint32_t)TABLE_REPLICATED) | (target->options & TABLE_REPLICATED);
+    target->options = job_options_of(now, target);
     if (foreign_keys_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
         return STATUS_TOO_LARGE;
     stored_clear_ids(target, decision->arena);
