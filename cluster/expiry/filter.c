@@ -24,6 +24,12 @@ uint64_t txn_expiry_time_us(struct txn *txn) {
     return txn->expiry_time_us;
 }
 
+void expiry_share_time(struct txn *txn, struct txn *from) {
+    /* An explicit transaction makes its own scans, and takes its time at the first of them. */
+    if (txn->options.kind == TXN_AUTOCOMMIT && from->options.kind == TXN_AUTOCOMMIT)
+        txn->expiry_time_us = txn_expiry_time_us(from);
+}
+
 struct expiry_filter expiry_filter_of(struct txn *txn, const struct table *table) {
     if (!txn_hides_expired(txn, table)) return (struct expiry_filter){.kind = EXPIRY_ALL_ROWS};
     return expiry_filter_at(table->definition, EXPIRY_LIVE_ROWS, txn_expiry_time_us(txn));

@@ -24,6 +24,8 @@ struct expiry {
 
 /* ---- filter.c ---- */
 
+/* Gives `txn` the time of `from`, because one statement may use scans of both. */
+void expiry_share_time(struct txn *txn, struct txn *from);
 /* Returns the filter that the transaction's requests to the table carry. */
 struct expiry_filter expiry_filter_of(struct txn *txn, const struct table *table);
 

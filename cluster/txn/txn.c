@@ -244,12 +244,16 @@ struct txn *txn_open_reader(struct txn *from) {
     txn->incarnation = from->incarnation;
     txn_begin_statement(txn);
     txn->reads_nearest = from->reads_nearest;
+    txn->expired = from->expired;
     snapshot_share(txn, from);
+    expiry_share_time(txn, from);
     return txn;
 }
 
 void txn_share_snapshot(struct txn *txn, struct txn *from) {
-    if (txn->snapshot == 0 && from->snapshot != 0) snapshot_share(txn, from);
+    if (txn->snapshot != 0 || from->snapshot == 0) return;
+    snapshot_share(txn, from);
+    expiry_share_time(txn, from);
 }
 
 /* ---- statements ---- */
