@@ -622,9 +622,9 @@ struct scan_spec {
      * the row without its long values (row/format/stub.h). The scan must push no program down to
      * the shards. */
     uint8_t takes_stubs;
-    /* Only cluster/ sets the next two fields. If `expiry` is not NULL, it replaces the filter that
-     * hides expired rows. If resume_out is not NULL, the scan ends after one reply of its one
-     * shard, and stores that reply's cursor there. It fails with OLD_MAP if buckets have moved. */
+    /* If `expiry` is not NULL, it replaces the filter that hides expired rows. Only cluster/ sets
+     * resume_out. The scan then ends after one reply of its one shard, and stores that reply's
+     * cursor there. It fails with OLD_MAP if buckets have moved. */
     const struct expiry_filter *expiry;
     struct slice *resume_out;
 };

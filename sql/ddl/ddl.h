@@ -451,7 +451,7 @@ MUST_USE enum status ddl_invisible_key_check(const struct ddl_alter *alter);
 /* Checks the column of the option TTL, and enters the option into the finished definition. */
 MUST_USE enum status ddl_expiry_finish(struct ddl_table *table,
                                        struct table_definition *definition);
-/* Fails with ER_CANNOT_ADD_FOREIGN (1215), because one of the key's tables has a time to live. */
+/* Fails with ER_CANNOT_ADD_FOREIGN (1215), because the key's parent table has a time to live. */
 MUST_USE enum status
 ddl_expiry_refuse_foreign_key(const struct ddl_table *table,
                               const struct foreign_key_definition *foreign_key);

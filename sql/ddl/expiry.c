@@ -61,10 +61,11 @@ static enum status refuse_column(struct ddl_table *table, const char *reason) {
 
 enum status ddl_expiry_refuse_foreign_key(const struct ddl_table *table,
                                           const struct foreign_key_definition *foreign_key) {
-    return diagnostics_error_text(table->diagnostics, ER_CANNOT_ADD_FOREIGN,
-                                  "The foreign key '%s' cannot involve a table with a TTL, because "
-                                  "rows expire without a check; drop the key or the TTL",
-                                  ddl_text(table, foreign_key->name));
+    return diagnostics_error_text(
+        table->diagnostics, ER_CANNOT_ADD_FOREIGN,
+        "The foreign key '%s' cannot reference a table with a TTL, because "
+        "rows expire without a check; drop the key or the TTL",
+        ddl_text(table, foreign_key->name));
 }
 
 enum status ddl_expiry_finish(struct ddl_table *table, struct table_definition *definition) {
@@ -80,8 +81,6 @@ enum status ddl_expiry_finish(struct ddl_table *table, struct table_definition *
     if (!expiry_type_is_legal(&column->type))
         return refuse_column(table, "must be a DATETIME or a TIMESTAMP");
     if (column->options & COLUMN_GENERATED_VIRTUAL) return refuse_column(table, "is VIRTUAL");
-    if (table->foreign_key_count > 0)
-        return ddl_expiry_refuse_foreign_key(table, &table->foreign_keys[0]);
     definition->options |= TABLE_EXPIRES;
     definition->expiry_column = (uint16_t)place;
     return STATUS_OK;

@@ -30,6 +30,9 @@
  *       Deleting or changing a parent acts on all children with its key, even if another parent
  *       has that key too. Both are InnoDB's rules, and together they leave no child without a
  *       parent.
+ *   (FOREIGN-KEY-9) A child may have a time to live, but a parent may not (X17). An expired child
+ *       restricts nothing, and is deleted when its parent's key goes. A transaction with an earlier
+ *       time could otherwise extend its life, and leave a child without a parent.
  */
 #include "sql/dml/copy.h"
 #include "sql/dml/foreign_key_private.h"
@@ -445,9 +448,14 @@ static enum status check_parents(struct dml_foreign_keys *foreign_keys,
     struct parent_lookup *lookups =
         arena_array(foreign_keys->arena, struct parent_lookup, foreign_keys->parent_count + 1);
     memset(lookups, 0, (foreign_keys->parent_count + 1) * sizeof *lookups);
+    /* A write that meets an expired row undoes its first try, which would end waiting lookups. */
+    const bool writes_first = unwritten != NULL && table_expires(unwritten->table->definition);
     enum status status =
-        parent_lookups_start(foreign_keys, sending, piece, PARENTS_IN_OTHER_TABLES, lookups);
-    if (status == STATUS_OK && unwritten != NULL)
+        writes_first ? txn_write(sending->txn, unwritten, sending->arena) : STATUS_OK;
+    if (status == STATUS_OK)
+        status =
+            parent_lookups_start(foreign_keys, sending, piece, PARENTS_IN_OTHER_TABLES, lookups);
+    if (status == STATUS_OK && unwritten != NULL && !writes_first)
         status = txn_write(sending->txn, unwritten, sending->arena);
     if (status == STATUS_OK)
         status = parent_lookups_start(foreign_keys, sending, piece, PARENTS_IN_SAME_TABLE, lookups);

@@ -4,6 +4,7 @@
  * foreign key. The invariants FOREIGN-KEY-n are stated in foreign_key.c.
  */
 #include "base/yielding_copy.h"
+#include "row/table/expiry.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
 #include "sql/dml/foreign_key_private.h"
@@ -61,7 +62,11 @@ static enum status children_open(struct dml_foreign_keys *foreign_keys,
     struct scan_spec spec = lookup_keys_scan(keys, 0, keys->position_count, foreign_keys->arena);
     spec.lock_mode = lock_mode;
     spec.wait_policy = wait_policy_of(foreign_keys->execution->context->txn);
-    if (lock_mode == LOCK_EXCLUSIVE) spec.flags = 0;
+    if (lock_mode == LOCK_EXCLUSIVE) {
+        static const struct expiry_filter all_rows = {.kind = EXPIRY_ALL_ROWS};
+        spec.flags = 0;
+        spec.expiry = &all_rows; /* FOREIGN-KEY-9 */
+    }
     spec.needs_entry_only = spec.flags == READ_KEYS_ONLY;
     return scan_open(foreign_keys->execution->context->txn, &spec, foreign_keys->arena, scan_out);
 }
@@ -81,22 +86,34 @@ static enum status children_find(struct scan *scan, const struct lookup_keys *ke
     return status;
 }
 
-/* Fails with `error` if one of the keys has a child. This implements RESTRICT and the limit on the
- * depth of a cascade. */
+static bool changes_children(uint8_t action) {
+    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
+}
+
+/* Returns whether a child makes the write fail, by RESTRICT or by the depth of the cascade. */
+static bool refuses_children(const struct dml_foreign_keys *foreign_keys, uint8_t action) {
+    return !changes_children(action) || foreign_keys->depth >= DEPTH_MAX;
+}
+
+static enum status report_child(const struct dml_foreign_keys *foreign_keys,
+                                const struct resolved_foreign_key *constraint, uint8_t action) {
+    struct execution *execution = foreign_keys->execution;
+    if (changes_children(action))
+        return diagnostics_error(execution->eval->diagnostics, ER_FK_DEPTH_EXCEEDED, DEPTH_MAX);
+    return dml_report_violation(execution, ER_ROW_IS_REFERENCED_2, constraint);
+}
+
+/* Fails if one of the keys has a child, for an action that refuses children. */
 static enum status children_refuse(struct dml_foreign_keys *foreign_keys,
                                    const struct resolved_foreign_key *constraint,
-                                   const struct lookup_keys *keys, enum mysql_error error) {
-    struct execution *execution = foreign_keys->execution;
+                                   const struct lookup_keys *keys, uint8_t action) {
     struct scan *scan;
     enum status status = children_open(foreign_keys, constraint, keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
     status = children_find(scan, keys, foreign_keys->arena);
     scan_close(scan);
     if (status == STATUS_END) return STATUS_OK;
-    if (status != STATUS_OK) return status;
-    if (error == ER_FK_DEPTH_EXCEEDED)
-        return diagnostics_error(execution->eval->diagnostics, error, DEPTH_MAX);
-    return dml_report_violation(execution, error, constraint);
+    return status == STATUS_OK ? report_child(foreign_keys, constraint, action) : status;
 }
 
 static struct dml_batch *child_batch(struct dml_foreign_keys *foreign_keys, uint32_t place) {
@@ -151,26 +168,29 @@ static enum status child_update(struct dml_foreign_keys *foreign_keys,
 }
 
 /* Adds to the child table's batch the delete or update that CASCADE or SET NULL makes of one child
- * row. */
+ * row. An expired child is deleted under any action (FOREIGN-KEY-9). */
 static enum status child_add(struct dml_foreign_keys *foreign_keys, uint32_t place,
                              const struct row_write *parent, struct slice row) {
     const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
+    const struct exec_context *context = foreign_keys->execution->context;
+    const uint8_t action = action_of(foreign_keys, constraint, parent->kind);
+    const bool is_live = !txn_row_is_expired(context->txn, constraint->child, row);
+    if (is_live && refuses_children(foreign_keys, action))
+        return report_child(foreign_keys, constraint, action);
     struct dml_batch *batch = child_batch(foreign_keys, place);
-    uint8_t action = action_of(foreign_keys, constraint, parent->kind);
-    struct waiter *waiter = foreign_keys->execution->context->waiter;
     struct row_write write = {.kind = ROW_DELETE,
-                              .old_row = yielding_arena_copy(waiter, batch->arena, row)};
+                              .old_row = yielding_arena_copy(context->waiter, batch->arena, row)};
     enum status status = STATUS_OK;
-    if (action == FOREIGN_KEY_SET_NULL)
+    if (is_live && action == FOREIGN_KEY_SET_NULL)
         status = child_update(foreign_keys, constraint, NULL, batch->arena, &write);
-    else if (parent->kind == ROW_UPDATE)
+    else if (is_live && parent->kind == ROW_UPDATE)
         status = child_update(foreign_keys, constraint, parent, batch->arena, &write);
     if (status != STATUS_OK) return status;
     dml_batch_add(batch, &write);
     return dml_batch_is_full(batch) ? dml_batch_flush(batch, WRITE_PART) : STATUS_OK;
 }
 
-/* Runs CASCADE or SET NULL on all children of the keys. */
+/* Locks all children of the keys, and runs the action on each. */
 static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32_t place,
                                    const struct write_spec *spec, const struct lookup_keys *keys) {
     const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
@@ -262,11 +282,10 @@ enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
          * write with a key decides between the ON DELETE and the ON UPDATE action. */
         enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
         uint8_t action = action_of(foreign_keys, constraint, kind);
-        bool changes_children = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
-        enum mysql_error error = changes_children ? ER_FK_DEPTH_EXCEEDED : ER_ROW_IS_REFERENCED_2;
-        enum status status = changes_children && foreign_keys->depth < DEPTH_MAX
-                                 ? children_change(foreign_keys, i, spec, &keys)
-                                 : children_refuse(foreign_keys, constraint, &keys, error);
+        const bool only_reads =
+            refuses_children(foreign_keys, action) && !table_expires(constraint->child->definition);
+        enum status status = only_reads ? children_refuse(foreign_keys, constraint, &keys, action)
+                                        : children_change(foreign_keys, i, spec, &keys);
         if (status != STATUS_OK) return status;
     }
     enum status status = STATUS_OK;
@@ -284,13 +303,13 @@ enum status dml_children_restrict_early(const struct dml_sending *sending,
     for (uint32_t i = 0; i < foreign_keys->child_count && status == STATUS_OK; i++) {
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         uint8_t action = action_of(foreign_keys, constraint, ROW_UPDATE);
-        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) continue;
+        if (changes_children(action)) continue;
         /* In a self-referencing table, the same write may also change the child. */
         if (constraint->child == foreign_keys->table) continue;
         struct lookup_keys keys;
         keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count > 0)
-            status = children_refuse(foreign_keys, constraint, &keys, ER_ROW_IS_REFERENCED_2);
+            status = children_refuse(foreign_keys, constraint, &keys, action);
     }
     arena_reset(foreign_keys->arena);
     return status;
@@ -305,7 +324,7 @@ enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
     keys_of_children(foreign_keys, constraint, spec, &keys);
     if (keys.position_count == 0) return STATUS_OK;
     uint8_t action = action_of(foreign_keys, constraint, spec->writes[keys.items[0].write].kind);
-    if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return STATUS_OK;
+    if (changes_children(action)) return STATUS_OK;
     uint8_t *is_refused = arena_alloc_zeroed(foreign_keys->arena, spec->count);
     enum status status = children_open(foreign_keys, constraint, &keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
@@ -324,7 +343,7 @@ enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
 bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
         uint8_t action = action_of(foreign_keys, &foreign_keys->children[i], ROW_DELETE);
-        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return true;
+        if (changes_children(action)) return true;
     }
     return false;
 }

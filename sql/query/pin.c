@@ -35,7 +35,8 @@ static bool pin_children(struct session *session, const struct table *table) {
         if (child == NULL) continue;
         const struct foreign_key_definition *key =
             &child->definition->foreign_keys[child_key->foreign_key];
-        bool writes = action_writes(key->on_delete) || action_writes(key->on_update);
+        bool writes = action_writes(key->on_delete) || action_writes(key->on_update) ||
+                      table_expires(child->definition); /* FOREIGN-KEY-9 */
         if (!pin(session, child, writes ? PIN_CHILD_KEYS : PIN_DEFINITION)) return false;
     }
     return true;

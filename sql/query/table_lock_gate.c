@@ -211,7 +211,8 @@ static void gate_use_related(struct gate *gate, const struct table *table, uint3
         const struct foreign_key_definition *foreign_key =
             &child->definition->foreign_keys[table->child_keys[i].foreign_key];
         bool writes = ((changes & NEED_DELETE) != 0 && action_writes(foreign_key->on_delete)) ||
-                      ((changes & NEED_UPDATE) != 0 && action_writes(foreign_key->on_update));
+                      ((changes & NEED_UPDATE) != 0 && action_writes(foreign_key->on_update)) ||
+                      table_expires(child->definition); /* FOREIGN-KEY-9 */
         gate_use(gate, child, writes ? TABLE_LOCK_WRITE : TABLE_LOCK_READ);
     }
 }
