@@ -47,19 +47,10 @@ static struct binlog_column column_of_type(const struct column_type *type) {
     return column;
 }
 
-/* A definition has the names of the members as they were declared, in UTF-8. */
-static struct slice native_member(uint16_t collation, struct slice name, struct arena *arena) {
-    struct slice text;
-    if (charset_convert(CHARSET_UTF8MB4, collation_charset(collation)->id, name, arena, &text) !=
-        STATUS_OK)
-        text = name;
-    return string_native(collation, text, arena);
-}
-
 static const struct slice *native_members(const struct column_type *type, struct arena *arena) {
     struct slice *members = arena_array(arena, struct slice, type->member_count);
     for (uint32_t i = 0; i < type->member_count; i++)
-        members[i] = native_member(type->collation, type->members[i], arena);
+        members[i] = string_native(type->collation, type->members[i], arena);
     return members;
 }
 

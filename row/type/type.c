@@ -281,11 +281,28 @@ uint8_t column_type_decimals(const struct column_type *type) {
     }
 }
 
-/* Appends a SQL string literal, doubling each quote, as in 'it''s'. */
+struct slice column_member_from_utf8(uint16_t collation, struct slice name, struct arena *arena) {
+    const uint8_t charset = collation_charset(collation)->id;
+    struct slice converted;
+    if (charset_check(CHARSET_UTF8MB4, name) != name.size) return name;
+    /* As in MySQL, a character that the set lacks becomes '?'. */
+    const enum status status = charset_convert(CHARSET_UTF8MB4, charset, name, arena, &converted);
+    return status == STATUS_OK || status == STATUS_TRUNCATED ? converted : name;
+}
+
+struct slice column_text_to_utf8(uint16_t collation, struct slice text, struct arena *arena) {
+    const uint8_t charset = collation_charset(collation)->id;
+    struct slice converted;
+    if (charset == CHARSET_BINARY) return text;
+    const enum status status = charset_convert(charset, CHARSET_UTF8MB4, text, arena, &converted);
+    return status == STATUS_OK ? converted : text;
+}
+
+/* Appends a SQL string literal, doubling each quote and backslash, as in 'it''s'. */
 static void print_quoted(struct slice text, struct buffer *out) {
     buffer_append_byte(out, '\'');
     for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] == '\'') buffer_append_byte(out, '\'');
+        if (text.data[i] == '\'' || text.data[i] == '\\') buffer_append_byte(out, text.data[i]);
         buffer_append_byte(out, text.data[i]);
     }
     buffer_append_byte(out, '\'');
@@ -295,7 +312,7 @@ static void print_members(const struct column_type *type, struct buffer *out) {
     buffer_append_byte(out, '(');
     for (uint16_t i = 0; i < type->member_count; i++) {
         if (i > 0) buffer_append_byte(out, ',');
-        print_quoted(type->members[i], out);
+        print_quoted(column_text_to_utf8(type->collation, type->members[i], out->arena), out);
     }
     buffer_append_byte(out, ')');
 }
@@ -346,7 +363,7 @@ void column_type_print(const struct column_type *type, struct buffer *out) {
     }
 }
 
-/* --- serialisation: seven numbers, the SRID if there is one, then the member names --- */
+/* --- serialisation: seven numbers, the SRID if there is one, then the member names in UTF-8 --- */
 
 void column_type_encode(const struct column_type *type, struct buffer *out) {
     uint8_t head[] = {type->kind, type->flags, type->precision, type->scale};
@@ -356,8 +373,10 @@ void column_type_encode(const struct column_type *type, struct buffer *out) {
     put_varint(out, type->member_count);
     if (type->flags & COLUMN_HAS_SRID) put_varint(out, type->srid);
     for (uint16_t i = 0; i < type->member_count; i++) {
-        put_varint(out, type->members[i].size);
-        buffer_append(out, type->members[i]);
+        const struct slice name =
+            column_text_to_utf8(type->collation, type->members[i], out->arena);
+        put_varint(out, name.size);
+        buffer_append(out, name);
     }
 }
 
@@ -384,5 +403,10 @@ void column_type_decode(struct reader *reader, struct arena *arena, struct colum
         members[i] = arena_copy(arena, reader_slice(reader));
     }
     out->members = members;
-    if (reader->failed || column_type_check(out) != STATUS_OK) reader_fail(reader);
+    if (reader->failed || column_type_check(out) != STATUS_OK) {
+        reader_fail(reader);
+        return;
+    }
+    for (uint16_t i = 0; i < out->member_count; i++)
+        members[i] = column_member_from_utf8(out->collation, members[i], arena);
 }

@@ -95,7 +95,7 @@ struct column_type {
      * BIT. For integers, FLOAT and DOUBLE it is the display width, or 0 if none was declared. */
     uint32_t length;
     uint32_t srid;               /* COLUMN_HAS_SRID: the spatial reference system; otherwise 0 */
-    const struct slice *members; /* ENUM, SET: the member names, borrowed */
+    const struct slice *members; /* ENUM, SET: the names in its character set, borrowed */
 };
 
 static inline bool column_kind_is_integer(uint8_t kind) {
@@ -145,6 +145,12 @@ struct column_type column_type_real(uint32_t scale);
 struct column_type column_type_decimal(uint8_t precision, uint8_t scale);
 struct column_type column_type_varchar(uint32_t length_chars, uint16_t collation);
 struct column_type column_type_spatial(enum geometry_type geometry);
+
+/* Converts the name of an ENUM or SET member from UTF-8, as statements and the dictionary have it,
+ * to the character set of `collation`. Other bytes are taken to be in that set already. */
+struct slice column_member_from_utf8(uint16_t collation, struct slice name, struct arena *arena);
+/* Converts a member's name, or other text of a column with that collation, to UTF-8. */
+struct slice column_text_to_utf8(uint16_t collation, struct slice text, struct arena *arena);
 
 /* Checks a type's kind, flags, precision, scale, length, collation and members against their
  * limits. Returns INVALID if one is illegal. Call it for types from the SQL parser or from

@@ -218,7 +218,8 @@ static enum status member_type(const struct type_source *source, uint8_t kind,
             return diagnostics_error(source->diagnostics, ER_ILLEGAL_VALUE_FOR_TYPE, "set",
                                      arena_text(source->arena, name));
         }
-        members[i] = arena_copy(source->arena, name);
+        members[i] = column_member_from_utf8(type->collation, arena_copy(source->arena, name),
+                                             source->arena);
         if (!member_is_new(members, i, places, place_count))
             return diagnostics_error(source->diagnostics, ER_DUPLICATED_VALUE_IN_TYPE, source->name,
                                      arena_text(source->arena, name), word);

@@ -24,7 +24,8 @@ struct slice column_default_text(const struct column_definition *column, struct 
         buffer_append_byte(&bits, '\'');
         return buffer_slice(&bits);
     }
-    return value_text_typed(&column->default_value, &column->type, arena);
+    const struct slice text = value_text_typed(&column->default_value, &column->type, arena);
+    return column_text_to_utf8(column->type.collation, text, arena);
 }
 
 /* MySQL shows the default of a BINARY or VARBINARY column in hexadecimal, up to its first zero. */

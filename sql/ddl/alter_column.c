@@ -183,6 +183,17 @@ static void text_keep_room(struct column_type *type, uint16_t collation) {
     while (type->kind != COLUMN_LONGTEXT && column_type_bytes_max(type) < bytes) type->kind++;
 }
 
+/* Converts the names of an ENUM or SET to the character set of `collation`. */
+static void members_convert(struct column_type *type, uint16_t collation, struct arena *arena) {
+    if (type->member_count == 0) return;
+    struct slice *members = arena_array(arena, struct slice, type->member_count);
+    for (uint32_t i = 0; i < type->member_count; i++) {
+        const struct slice name = column_text_to_utf8(type->collation, type->members[i], arena);
+        members[i] = column_member_from_utf8(collation, name, arena);
+    }
+    type->members = members;
+}
+
 static enum status convert_charset(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ast_option options[2] = {{.kind = AST_OPTION_CHARSET, .value = action->charset},
                                     {.kind = AST_OPTION_COLLATE, .value = action->collation}};
@@ -207,6 +218,7 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
         alter->needs_copy |= type->collation != collation && ddl_full_text_has(&alter->table, i);
         if (column_kind_is_blob(type->kind))
             text_keep_room(&alter->table.columns[i].type, collation);
+        members_convert(&alter->table.columns[i].type, collation, alter->table.arena);
         alter->table.columns[i].type.collation = collation;
     }
     alter->table.definition.collation = collation;
