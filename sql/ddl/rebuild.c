@@ -75,6 +75,26 @@ bool alter_column_is_arbitrary(const struct column_definition *column, struct ar
     return (column->options & COLUMN_AUTO_INCREMENT) != 0 || !default_is_repeatable(column, arena);
 }
 
+/* Returns an index that is ordered by the column, or -1. The AUTO_INCREMENT column of an NDB table
+ * need not have one. */
+static int32_t index_ordered_by(const struct table_definition *definition, uint32_t column) {
+    for (int32_t i = 0; i < definition->index_count; i++)
+        if (definition->indexes[i].parts[0].column == column &&
+            !index_has_key_list(&definition->indexes[i]))
+            return i;
+    return -1;
+}
+
+/* Returns whether the cut-over would have to read all rows to find the largest AUTO_INCREMENT
+ * value, which DDL-REBUILD-2 forbids. A counter that is carried over is above all values. */
+static bool counter_needs_scan(const struct ddl_alter *alter,
+                               const struct table_definition *definition) {
+    const int32_t column = table_auto_increment_column(definition);
+    if (column < 0 || index_ordered_by(definition, (uint32_t)column) >= 0) return false;
+    return alter->lowers_counter ||
+           alter->sources[column] != table_auto_increment_column(alter->old);
+}
+
 const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
                                    const struct table_definition *definition) {
     struct arena *arena = alter->table.arena;
@@ -87,6 +107,8 @@ const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
         if (!default_is_repeatable(column, arena))
             return "Adding a column with a non-deterministic default requires a lock";
     }
+    if (counter_needs_scan(alter, definition))
+        return "Setting the counter of an auto-increment column that begins no key requires a lock";
     return foreign_key_obstacle(alter, definition);
 }
 
@@ -162,26 +184,26 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
 /* ---- counters ---- */
 
 /* Sets *largest_out to the largest value of a column that leads an index of the successor. It is 0
- * if no value is positive. */
+ * if no value is positive, or if no index is ordered by the column (counter_needs_scan). */
 static enum status largest_of(struct rebuild_step *step, uint32_t column, uint64_t *largest_out) {
     const struct index_definition *indexes = step->successor->definition->indexes;
+    const int32_t index = index_ordered_by(step->successor->definition, column);
+    *largest_out = 0;
+    if (index < 0) return STATUS_OK;
     struct buffer range = buffer_of(step->arena);
     scan_add_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
     struct scan_spec spec = {.table = step->successor,
+                             .index = (uint16_t)index,
                              .position_kind = POSITION_RANGES,
                              .positions = buffer_slice(&range),
                              .position_count = 1,
                              .order = SCAN_INDEX_ORDER,
                              .row_limit = 1,
                              .takes_stubs = 1};
-    while (indexes[spec.index].parts[0].column != column ||
-           index_has_key_list(&indexes[spec.index]))
-        if (++spec.index == step->successor->definition->index_count) return STATUS_CORRUPT;
     if ((indexes[spec.index].parts[0].flags & INDEX_PART_DESCENDING) == 0)
         spec.flags = READ_DESCENDING;
     struct scan *scan;
     struct scan_batch batch;
-    *largest_out = 0;
     enum status status = scan_open(step->txn, &spec, step->arena, &scan);
     if (status != STATUS_OK) return status;
     status = scan_next(scan, &batch);
