@@ -4,6 +4,7 @@
  * the warning that MySQL gives for such a replacement.
  */
 #include "sql/common/engine.h"
+#include "sql/catalog/storage_option.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ndb.h"
 #include "sql/ddl/ndb_comment.h"
@@ -63,4 +64,14 @@ enum status ddl_engine_defaults(struct ddl_table *table, const struct ast_option
     if (status != STATUS_OK || !table->definition.is_ndb || !replicates_by_default(session))
         return status;
     return ndb_comment_apply_default(table, "FULLY_REPLICATED");
+}
+
+void ddl_engine_finish(struct ddl_table *table) {
+    struct table_definition *definition = &table->definition;
+    if (definition->is_ndb) return;
+    table->primary.names_hash = 0;
+    for (uint32_t i = 0; i < table->index_count; i++) table->indexes[i].names_hash = 0;
+    const struct slice format = storage_option_get(definition, STORAGE_OPTION_ROW_FORMAT);
+    if (slice_equal(format, SLICE_LITERAL("FIXED")))
+        storage_option_set(definition, STORAGE_OPTION_ROW_FORMAT, SLICE_EMPTY, table->arena);
 }

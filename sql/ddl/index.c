@@ -120,11 +120,6 @@ static enum status parts_make(struct ddl_table *table, const struct ast_key *key
 
 /* ---- keys ---- */
 
-/* InnoDB replaces USING HASH by a B-tree. An NDB table gets one too, but keeps the words. */
-static bool keeps_hash(const struct ddl_table *table, const struct ast_key *key) {
-    return key->method == AST_KEY_HASH && table->definition.is_ndb;
-}
-
 /* Makes `parts` the primary key, and its columns NOT NULL. A column that was explicitly declared
  * NULL is refused. */
 static enum status primary_add(struct ddl_table *table, const struct ast_key *key,
@@ -148,7 +143,7 @@ static enum status primary_add(struct ddl_table *table, const struct ast_key *ke
     table->primary = (struct index_definition){.name = SLICE_LITERAL("PRIMARY"),
                                                .kind = INDEX_PRIMARY,
                                                .names_btree = key->method == AST_KEY_BTREE,
-                                               .names_hash = keeps_hash(table, key),
+                                               .names_hash = key->method == AST_KEY_HASH,
                                                .part_count = (uint16_t)key->parts.count,
                                                .parts = parts,
                                                .comment = arena_copy(table->arena, key->comment)};
@@ -203,7 +198,7 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     if (status != STATUS_OK) return status;
     made.is_invisible = key->visible == AST_NO;
     made.names_btree = key->method == AST_KEY_BTREE;
-    made.names_hash = keeps_hash(table, key);
+    made.names_hash = key->method == AST_KEY_HASH;
     made.comment = arena_copy(table->arena, key->comment);
     if (parts != NULL) made.part_count = (uint16_t)key->parts.count;
     if (parts != NULL) made.parts = parts;

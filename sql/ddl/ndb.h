@@ -25,6 +25,9 @@ MUST_USE enum status ddl_engine_of_partition(struct ddl_table *table, struct sli
 /* Applies default_storage_engine and ndb_fully_replicated to a new table, after its `options`. */
 MUST_USE enum status ddl_engine_defaults(struct ddl_table *table,
                                          const struct ast_options *options);
+/* Removes USING HASH and ROW_FORMAT=FIXED unless the table has ended up as an NDB table. Any other
+ * is shown as InnoDB, which replaces the first and refuses the second. */
+void ddl_engine_finish(struct ddl_table *table);
 /* Returns whether default_storage_engine is NDB. */
 bool ddl_engine_default_is_ndb(struct session *session);
 /* Returns whether one of those variables may have changed a table that the session is creating. */

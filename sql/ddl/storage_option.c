@@ -47,16 +47,12 @@ static enum status keep_switch(struct ddl_table *table, enum storage_option opti
     return keep(table, option, ast->value.size == 0 ? "" : ast->number == 0 ? "0" : "1");
 }
 
-/* Stores ROW_FORMAT. Only an NDB table keeps FIXED, because SHOW CREATE TABLE presents every other
- * table as InnoDB, which would refuse it. */
 static enum status keep_row_format(struct ddl_table *table, struct slice name) {
     static const char *const names[] = {"DYNAMIC", "COMPACT", "COMPRESSED", "REDUNDANT",
                                         "FIXED",   "DEFAULT", NULL};
     const char *format = find_word(name, names);
     if (format == NULL) return report_syntax(table, name);
-    const bool is_dropped = strcmp(format, "DEFAULT") == 0 ||
-                            (strcmp(format, "FIXED") == 0 && !table->definition.is_ndb);
-    return keep(table, STORAGE_OPTION_ROW_FORMAT, is_dropped ? "" : format);
+    return keep(table, STORAGE_OPTION_ROW_FORMAT, strcmp(format, "DEFAULT") == 0 ? "" : format);
 }
 
 static enum status keep_compression(struct ddl_table *table, struct slice name) {

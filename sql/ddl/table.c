@@ -260,6 +260,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
         return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_COLUMNS);
     if (!has_visible_column(table))
         return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_A_VISIBLE_COLUMN);
+    ddl_engine_finish(table);
     enum status status = ddl_full_texts_refresh(table);
     if (status == STATUS_OK) status = ddl_spatial_check(table);
     if (status == STATUS_OK) status = ddl_indexes_finish(table);
