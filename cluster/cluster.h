@@ -99,9 +99,9 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: a write that violates a constraint
      * which is being added does not report that (V12). */
     uint8_t hides_violations;
-    /* Enables a deliberate bug that the simulator must detect: a range that spans several runs of
-     * ids is not sent to the shard of its last run (K1). */
-    uint8_t skips_last_run;
+    /* These enable deliberate bugs that the simulator must detect (K1). The first omits the shard
+     * of a range's last run of ids, and the second that of a pruned scan's last shard key. */
+    uint8_t skips_last_run, prunes_last_key;
     /* These enable deliberate bugs in lookups through an index table, which the simulator must
      * detect (K3). The first skips the shards with the transaction's own rows, the second reads at
      * a snapshot that is older than the index, and the third overlooks that a key has moved. */

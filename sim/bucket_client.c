@@ -1,6 +1,7 @@
 /* sim/bucket_client.c: the workload that spans cut-overs. The header has the invariants.
  *
  *     strip     It always has the same rows, and the sum of their amounts is 0.
+ *     calls     It has the same ids. Its shard key is the second part of its primary key.
  *     latches   Each of its few rows has a counter that only rises.
  *     nights    Intruders insert into one range of it, and holders empty that range.
  *     stays     It is sharded by room, and holders lock the range of one empty room.
@@ -69,6 +70,7 @@ static void scan_rows(struct bucket_client *client) {
         {"SELECT id, id, amount FROM strip ORDER BY id LIMIT 1000", true},
         {"SELECT id, id, amount FROM strip ORDER BY id FOR SHARE", true},
         {"SELECT b.id, 0, b.amount FROM strip a STRAIGHT_JOIN strip b ON b.spot = a.spot", false},
+        {"SELECT id, id, 0 FROM calls WHERE epoch IN (0, 1) ORDER BY id", true},
     };
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     struct bucket_scan *scan = &client->scan;
@@ -258,6 +260,10 @@ static bool make_tables(struct sql_client_answer *answer) {
                            "spot INT, amount INT, KEY (spot))") &&
            sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.tokens (id INT PRIMARY KEY, "
                            "slot INT, UNIQUE KEY (slot))") &&
+           sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.calls (id INT, epoch INT, "
+                           "PRIMARY KEY (id, epoch)) ENGINE = NDB PARTITION BY KEY (epoch)") &&
+           sql_run(answer, "INSERT IGNORE INTO moves.calls %s %u) SELECT id, id %% 2 FROM ids",
+                   numbers, BUCKET_CLIENT_ROWS) &&
            sql_run(answer, "INSERT IGNORE INTO moves.tokens %s %u) SELECT id, id FROM ids", numbers,
                    TOKEN_COUNT) &&
            sql_run(answer, "INSERT IGNORE INTO moves.latches %s %u) SELECT id, 0 FROM ids", numbers,

@@ -378,6 +378,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
     options.forgets_buckets = node->sim_cluster->options.fault == FAULT_FORGET_BUCKETS;
     options.skips_last_run = node->sim_cluster->options.fault == FAULT_SKIP_LAST_RUN;
+    options.prunes_last_key = node->sim_cluster->options.fault == FAULT_PRUNE_LAST_KEY;
     options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
     options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;
     options.hides_violations = node->sim_cluster->options.fault == FAULT_HIDE_VIOLATIONS;

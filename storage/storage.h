@@ -81,6 +81,7 @@ enum planted_fault {
     FAULT_FORGET_READY,    /* a target's new primary drops rows that it has promised (E5) */
     FAULT_DROP_RANGES,     /* range locks do not follow their buckets (E6) */
     FAULT_SKIP_LAST_RUN,   /* a range is not sent to the shard of its last run of ids (K1) */
+    FAULT_PRUNE_LAST_KEY,  /* a pruned scan omits the shard of its last shard key (K1) */
     FAULT_HIDE_KEPT,       /* a SQL daemon does not report the snapshots of backups (B1) */
     FAULT_TRUST_OWN_DICTIONARY, /* a backup takes its daemon's definitions unchecked (B1) */
     FAULT_SKIP_MIRROR,          /* a pushed-down write is not mirrored in an online rebuild (V10) */

@@ -230,7 +230,9 @@ static const struct scan_split *split_pruned(struct cluster *cluster, const stru
     if (spec->partitions == NULL || *count_out <= 1) return splits;
     const struct route_map *map = route_map_of(&cluster->route, spec->table);
     uint8_t *is_wanted = arena_alloc_zeroed(arena, map->shard_count);
-    for (uint32_t i = 0; i < spec->partitions->bucket_count; i++)
+    uint32_t bucket_count = spec->partitions->bucket_count;
+    if (cluster->options.prunes_last_key && bucket_count > 1) bucket_count--;
+    for (uint32_t i = 0; i < bucket_count; i++)
         is_wanted[map->place_of_bucket[spec->partitions->buckets[i]]] = 1;
     struct scan_split *kept = arena_array(arena, struct scan_split, *count_out);
     uint32_t count = 0;

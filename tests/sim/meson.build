@@ -120,6 +120,7 @@ foreach fault : [
     'keep-tentative',
     'forget-escalation',
     'skip-last-run',
+    'prune-last-key',
     'forget-buckets',
     'hide-kept',
     'trust-own-dictionary',
