@@ -59,6 +59,13 @@ static bool is_collective(const struct ast_privilege *privilege, uint32_t place)
     return slice_equal(privilege->name, SLICE_LITERAL("USAGE")) || (is_all && place == 0);
 }
 
+/* NDB shares only the accounts with this privilege among its SQL nodes. Tessera shares them all, so
+ * every account has its effect, and it is not recorded. */
+static bool is_stored_user(const struct grant *grant, const struct ast_privilege *privilege) {
+    return grant->level == PRIVILEGE_GLOBAL && privilege->columns.count == 0 &&
+           slice_equal_nocase(privilege->name, SLICE_LITERAL("NDB_STORED_USER"));
+}
+
 static enum status privileges_of(struct grant *grant) {
     const struct ast_grant *ast = grant->ast;
     struct session *session = grant->session;
@@ -67,6 +74,11 @@ static enum status privileges_of(struct grant *grant) {
     for (uint32_t i = 0; i < ast->privileges.count; i++) {
         const struct ast_privilege *privilege = &ast->privileges.items[i];
         if (is_collective(privilege, i)) continue;
+        if (is_stored_user(grant, privilege)) {
+            /* The grant option would belong to that privilege alone. */
+            if (ast->privileges.count == 1) return STATUS_OK;
+            continue;
+        }
         enum privilege_place place = privilege_find(privilege->name);
         if (privilege->is_role || place == PRIVILEGE_COUNT)
             return diagnostics_error(session->frame->diagnostics, ER_SYNTAX_ERROR);
