@@ -349,8 +349,34 @@ void fragment_read_ahead(const struct fragment *fragment, const struct fragment_
     if (fragment->hash.group_count > 0) hash_index_fetch(&fragment->hash, key->hash);
 }
 
-void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash) {
-    if (fragment->hash.group_count > 0) hash_index_fetch_row(&fragment->hash, hash);
+enum { LINE_BYTES = 64, VERSION_FETCHED_BYTES_MAX = 8 * LINE_BYTES };
+
+/* A lookup has up to three dependent cache misses: its hash bucket, the row's anchor, and the
+ * newest version. Each pass starts one of them for all keys, so that they overlap. This is group
+ * prefetching (Chen et al., "Improving Hash Join Performance through Prefetching", ICDE 2004). */
+void fragment_read_group_ahead(const struct fragment *fragment, const uint64_t *hashes,
+                               uint32_t count) {
+    CHECK(fragment->state == FRAGMENT_OPEN && count <= FRAGMENT_GROUP_KEYS);
+    if (fragment->hash.group_count == 0) return;
+    const struct memory *memory = fragment_memory(fragment);
+    const struct row_anchor *anchors[FRAGMENT_GROUP_KEYS];
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < count; i++) hash_index_fetch(&fragment->hash, hashes[i]);
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t row = hash_index_guess(&fragment->hash, hashes[i]);
+        if (row == MEMORY_NONE) continue;
+        anchors[found] = row_at(memory, row);
+        __builtin_prefetch(anchors[found++]);
+    }
+    for (uint32_t i = 0; i < found; i++) {
+        if (anchors[i]->newest == MEMORY_NONE) continue;
+        /* The version has not arrived yet, so the size of the row's first one serves as a guess. */
+        const uint8_t *version = memory_at(memory, anchors[i]->newest);
+        const uint32_t size =
+            MIN(row_inline_bytes(anchors[i]), (uint32_t)VERSION_FETCHED_BYTES_MAX);
+        for (uint32_t at = 0; at < size; at += LINE_BYTES) __builtin_prefetch(version + at);
+        __builtin_prefetch(version + MAX(size, 1u) - 1);
+    }
 }
 
 /* ---- write ---- */

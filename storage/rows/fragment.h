@@ -179,8 +179,11 @@ MUST_USE enum version_found fragment_read(const struct fragment *fragment,
 /* Prefetches the hash index's cache line for a key. When reading a list of keys, call it a few keys
  * ahead of fragment_read. */
 void fragment_read_ahead(const struct fragment *fragment, const struct fragment_key *key);
-/* Prefetches the row for a key's hash. Call it some time after fragment_read_ahead. */
-void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash);
+/* Prefetches what fragment_read will need for up to FRAGMENT_GROUP_KEYS keys, given by their
+ * hashes. */
+#define FRAGMENT_GROUP_KEYS 16
+void fragment_read_group_ahead(const struct fragment *fragment, const uint64_t *hashes,
+                               uint32_t count);
 
 struct fragment_write {
     struct fragment_key key;

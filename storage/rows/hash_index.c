@@ -217,17 +217,14 @@ void hash_index_fetch(const struct row_hash_index *index, uint64_t hash) {
     __builtin_prefetch(group_at(index, group_of(index, hash)));
 }
 
-void hash_index_fetch_row(const struct row_hash_index *index, uint64_t hash) {
+uint32_t hash_index_guess(const struct row_hash_index *index, uint64_t hash) {
     CHECK(index->group_count > 0);
     const struct hash_group *group = group_at(index, group_of(index, hash));
     for (uint32_t from = 0; from <= 8; from += 8) {
-        uint64_t matches = group_match(group, tag_of(hash), from);
-        if (matches == 0) continue;
-        const uint8_t *row =
-            memory_at(index->memory, group->rows[from + (uint32_t)__builtin_ctzll(matches) / 8]);
-        __builtin_prefetch(row);
-        __builtin_prefetch(row + 64);
+        const uint64_t matches = group_match(group, tag_of(hash), from);
+        if (matches != 0) return group->rows[from + (uint32_t)__builtin_ctzll(matches) / 8];
     }
+    return MEMORY_NONE;
 }
 
 /* ---- growth ---- */

@@ -33,8 +33,9 @@ MUST_USE bool hash_index_close(struct row_hash_index *index, uint32_t budget);
 uint32_t hash_index_find(const struct row_hash_index *index, struct slice key, uint64_t hash);
 /* Prefetches the hash bucket that hash_index_find will read for this hash. */
 void hash_index_fetch(const struct row_hash_index *index, uint64_t hash);
-/* Prefetches the row that probably has this hash. Call it some time after hash_index_fetch. */
-void hash_index_fetch_row(const struct row_hash_index *index, uint64_t hash);
+/* Returns the handle of a row that probably has this hash, or MEMORY_NONE. It reads only the bucket
+ * that hash_index_fetch prefetches. */
+uint32_t hash_index_guess(const struct row_hash_index *index, uint64_t hash);
 /* Adds a row whose key is not in the index yet. If this returns FULL, nothing has changed. */
 MUST_USE enum status hash_index_insert(struct row_hash_index *index, uint64_t hash, uint32_t row,
                                        enum memory_need need);

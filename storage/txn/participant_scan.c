@@ -28,7 +28,6 @@
 #include "storage/txn/bucket_use.h"
 
 #define SCAN_BATCH_ROWS 64
-#define POINTS_AHEAD    16
 /* A shared scan switches from row locks to range locks (lock escalation) when its transaction holds
  * this many times even_rows locks (RANGE-LOCK-6). */
 #define ESCALATION_STEPS 4
@@ -391,20 +390,18 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
     return scan_filter_row(scan, key.bytes, row, &kept);
 }
 
-/* Prefetches the hash buckets and rows of the next keys. Each lookup has two cache misses, and
- * prefetching lets them overlap. */
-static void points_read_ahead(const struct position_scan *scan) {
-    uint64_t hashes[POINTS_AHEAD];
+/* Prefetches the rows of the next keys together, and their locks if the scan takes any. `reader` is
+ * at the first of these keys. */
+static void points_read_ahead(const struct position_scan *scan, struct reader reader) {
+    uint64_t hashes[FRAGMENT_GROUP_KEYS];
     uint32_t count = 0;
-    struct reader ahead = scan->reader;
     struct slice key;
-    while (count < POINTS_AHEAD && unpack_point(&ahead, &key) &&
-           key.size <= KEY_ENCODED_BYTES_MAX) {
-        const struct fragment_key later = fragment_key_of(key);
-        fragment_read_ahead(scan->table->fragment, &later);
-        hashes[count++] = later.hash;
-    }
-    for (uint32_t i = 0; i < count; i++) fragment_read_row_ahead(scan->table->fragment, hashes[i]);
+    while (count < FRAGMENT_GROUP_KEYS && unpack_point(&reader, &key) &&
+           key.size <= KEY_ENCODED_BYTES_MAX)
+        hashes[count++] = fragment_key_of(key).hash;
+    for (uint32_t i = 0; i < count && scan->lock_mode != LOCK_NONE; i++)
+        lock_fetch(scan->run->shard->locks, (struct lock_name){scan->table->table_id, hashes[i]});
+    fragment_read_group_ahead(scan->table->fragment, hashes, count);
 }
 
 static enum scan_stop scan_points(struct position_scan *scan) {
@@ -412,8 +409,9 @@ static enum scan_stop scan_points(struct position_scan *scan) {
     for (uint32_t done = 0; scan->position < scan->until.position; done++) {
         struct reader before = scan->reader;
         if (!unpack_point(&scan->reader, &key)) break;
-        if (done % POINTS_AHEAD == 0) points_read_ahead(scan);
         if (key.size == 0) return scan_fail(scan, STATUS_INVALID);
+        if (done % FRAGMENT_GROUP_KEYS == 0 && reader_left(&scan->reader) > 0)
+            points_read_ahead(scan, before);
         bool has_row = key.size <= KEY_ENCODED_BYTES_MAX; /* no stored key is longer */
         enum scan_stop stop = SCAN_STOP_NONE;
         if (scan_is_spent(scan))
