@@ -102,6 +102,7 @@ live_tests = {
     'sql/grammar': [],
     'sql/index_lookups': [],
     'sql/manual': [],
+    'sql/pipelining': [],
     'sql/plan_cost': [],
     'sql/replicated_tables': [],
     'sql/routing': [],

@@ -43,7 +43,7 @@ sql_pool_tests = {
     'plan': ['access', 'plan', 'push', 'rules'],
     'exec': ['exec', 'spill'],
     'keys': ['batch'],
-    'statement': ['atomic', 'kill', 'prepared', 'table_lock'],
+    'statement': ['atomic', 'kill', 'pipeline', 'prepared', 'table_lock'],
 }
 foreach module, names : sql_pool_tests
     foreach name : names

@@ -24,6 +24,7 @@ struct session_world {
     struct prepared_describe described;
     struct arena arena; /* Holds the result string. */
     struct buffer answer;
+    uint64_t duration_us;
 };
 
 /* ---- the sink ---- */
@@ -81,7 +82,9 @@ static enum status on_infile_read(struct result_sink *sink, struct slice *piece_
 
 static void run_question(void *argument) {
     struct session_world *world = argument;
+    const uint64_t since_us = sql_pool_now_us(world->pool);
     session_query(world->asked, world->text, &world->sink);
+    world->duration_us = sql_pool_now_us(world->pool) - since_us;
 }
 
 static void run_prepare(void *argument) {
@@ -120,6 +123,8 @@ uint32_t session_world_prepare(struct session_world *world, uint32_t session, co
 struct session *session_world_session(struct session_world *world, uint32_t session) {
     return world->sessions[session];
 }
+
+uint64_t session_world_duration_us(const struct session_world *world) { return world->duration_us; }
 
 struct sql_pool *session_world_pool(struct session_world *world) {
     return world->pool;

@@ -28,5 +28,7 @@ const char *session_world_query(struct session_world *world, uint32_t session, c
 /* Sends COM_STMT_PREPARE. Returns the statement's id, or 0 after an error. */
 uint32_t session_world_prepare(struct session_world *world, uint32_t session, const char *text);
 struct session *session_world_session(struct session_world *world, uint32_t session);
+/* Returns the simulated time that the last call of session_world_query has taken. */
+uint64_t session_world_duration_us(const struct session_world *world);
 
 #endif

@@ -32,8 +32,10 @@ struct sql_pool {
     enum cancel_cause cancel_cause; /* The default, CANCEL_NOT, means CANCEL_QUERY. */
 };
 
-static const struct sim_faults quiet = {
-    .delay_us_min = 20, .delay_us_max = 60, .disk_us_min = 50, .disk_us_max = 200};
+static const struct sim_faults quiet = {.delay_us_min = SQL_POOL_ROUND_US_MIN / 2,
+                                        .delay_us_max = SQL_POOL_ROUND_US_MAX / 2,
+                                        .disk_us_min = 50,
+                                        .disk_us_max = 200};
 
 /* ---- machines ---- */
 

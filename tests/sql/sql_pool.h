@@ -11,6 +11,10 @@
 
 struct sql_pool;
 
+/* The bounds of the time that a request and its reply take together. */
+#define SQL_POOL_ROUND_US_MIN 40
+#define SQL_POOL_ROUND_US_MAX 120
+
 /* Starts the cluster, and runs it until every shard has a primary and the dictionary is loaded. */
 struct sql_pool *sql_pool_open(uint64_t seed);
 void sql_pool_close(struct sql_pool *pool);

@@ -95,7 +95,13 @@ static void print_result(const struct key_operation *operation, struct buffer *o
     }
 }
 
-static void run_batch(void *is_done) { *(bool *)is_done = session_run_keys(session, &batch); }
+static uint64_t duration_us; /* The simulated time that the last batch has taken. */
+
+static void run_batch(void *is_done) {
+    const uint64_t since_us = sql_pool_now_us(session_world_pool(world));
+    *(bool *)is_done = session_run_keys(session, &batch);
+    duration_us = sql_pool_now_us(session_world_pool(world)) - since_us;
+}
 
 /* Runs the operations that have been added, and returns their results. */
 static const char *run(void) {
@@ -144,6 +150,17 @@ Test(batch, the_keys_of_a_table_make_one_request_for_each_shard) {
     cr_expect(strstr(run(), "failed") == NULL);
     uint64_t shard_count = cluster_configuration(session_cluster(session))->shard_count;
     cr_expect_leq(session->counts.shard_requests - before, 2 * shard_count);
+}
+
+Test(batch, the_reads_of_many_tables_take_one_round_after_the_snapshot) {
+    for (uint32_t i = 0; i < 20; i++) {
+        const char *name = arena_printf(&arena, "t%u", i);
+        sql(arena_printf(&arena, "CREATE TABLE %s (id INT PRIMARY KEY) SELECT id FROM t", name),
+            NULL);
+        for (uint32_t id = 0; id < 10; id++) add(KEY_READ, target(name, 1, NULL), number(id), "");
+    }
+    cr_expect(strstr(run(), "e") == NULL);
+    cr_expect_leq(duration_us, 2 * SQL_POOL_ROUND_US_MAX);
 }
 
 Test(batch, a_key_may_be_named_in_any_order_or_be_a_prefix) {
@@ -369,6 +386,19 @@ Test(batch, a_kill_at_any_wait_leaves_nothing_behind) {
     }
 }
 
+Test(batch, a_crash_of_the_storage_node_before_the_commit_repeats_the_batch) {
+    struct sql_pool *pool = session_world_pool(world);
+    for (uint32_t wait_count = 1; wait_count <= 4; wait_count++) {
+        add(KEY_READ, target("t", 1, "a"), "1", "");
+        add(KEY_INSERT, target("t", 1, "a"), number(10 + wait_count), "1");
+        add(KEY_INSERT, target("u", 2, "v"), arena_printf(&arena, "z,%u", wait_count), "1");
+        add(KEY_READ, target("u", 2, "v"), "a,1", "");
+        sql_pool_crash_at(pool, POOL_STORE, wait_count);
+        expect("10 #1 #1 1.5");
+    }
+    sql("SELECT COUNT(*) FROM t, u WHERE id = y + 10 AND x = 'z'", "4");
+}
+
 /* ---- privileges ---- */
 
 static void open_as_user(void) {
@@ -428,4 +458,33 @@ Test(batch, an_account_gets_only_what_it_was_granted) {
     batch.query_count = 10;
     expect("failed 1226");
     sql_pool_run(pool, close_session, NULL);
+}
+
+Test(batch, roles_count_while_they_are_active_and_granted) {
+    sql("CREATE ROLE reader, writer", NULL);
+    sql("GRANT SELECT (id, a) ON t TO reader", NULL);
+    sql("GRANT ALL ON test.* TO writer", NULL);
+    sql("CREATE USER ann", NULL);
+    sql("GRANT reader, writer TO ann", NULL);
+    sql("SET DEFAULT ROLE reader TO ann", NULL);
+    open_as_user();
+    add(KEY_READ, target("t", 1, "a"), "1", "");
+    add(KEY_READ, target("t", 1, "b"), "1", "");
+    add(KEY_READ_FOR_UPDATE, target("t", 1, "a"), "1", "");
+    add(KEY_UPSERT, target("t", 1, "a"), "1", "11");
+    expect("10 error 1143 error 1142 error 1142");
+    sql("REVOKE reader FROM ann", NULL);
+    add(KEY_READ, target("t", 1, "a"), "1", "");
+    expect("error 1142");
+    sql_pool_run(session_world_pool(world), close_session, NULL);
+}
+
+Test(batch, writes_count_against_the_updates_per_hour) {
+    sql("CREATE USER ann WITH MAX_UPDATES_PER_HOUR 2", NULL);
+    sql("GRANT ALL ON test.* TO ann", NULL);
+    open_as_user();
+    for (uint32_t id = 1; id <= 3; id++) add(KEY_UPDATE, target("t", 1, "a"), number(id), "5");
+    add(KEY_READ, target("t", 1, "a"), "3", "");
+    expect("#1 #1 error 1226 NULL");
+    sql_pool_run(session_world_pool(world), close_session, NULL);
 }
