@@ -85,6 +85,8 @@ static const struct {
     [FAULT_FOLLOW_CLOCK] = {"follow-clock", FOUND_SNAPSHOT, SCENARIO_EXPIRY},
     [FAULT_PURGE_EARLY] = {"purge-early", FOUND_LOST, SCENARIO_EXPIRY},
     [FAULT_KEEP_EXPIRED_KEYS] = {"keep-expired-keys", FOUND_GHOST, SCENARIO_EXPIRY},
+    [FAULT_SPLIT_KEY_READS] = {"split-key-reads", FOUND_SNAPSHOT, SCENARIO_KEYS},
+    [FAULT_SPLIT_READ_GROUP] = {"split-read-group", FOUND_SNAPSHOT, SCENARIO_KEYS},
     [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
     [FAULT_FORGET_CHANGES] = {"forget-changes", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
     [FAULT_PROGRESS_APART] = {"progress-apart", FOUND_APPLIER, SCENARIO_APPLIER},
@@ -469,6 +471,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "cached") == 0) return SCENARIO_CACHED;
     if (strcmp(name, "replicated") == 0) return SCENARIO_REPLICATED;
     if (strcmp(name, "expiry") == 0) return SCENARIO_EXPIRY;
+    if (strcmp(name, "keys") == 0) return SCENARIO_KEYS;
     if (strcmp(name, "applier") == 0) return SCENARIO_APPLIER;
     if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
     if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
@@ -513,6 +516,7 @@ static const char usage[] =
     "                  cached: transactions read and write rows that they have locked.\n"
     "                  replicated: clients read the copies of a fully replicated table.\n"
     "                  expiry: rows expire and are purged while the daemons' clocks differ.\n"
+    "                  keys: clients run key batches, and reads that overlap.\n"
     "                  applier: the cluster follows a modelled MySQL.\n"
     "                  upgrades: nodes change between two releases, and the format level rises.\n"
     "                  restarts: planned moves of primaries in every seed.\n"

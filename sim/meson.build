@@ -30,6 +30,7 @@ sim_sources = files(
     'hosts.c',
     'job_crash.c',
     'link_cut.c',
+    'key_client.c',
     'level_checker.c',
     'lock_client.c',
     'lookup_client.c',

@@ -211,6 +211,14 @@ static void add_expiry_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->oltp_client_count = 0;
 }
 
+/* Adds the clients of SCENARIO_KEYS, in two SQL daemons. */
+static void add_key_clients(struct sim_cluster_options *sim_cluster) {
+    sim_cluster->has_key_clients = true;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 /* Adds the clients of SCENARIO_BACKUPS, in two SQL daemons that share their snapshots. */
 static void add_backup_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->has_backup_clients = true;
@@ -348,6 +356,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     if (scenario == SCENARIO_LOOKUPS) add_lookup_clients(&sim_cluster);
     if (scenario == SCENARIO_REPLICATED) add_replicated_clients(&sim_cluster);
     if (scenario == SCENARIO_EXPIRY) add_expiry_clients(&sim_cluster);
+    if (scenario == SCENARIO_KEYS) add_key_clients(&sim_cluster);
     if (scenario == SCENARIO_APPLIER) add_applier_clients(&sim_cluster);
     if (scenario == SCENARIO_BACKUPS) add_backup_clients(&sim_cluster);
     if (has_restarts) add_contention(&sim_cluster);

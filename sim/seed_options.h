@@ -22,6 +22,7 @@ enum scenario {
     SCENARIO_CACHED,
     SCENARIO_REPLICATED,
     SCENARIO_EXPIRY,
+    SCENARIO_KEYS,
     SCENARIO_APPLIER,
     SCENARIO_BACKUPS,
     SCENARIO_PARTITIONS,  /* Every seed with several hosts runs a fault of sim/partition.h. */

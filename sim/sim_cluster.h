@@ -74,7 +74,7 @@ struct sim_cluster_options {
     uint32_t order_run_length; /* See struct order_client. */
     bool has_cache_clients;
     bool has_rebuild_clients, has_nearest_clients, has_lookup_clients, has_replicated_clients;
-    bool has_expiry_clients;
+    bool has_key_clients, has_expiry_clients;
     bool has_applier_clients;
     bool has_backup_clients;
     bool has_upgrades;          /* The nodes begin with old programs (sim/upgrade.h). */

@@ -2,6 +2,7 @@
 #ifndef SIM_SIM_CLUSTER_PRIVATE_H
 #define SIM_SIM_CLUSTER_PRIVATE_H
 
+#include "sim/key_client.h"
 #include "sim/sim_cluster.h"
 #include "sim/workload.h"
 
@@ -34,6 +35,7 @@ struct sim_cluster {
     struct migration_history migration_history;
     struct rebuild_history rebuild_history;
     struct backup_history backup_history;
+    struct key_history key_history;
     struct nearest_history nearest_history;
     struct bucket_history bucket_history;
     struct binlog_history binlog_history;

@@ -44,6 +44,7 @@ struct sql_node_machine {
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
     struct sql_client purger;
+    struct key_client key_clients[KEY_CLIENT_COUNT];
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     struct applier_client applier_client;
@@ -145,6 +146,17 @@ static void sql_node_open_replicated_clients(struct sql_node_machine *sql_node,
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         replicated_client_open(&sql_node->replicated_clients[i], &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->replicated_clients[i];
+    }
+}
+
+static void sql_node_open_key_clients(struct sql_node_machine *sql_node,
+                                      const struct workload_options *common) {
+    for (uint32_t i = 0; i < KEY_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct key_client *client = &sql_node->key_clients[i];
+        client->history = &sql_node->node->sim_cluster->key_history;
+        key_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }
 }
 
@@ -263,7 +275,7 @@ static bool has_sql_clients(const struct sim_cluster_options *options) {
            options->has_cache_clients || options->has_lookup_clients ||
            options->has_nearest_clients || options->has_backup_clients ||
            options->has_replicated_clients || options->has_expiry_clients ||
-           options->has_upgrades || options->has_bucket_clients;
+           options->has_key_clients || options->has_upgrades || options->has_bucket_clients;
 }
 
 static void plant_sql_fault(const struct sim_cluster_options *options,
@@ -273,6 +285,8 @@ static void plant_sql_fault(const struct sim_cluster_options *options,
     server->ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
     server->omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
     server->commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
+    server->splits_key_reads = options->fault == FAULT_SPLIT_KEY_READS;
+    server->splits_read_groups = options->fault == FAULT_SPLIT_READ_GROUP;
 }
 
 static void sql_node_open_server(struct sql_node_machine *sql_node,
@@ -350,6 +364,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
     if (options->has_expiry_clients) sql_node_open_expiry_clients(sql_node, common);
+    if (options->has_key_clients) sql_node_open_key_clients(sql_node, common);
     if (options->has_backup_clients) sql_node_open_backup_clients(sql_node, common);
     if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);

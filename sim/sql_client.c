@@ -216,6 +216,7 @@ static bool has_session(struct sql_client *sql_client) {
     if (found != STATUS_OK) return false;
     struct session_options session = {.waiter = &sql_client->waiter,
                                       .connection_id = options->connection_id,
+                                      .capabilities = options->capabilities,
                                       .user = user,
                                       .host = host,
                                       .account_user = account.user,
