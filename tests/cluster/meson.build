@@ -21,6 +21,7 @@ cluster_tests = [
     'scan/overflow',
     'scan/scan_divide',
     'txn/reroute',
+    'txn/row_cache',
     'rpc/reach',
     'rpc/refusal',
     'rpc/route_map',

@@ -45,6 +45,21 @@ Test(pack, points_ranges_and_ops_round_trip_in_order) {
     cr_assert(slice_equal(op_back.row, SLICE_LITERAL("row")));
 }
 
+Test(pack, a_locked_row_round_trips_only_with_a_lock) {
+    struct buffer buffer = buffer_of(&arena);
+    struct pack_locked_row locked = {LOCK_SHARED, true, SLICE_LITERAL("key"), SLICE_LITERAL("row")};
+    pack_locked_row(&buffer, &locked);
+    locked.lock_mode = LOCK_NONE;
+    pack_locked_row(&buffer, &locked);
+    struct reader reader = reader_of(buffer_slice(&buffer));
+    struct pack_locked_row back;
+    cr_assert(unpack_locked_row(&reader, &back));
+    cr_assert(back.lock_mode == LOCK_SHARED && back.is_written);
+    cr_assert(slice_equal(back.key, locked.key) && slice_equal(back.row, locked.row));
+    cr_assert_not(unpack_locked_row(&reader, &back));
+    cr_assert(reader.failed);
+}
+
 Test(pack, a_row_may_be_built_in_place) {
     struct buffer buffer = buffer_of(&arena);
     size_t opened_at = pack_row_open(&buffer, 3);
