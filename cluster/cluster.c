@@ -584,6 +584,7 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "commits", cluster->commit_count);
     json_add_number(json, "aborts", cluster->abort_count);
     json_add_number(json, "requests", cluster->request_count);
+    json_add_number(json, "row_cache_bytes", cluster->row_cache_bytes);
     json_add_number(json, "cached_reads", cluster->cached_read_count);
     json_add_number(json, "deferred_writes", cluster->deferred.count);
     json_add_number(json, "reroutes", cluster->reroute_count);
