@@ -2,7 +2,8 @@
  *
  *     pk-read   {"filters": [{"column": C, "value": V}], "readColumns": [{"column": C}],
  *                "operationId": ID}
- *     batch     {"operations": [{"method": "POST", "relative-url": "DB/TABLE/pk-read", "body": ..}]}
+ *     batch     {"operations": [{"method": "POST", "relative-url": "DB/TABLE/pk-read",
+ *                                "body": ..}]}
  *
  * Both become a list of reads. The caller runs them, stores each result in its read, and prints the
  * response. Code outside protocol/ includes this file through protocol.h.

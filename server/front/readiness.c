@@ -15,7 +15,7 @@
 #define FRESH_US         100000
 
 /* A request that waits for the running probe. It lives on the stack of its fiber. */
-struct asker {
+struct probe_request {
     struct list_link link;
     struct waiter *waiter;
 };
@@ -23,7 +23,7 @@ struct asker {
 struct readiness {
     struct front *front;
     struct waiter waiter; /* It has a task while a probe runs. */
-    struct list askers;
+    struct list requests;
     /* The result of the last probe. */
     bool is_ready;
     char line[64 + sizeof(struct cluster_reason)];
@@ -52,21 +52,21 @@ static void readiness_probe(struct task *task, void *argument) {
 
 static void readiness_wake_all(void *argument) {
     struct readiness *readiness = argument;
-    for (struct list_link *link; (link = list_pop_first(&readiness->askers)) != NULL;)
-        waiter_wake(CONTAINER_OF(link, struct asker, link)->waiter);
+    for (struct list_link *link; (link = list_pop_first(&readiness->requests)) != NULL;)
+        waiter_wake(CONTAINER_OF(link, struct probe_request, link)->waiter);
 }
 
 static void readiness_await_probe(struct readiness *readiness, struct waiter *waiter) {
     struct tasks *tasks = &readiness->front->tasks;
-    struct asker asker = {.waiter = waiter};
+    struct probe_request request = {.waiter = waiter};
     if (tasks_waiter_is_parked(tasks, &readiness->waiter)) {
         const struct task_entry entry = {readiness_probe, readiness_wake_all, readiness};
         task_start(tasks, &readiness->waiter, &entry);
     }
-    list_push_last(&readiness->askers, &asker.link);
-    while (list_holds(&asker.link))
-        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_CANCELLED && list_holds(&asker.link))
-            list_remove(&asker.link);
+    list_push_last(&readiness->requests, &request.link);
+    while (list_holds(&request.link))
+        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_CANCELLED && list_holds(&request.link))
+            list_remove(&request.link);
 }
 
 bool readiness_check(struct readiness *readiness, struct waiter *waiter, const char **line_out) {
@@ -82,7 +82,7 @@ struct readiness *readiness_open(struct front *front) {
     if (readiness == NULL) die_no_memory("the health check");
     *readiness = (struct readiness){.front = front, .line = "not ready: starting"};
     tasks_waiter_open(&front->tasks, &readiness->waiter);
-    list_open(&readiness->askers);
+    list_open(&readiness->requests);
     return readiness;
 }
 

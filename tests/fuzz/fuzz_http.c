@@ -1,5 +1,5 @@
-/* fuzz_http.c: fuzzes the HTTP machine and the REST requests. No bytes from a client may crash them,
- * and every response to a request that they accept must be valid JSON.
+/* fuzz_http.c: fuzzes the HTTP machine and the REST requests. No bytes from a client may crash
+ * them, and every response to a request that they accept must be valid JSON.
  *
  * The first byte of the input gives the size of the reads. Each filter's value is decoded for a
  * column of some type, and is sent back as the only column of its row.
