@@ -3,6 +3,12 @@
 # run only with `--setup all`. docs/internals/testing.md describes the kinds.
 criterion_dep = dependency('criterion', required: get_option('tests'))
 
+# libtessera with a model server in place of its transport, and with allocations that can fail.
+scripted_client_dep = declare_dependency(sources: files('client/scripted_server.c'),
+    link_with: static_library('scripted_client', client_sources, dependencies: client_below, build_by_default: false,
+        c_args: ['-Dmalloc=scripted_malloc', '-Dcalloc=scripted_calloc', '-Drealloc=scripted_realloc']),
+    dependencies: [client_below, base_dep])
+
 if criterion_dep.found()
     add_test_setup('core', exclude_suites: ['extended', 'full', 'sanitized', 'long'], is_default: true)
     add_test_setup('all', exclude_suites: ['full', 'sanitized', 'long'])
@@ -16,7 +22,7 @@ if criterion_dep.found()
     live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 
     foreach dir : ['base', 'row', 'wire', 'storage', 'binlog', 'meta', 'cluster', 'sql', 'protocol',
-                   'io', 'server', 'sim', 'lint', 'older', 'live', 'long']
+                   'io', 'client', 'server', 'sim', 'lint', 'older', 'live', 'long']
         subdir(dir)
     endforeach
 endif

@@ -2,6 +2,7 @@
 # one decoder of untrusted input. Its seed inputs, if it has any, are the files in <name>/.
 fuzzers = {
     'binlog': binlog_format_dep,
+    'client': scripted_client_dep,
     'geometry': sql_dep,
     'hand_over': declare_dependency(dependencies: storage_dep,
         sources: files('../storage/fake_disk.c', '../storage/shard_world.c')),
