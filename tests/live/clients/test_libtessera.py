@@ -4,6 +4,7 @@ With MYSQL_PORT set, the tests that need no cluster run against that MySQL serve
 """
 import datetime
 import os
+import pathlib
 import re
 import select
 import shlex
@@ -289,7 +290,7 @@ def test_an_account_gets_only_what_it_was_granted(connect, sql):
     assert batch.run() == ["DENIED"] * 6
 
 
-def test_each_way_to_send_a_password(connect, sql, tmp_path):
+def test_each_way_to_send_a_password(cluster, connect, sql):
     def first_login(plugin="caching_sha2_password", **options):
         sql("DROP USER IF EXISTS app", f"CREATE USER app IDENTIFIED WITH {plugin} BY '{'secret' * 9}'")
         return connect(user="app", password="secret" * 9, database=None, **options)
@@ -299,8 +300,7 @@ def test_each_way_to_send_a_password(connect, sql, tmp_path):
     first_login(tls=TLS_REQUIRED)
     connect(user="app", password="secret" * 9, database=None, tls=TLS_DISABLED)  # The server has cached the password.
     first_login(tls=TLS_DISABLED, get_server_public_key=1)
-    (tmp_path / "key.pem").write_text(sql("SHOW STATUS LIKE 'Caching_sha2_password_rsa_public_key'")[0][1])
-    first_login(tls=TLS_DISABLED, server_public_key=str(tmp_path / "key.pem"))
+    first_login(tls=TLS_DISABLED, server_public_key=f"{cluster.data}/tls/public_key.pem")
     first_login(hosts=sql("SELECT @@socket")[0][0])
     first_login("mysql_native_password", tls=TLS_DISABLED)
 
@@ -361,6 +361,24 @@ def test_a_killed_sql_daemon_costs_only_the_writes_in_flight(cluster, ports, con
     assert writer.batch().read(tables[writer], 1, 2, 3, 4).rows() == [(10,), (20,), (31,), None]
 
 
+def test_transfers_stay_exact_while_a_storage_daemon_is_killed(cluster, connect, sql):
+    sql("CREATE TABLE a (id INT PRIMARY KEY, v INT)", "INSERT INTO a VALUES " + ", ".join(f"({i * 1000}, 0)" for i in range(16)))
+    client, balances, keys = connect(), dict.fromkeys(range(0, 16000, 1000), 0), list(range(0, 16000, 1000))
+    a = client.table("a")
+    for i in range(60):
+        pair = (keys[i % 16], keys[(i + 5) % 16])
+        locks = client.batch().read(a, *pair, lock=EXCLUSIVE).run(NO_COMMIT)
+        if i == 20:
+            os.kill(cluster.pid("store1"), signal.SIGKILL)
+        if locks == ["OK", "OK"]:
+            assert [lock.rows for lock in locks] == [[(balances[key],)] for key in pair]
+        changed = {pair[0]: balances[pair[0]] - i, pair[1]: balances[pair[1]] + i}
+        outcome = client.batch().update(a, pair[0], changed[pair[0]]).update(a, pair[1], changed[pair[1]]).submit(COMMIT).wait()
+        assert outcome in ("OK", "CONFLICT", "ABORTED")
+        balances.update(changed if outcome == "OK" else {})
+    assert outcome == "OK" and dict(sql("SELECT * FROM a")) == balances
+
+
 # ---- The installed library ----
 
 def test_the_library_exports_the_header_and_cannot_end_the_process():
@@ -372,25 +390,40 @@ def test_the_library_exports_the_header_and_cannot_end_the_process():
     assert all(name.startswith("tessera_") for name in symbols("--extern-only", "--defined-only", f"{BUILD}/client/libtessera.a"))
 
 
-def test_the_example_builds_against_the_installed_library(port, sql, tmp_path):
+@pytest.fixture
+def installed(tmp_path):
+    """Installs the build below tmp_path, and returns a function that compiles a program against it and runs it."""
     output_of(["meson", "install", "-C", BUILD, "--no-rebuild", "--destdir", tmp_path])
     directory = next(tmp_path.glob("**/libtessera.so.0")).parent
-    examples = next(tmp_path.glob("**/doc/tessera/examples"))
     environment = {**os.environ, "PKG_CONFIG_PATH": f"{directory}/pkgconfig", "PKG_CONFIG_SYSROOT_DIR": str(tmp_path),
                    "PKG_CONFIG_ALLOW_SYSTEM_CFLAGS": "1", "PKG_CONFIG_ALLOW_SYSTEM_LIBS": "1", "LD_LIBRARY_PATH": str(directory)}
+
+    def build_and_run(source, *arguments, compiler=("cc", "-std=c99"), linking=()):
+        flags = shlex.split(output_of(["pkg-config", "--cflags", "--libs", *linking, "tessera"], env=environment))
+        output_of([*compiler, "-Wall", "-Wextra", "-pedantic", "-Werror", source, "-o", tmp_path / "program", *flags])
+        return output_of([tmp_path / "program", *arguments], env=environment)
+
+    return build_and_run
+
+
+def test_the_example_builds_against_the_installed_library(port, sql, installed, tmp_path):
+    examples = next(tmp_path.glob("**/doc/tessera/examples"))
+    example = (examples / "batches.c", f"127.0.0.1:{port}", "lib")
     sql(*(examples / "batches.sql").read_text().split(";")[:-1])
-
-    def build_and_run(compiler, *options):
-        flags = shlex.split(output_of(["pkg-config", "--cflags", "--libs", *options, "tessera"], env=environment))
-        output_of([*compiler, "-Wall", "-Wextra", "-pedantic", "-Werror", examples / "batches.c", "-o", tmp_path / "batches", *flags])
-        assert output_of([tmp_path / "batches", f"127.0.0.1:{port}", "lib"], env=environment) == EXAMPLE_OUTPUT
-
-    build_and_run(["cc", "-std=c99"])
+    assert installed(*example) == EXAMPLE_OUTPUT
     if shutil.which("c++"):
-        build_and_run(["c++", "-std=c++11", "-x", "c++"])
-    for shared in directory.glob("libtessera.so*"):
+        assert installed(*example, compiler=("c++", "-std=c++11", "-x", "c++")) == EXAMPLE_OUTPUT
+    for shared in list(tmp_path.glob("**/libtessera.so*")):
         shared.unlink()
-    build_and_run(["cc", "-std=c99"], "--static")
+    assert installed(*example, linking=["--static"]) == EXAMPLE_OUTPUT
+
+
+def test_the_program_of_the_guide_prints_what_the_guide_shows(cluster, installed, tmp_path):
+    page = pathlib.Path(ROOT, "docs/interfaces/libtessera.md").read_text(encoding="utf8")
+    program, output = re.search(r"```c\n(.*?)```.*?\./first\n(.*?)```", page, re.DOTALL).groups()
+    cluster.mysql(pathlib.Path(ROOT, "etc/sample.sql").read_text(encoding="utf8"), "--default-character-set=utf8mb4")
+    (tmp_path / "first.c").write_text(program.replace("3306", str(cluster.port)))
+    assert installed(tmp_path / "first.c") == output
 
 
 @pytest.mark.skipif(not shutil.which("javac") or not os.path.exists(JAR), reason="it needs etc/packages-test-all.txt")
