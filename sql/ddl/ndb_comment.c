@@ -196,9 +196,8 @@ static enum status parse_list(struct ddl_table *table, const struct option_list 
     size_t at = list_offset(comment, prefix);
     if (at == 0) return STATUS_OK;
     const size_t list_end = offset_of_any(comment, at, SLICE_LITERAL(" \t\r\n"));
-    /* NDB reads only the first list, which would leave the options of a second one without effect.
-     */
-    if (at == list_end ||
+    /* NDB reads only the first list, up to a space. Later options would have no effect. */
+    if (at == list_end || comment.data[list_end - 1] == ',' ||
         list_offset(slice_part(comment, list_end, comment.size - list_end), prefix) != 0)
         return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
                                       "A comment may have %s once, followed by its options with "
