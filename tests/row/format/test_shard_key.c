@@ -123,3 +123,32 @@ Test(shard_key, a_range_has_the_bucket_of_every_key_in_it) {
     cr_assert_gt(routed_count, 200);
     fixture_close(&fixture);
 }
+
+/* The primary key is (name, id, k), and the shard key is (name, k) or (id, k) in turn. */
+Test(shard_key, a_shard_finds_the_parts_that_are_not_a_prefix) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    const struct column_type number = column_type_bigint(COLUMN_NOT_NULL);
+    const struct column_type types[] = {column_type_varchar(700, COLLATION_DEFAULT), number,
+                                        number};
+    const struct row_layout *row = row_layout_of_types(types, 3, arena);
+    const struct key_part parts[] = {{0, 0, 0}, {1, 0, 0}, {2, INDEX_PART_DESCENDING, 0}};
+    const struct key_layout *primary = key_layout_of_parts(row, parts, 3, arena);
+    uint8_t text[700];
+    memset(text, 'x', sizeof text);
+    for (uint32_t size = 0; size <= sizeof text; size++) {
+        const uint32_t first = size % 2;
+        const struct value values[] = {value_of_string(slice_of(text, size), COLLATION_DEFAULT),
+                                       value_of_int(size), value_of_int(7)};
+        struct key_layout *shard_key =
+            key_layout_of_parts(row, (struct key_part[]){parts[first], parts[2]}, 2, arena);
+        shard_key->primary = primary;
+        struct buffer whole = buffer_of(arena), own = buffer_of(arena);
+        cr_assert_eq(key_of_values(primary, values, 3, &whole), STATUS_OK);
+        cr_assert_eq(key_of_values(shard_key, (struct value[]){values[first], values[2]}, 2, &own),
+                     STATUS_OK);
+        cr_assert_eq(shard_key_bucket_of_primary(shard_key, buffer_slice(&whole)),
+                     shard_key_bucket(shard_key, buffer_slice(&own)));
+    }
+    fixture_close(&fixture);
+}

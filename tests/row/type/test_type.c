@@ -109,3 +109,22 @@ Test(type, every_type_round_trips) {
     cr_assert_eq(reader_left(&reader), 0);
     fixture_close(&fixture);
 }
+
+Test(type, members_are_stored_in_utf8_and_held_in_their_character_set) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    const struct slice latin1 = SLICE_LITERAL("\xe9"), utf8 = SLICE_LITERAL("\u00e9");
+    const struct column_type type = {.kind = COLUMN_ENUM,
+                                     .collation = COLLATION_LATIN1_SWEDISH_CI,
+                                     .member_count = 1,
+                                     .members = &latin1};
+    cr_assert_str_eq(print(type, arena), "enum('\u00e9')");
+    struct buffer out = buffer_of(arena);
+    column_type_encode(&type, &out);
+    cr_assert(slice_equal(slice_part(buffer_slice(&out), out.size - utf8.size, utf8.size), utf8));
+    struct reader reader = reader_of(buffer_slice(&out));
+    struct column_type back;
+    column_type_decode(&reader, arena, &back);
+    cr_assert(slice_equal(back.members[0], latin1));
+    fixture_close(&fixture);
+}
