@@ -22,88 +22,105 @@ static const char digit_pairs[] = "000102030405060708091011121314151617181920212
                                   "50515253545556575859606162636465666768697071727374"
                                   "75767778798081828384858687888990919293949596979899";
 
+/* The number of bits gives the number of digits up to one, as in Warren, "Hacker's Delight". */
+static size_t count_digits(uint64_t value) {
+    static const uint64_t powers[TEXT_U64_BYTES_MAX] = {0,
+                                                        10U,
+                                                        100U,
+                                                        1000U,
+                                                        10000U,
+                                                        100000U,
+                                                        1000000U,
+                                                        10000000U,
+                                                        100000000U,
+                                                        1000000000U,
+                                                        10000000000U,
+                                                        100000000000U,
+                                                        1000000000000U,
+                                                        10000000000000U,
+                                                        100000000000000U,
+                                                        1000000000000000U,
+                                                        10000000000000000U,
+                                                        100000000000000000U,
+                                                        1000000000000000000U,
+                                                        10000000000000000000U};
+    const size_t estimate = (size_t)(64 - __builtin_clzll(value | 1)) * 1233 >> 12;
+    return estimate + (value >= powers[estimate]);
+}
+
+static inline void put_pair(char *out, uint32_t pair) { memcpy(out, digit_pairs + 2 * pair, 2); }
+
+/* Writes the digits of `value` and returns their number. The pairs of a block of eight digits do
+ * not depend on each other, so the processor computes them in parallel. */
+static size_t put_number(char *out, uint64_t value) {
+    const size_t count = count_digits(value);
+    char *at = out + count;
+    for (; value >= 100000000; value /= 100000000) {
+        const uint32_t block = (uint32_t)(value % 100000000);
+        const uint32_t high = block / 10000, low = block % 10000;
+        at -= 8;
+        put_pair(at, high / 100);
+        put_pair(at + 2, high % 100);
+        put_pair(at + 4, low / 100);
+        put_pair(at + 6, low % 100);
+    }
+    uint32_t rest = (uint32_t)value;
+    for (; rest >= 100; rest /= 100) put_pair(at -= 2, rest % 100);
+    if (rest >= 10)
+        put_pair(out, rest);
+    else
+        out[0] = (char)('0' + rest);
+    return count;
+}
+
 size_t text_format_u64(char out[static TEXT_U64_BYTES_MAX], uint64_t value) {
-    char digits[TEXT_U64_BYTES_MAX];
-    size_t at = sizeof(digits);
-    for (; value >= 100; value /= 100) {
-        at -= 2;
-        memcpy(digits + at, digit_pairs + 2 * (value % 100), 2);
-    }
-    if (value >= 10) {
-        at -= 2;
-        memcpy(digits + at, digit_pairs + 2 * value, 2);
-    } else {
-        digits[--at] = (char)('0' + value);
-    }
-    memcpy(out, digits + at, sizeof(digits) - at);
-    return sizeof(digits) - at;
+    return put_number(out, value);
 }
 
 size_t text_format_i64(char out[static TEXT_I64_BYTES_MAX], int64_t value) {
-    char digits[TEXT_U64_BYTES_MAX];
-    uint64_t magnitude = value < 0 ? -(uint64_t)value : (uint64_t)value;
-    size_t sign = value < 0, length = text_format_u64(digits, magnitude);
+    if (value >= 0) return put_number(out, (uint64_t)value);
     out[0] = '-';
-    memcpy(out + sign, digits, length);
-    return sign + length;
+    return 1 + put_number(out + 1, -(uint64_t)value);
 }
 
-/* The decimal digits and exponent of a finite, positive number. */
-struct decimal_digits {
-    char digits[TEXT_U64_BYTES_MAX]; /* Trailing zeros are removed. */
-    int count;
-    int exponent; /* The power of ten of the first digit. */
-};
-
-static struct decimal_digits digits_of(struct float_digits number) {
-    struct decimal_digits digits;
-    digits.count = (int)text_format_u64(digits.digits, number.significand);
-    digits.exponent = number.exponent + digits.count - 1;
-    return digits;
-}
-
-static void put_zeros(struct writer *out, int count) {
-    for (; count > 0; count--) writer_u8(out, '0');
-}
-
-static void put_plain(struct writer *out, const struct decimal_digits *digits) {
-    int whole = digits->exponent + 1; /* The number of digits before the decimal point. */
-    if (whole <= 0) {
-        writer_bytes(out, SLICE_LITERAL("0."));
-        put_zeros(out, -whole);
-        writer_bytes(out, slice_of(digits->digits, (size_t)digits->count));
-        return;
+/* Writes the digits with a decimal point after the first `whole` of them, and returns the size. */
+static size_t put_with_point(char *out, uint64_t significand, size_t whole) {
+    const size_t count = put_number(out + 1, significand);
+    char moved = '.';
+    for (size_t i = whole; i > 0; i--) {
+        const char digit = out[i];
+        out[i] = moved;
+        moved = digit;
     }
-    int leading = MIN(whole, digits->count);
-    writer_bytes(out, slice_of(digits->digits, (size_t)leading));
-    put_zeros(out, whole - leading);
-    if (digits->count == leading) return;
-    writer_u8(out, '.');
-    writer_bytes(out, slice_of(digits->digits + leading, (size_t)(digits->count - leading)));
+    out[0] = moved;
+    return count + (count > whole);
 }
 
-static void put_scientific(struct writer *out, const struct decimal_digits *digits) {
-    writer_u8(out, (uint8_t)digits->digits[0]);
-    if (digits->count > 1) writer_u8(out, '.');
-    writer_bytes(out, slice_of(digits->digits + 1, (size_t)(digits->count - 1)));
-    writer_u8(out, 'e');
-    char exponent[TEXT_I64_BYTES_MAX];
-    writer_bytes(out, slice_of(exponent, text_format_i64(exponent, digits->exponent)));
+/* Chooses between the plain and the scientific form as MySQL does (TEXT-1). */
+static size_t put_magnitude(char *out, struct float_digits number) {
+    const int first = number.exponent + (int)count_digits(number.significand) - 1;
+    if (first < PLAIN_EXPONENT_MIN || (first > PLAIN_EXPONENT_MAX && number.exponent >= 0)) {
+        size_t size = put_with_point(out, number.significand, 1);
+        out[size++] = 'e';
+        if (first < 0) out[size++] = '-';
+        return size + put_number(out + size, (uint64_t)abs(first));
+    }
+    if (number.exponent >= 0) {
+        const size_t count = put_number(out, number.significand);
+        memset(out + count, '0', (size_t)number.exponent);
+        return count + (size_t)number.exponent;
+    }
+    if (first >= 0) return put_with_point(out, number.significand, (size_t)first + 1);
+    const size_t leading = (size_t)(1 - first);
+    memset(out, '0', leading);
+    out[1] = '.';
+    return leading + put_number(out + leading, number.significand);
 }
 
-static size_t put_digits(char *out, const struct decimal_digits *digits, double signed_value) {
-    struct writer writer = writer_of(out, TEXT_DOUBLE_BYTES_MAX);
-    if (signbit(signed_value)) writer_u8(&writer, '-');
-    /* Choose between the plain and the scientific form as MySQL does (TEXT-1). */
-    bool is_plain =
-        digits->exponent >= PLAIN_EXPONENT_MIN &&
-        (digits->exponent <= PLAIN_EXPONENT_MAX || digits->count > digits->exponent + 1);
-    if (is_plain)
-        put_plain(&writer, digits);
-    else
-        put_scientific(&writer, digits);
-    CHECK(!writer.failed);
-    return writer_written(&writer).size;
+static size_t put_digits(char *out, struct float_digits number, double signed_value) {
+    const size_t sign = signbit(signed_value) != 0;
+    out[0] = '-';
+    return sign + put_magnitude(out + sign, number);
 }
 
 size_t text_format_double(char out[static TEXT_DOUBLE_BYTES_MAX], double value) {
@@ -114,15 +131,13 @@ size_t text_format_double(char out[static TEXT_DOUBLE_BYTES_MAX], double value) 
         size_t sign = signbit(value) != 0;
         return sign + text_format_u64(out + sign, (uint64_t)magnitude);
     }
-    const struct decimal_digits digits = digits_of(float_digits_shortest(magnitude));
-    return put_digits(out, &digits, value);
+    return put_digits(out, float_digits_shortest(magnitude), value);
 }
 
 size_t text_format_float(char out[static TEXT_DOUBLE_BYTES_MAX], float value) {
     CHECK(isfinite(value));
     if (value == 0) return text_format_double(out, (double)value);
-    const struct decimal_digits digits = digits_of(float_digits_of_float(fabsf(value)));
-    return put_digits(out, &digits, (double)value);
+    return put_digits(out, float_digits_of_float(fabsf(value)), (double)value);
 }
 
 enum status text_parse_u64(struct slice text, uint64_t *value_out) {
