@@ -19,6 +19,7 @@
 
 #define NULL_MAP_SIZE(column_count) (((size_t)(column_count) + 9) / 8)
 #define BINARY_TIME_BYTES_MAX       ((size_t)13)
+#define SHORT_ROOM_BYTES            (1 + VALUE_TEXT_BYTES_MAX)
 
 void reply_text_begin(struct protocol *protocol) { packet_begin(&protocol->output); }
 
@@ -280,6 +281,61 @@ void reply_binary_value(struct protocol *protocol, const struct column_type *typ
     binary_value(&protocol->output, type, value);
 }
 
+/* ---- Short values ----
+ *
+ * Most values are integers, doubles or short strings. These functions write such a value at `to`,
+ * which has SHORT_ROOM_BYTES of room, and return its end. They return NULL for any other value. */
+
+static inline uint8_t *short_string(uint8_t *to, const struct column_type *type,
+                                    const struct value *value) {
+    if (value->kind != VALUE_STRING || value->size >= LENENC_NULL ||
+        !column_kind_is_string(type->kind))
+        return NULL;
+    to[0] = (uint8_t)value->size;
+    if (value->size > 0) memcpy(to + 1, value->bytes, value->size);
+    return to + 1 + value->size;
+}
+
+static inline uint8_t *short_text(uint8_t *to, const struct column_type *type,
+                                  const struct value *value) {
+    if ((type->flags & COLUMN_ZEROFILL) != 0) return NULL;
+    if (value->kind == VALUE_INT)
+        to[0] = (uint8_t)int_to_text(value->i, to + 1);
+    else if (value->kind == VALUE_DOUBLE && value->scale >= SCALE_NOT_FIXED)
+        to[0] = (uint8_t)double_to_text(value->d, value->scale, to + 1);
+    else
+        return short_string(to, type, value);
+    return to + 1 + to[0];
+}
+
+static inline uint8_t *short_binary(uint8_t *to, const struct column_type *type,
+                                    const struct value *value) {
+    const bool is_integer = value->kind == VALUE_INT || value->kind == VALUE_UINT;
+    store_le64(to, value->u);
+    if (type->kind == (is_integer ? COLUMN_BIGINT : COLUMN_DOUBLE))
+        return is_integer || value->kind == VALUE_DOUBLE ? to + 8 : NULL;
+    return is_integer && type->kind == COLUMN_INT ? to + 4 : short_string(to, type, value);
+}
+
+/* Writes the leading short values of the list, and returns their number. The position stays in a
+ * register meanwhile, whereas each byte written through `output` could change its fields. */
+static uint32_t short_values(struct output *output, enum row_format format,
+                             const struct column_type *types, const struct value *values,
+                             uint32_t count) {
+    uint8_t *to = output_room(output, SHORT_ROOM_BYTES);
+    const uint8_t *const last = output->data + output->capacity - SHORT_ROOM_BYTES;
+    uint32_t at = 0;
+    for (; at < count && to <= last; at++) {
+        uint8_t *end = format == ROW_TEXT ? short_text(to, &types[at], &values[at])
+                                          : short_binary(to, &types[at], &values[at]);
+        if (end == NULL) break;
+        to = end;
+    }
+    output_wrote(output, to);
+    output->column_index += at;
+    return at;
+}
+
 /* ---- Whole rows ---- */
 
 /* Interrupts a long row before column `at`, so that its full packets can be sent. It completes the
@@ -336,6 +392,8 @@ enum status reply_row(struct protocol *protocol, enum row_format format,
                       const struct column_type *types, const struct value *values, uint32_t count) {
     struct output *output = &protocol->output;
     for (uint32_t i = row_begin(output, format, count); i < count; i++) {
+        i += short_values(output, format, types + i, values + i, count - i);
+        if (i == count) break;
         if (output->size - output->packet_at > PACKET_PIECE_BYTES_MAX + PACKET_HEADER_BYTES)
             return row_cut(protocol, values, i, count);
         if (is_long(&types[i], &values[i])) {
