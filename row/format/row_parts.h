@@ -64,6 +64,8 @@ static inline void row_read_fixed(const struct row_column *column, const uint8_t
         uint64_t head = column->read == READ_INT ? value_head_of(VALUE_INT, 0)
                                                  : value_head_of(VALUE_DECIMAL, column->scale);
         value_put(out, head, high | load_le32(at));
+    } else if (column->read == READ_DOUBLE) {
+        value_put(out, value_head_of(VALUE_DOUBLE, column->scale), load_le64(at));
     } else if (column->read == READ_DATE) {
         value_put(out, value_head_of(VALUE_DATE, column->scale), (uint64_t)load_le24(at) << 41);
     } else {
@@ -71,8 +73,10 @@ static inline void row_read_fixed(const struct row_column *column, const uint8_t
     }
 }
 
-static inline void row_read(const struct row_layout *layout, const struct row_parts *parts,
-                            uint32_t index, struct arena *arena, struct value *out) {
+static inline __attribute__((always_inline)) void row_read(const struct row_layout *layout,
+                                                           const struct row_parts *parts,
+                                                           uint32_t index, struct arena *arena,
+                                                           struct value *out) {
     const struct row_column *column = &layout->columns[index];
     const struct row_place *place = &parts->places[index];
     if (column->slot >= parts->count) {
