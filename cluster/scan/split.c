@@ -54,7 +54,11 @@ static uint32_t router_find_buckets(struct router *router) {
     if (router->spec->position_kind == POSITION_POINTS) {
         struct slice key = SLICE_EMPTY;
         CHECK(unpack_point(&router->reader, &key));
-        return shard_search_key(&router->search, key, router->places) ? 1 : 0;
+        if (router->spec->index != 0)
+            return shard_search_key(&router->search, key, router->places) ? 1 : 0;
+        /* A primary key is whole and has the shard key's bytes, so it needs no search. */
+        router->places[0] = (uint16_t)shard_key_bucket_of_primary(router->search.shard_key, key);
+        return 1;
     }
     struct pack_range packed = {0};
     CHECK(unpack_range(&router->reader, &packed));
