@@ -115,7 +115,7 @@ static union key_cell cell_of(const struct reply *reply, uint32_t row, uint32_t 
     switch (type) {
     case KEY_INTEGER: return (union key_cell){.integer = reply_number(reply, row, column)};
     case KEY_REAL: return (union key_cell){.real = reply_real(reply, row, column)};
-    case KEY_TEXT: return (union key_cell){.text = reply_field(reply, row, column)};
+    case KEY_TEXT: return (union key_cell){.text = reply_bytes(reply, row, column)};
     }
     UNREACHABLE();
 }

@@ -33,13 +33,13 @@ struct prepared_cache {
 
 /* ---- replies ---- */
 
-struct slice reply_field(const struct reply *reply, uint32_t row, uint32_t column) {
+struct slice reply_bytes(const struct reply *reply, uint32_t row, uint32_t column) {
     if (row >= reply->row_count || column >= reply->column_count) return SLICE_EMPTY;
     return reply->fields[(size_t)row * reply->column_count + column];
 }
 
 const char *reply_text(const struct reply *reply, uint32_t row, uint32_t column) {
-    const struct slice field = reply_field(reply, row, column);
+    const struct slice field = reply_bytes(reply, row, column);
     return field.data == NULL ? "" : (const char *)field.data;
 }
 

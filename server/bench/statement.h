@@ -17,7 +17,7 @@ struct reply {
 };
 
 /* These return a value of a reply. One that is missing or NULL counts as empty or 0. */
-struct slice reply_field(const struct reply *reply, uint32_t row, uint32_t column);
+struct slice reply_bytes(const struct reply *reply, uint32_t row, uint32_t column);
 const char *reply_text(const struct reply *reply, uint32_t row, uint32_t column);
 int64_t reply_number(const struct reply *reply, uint32_t row, uint32_t column);
 double reply_real(const struct reply *reply, uint32_t row, uint32_t column);

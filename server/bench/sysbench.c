@@ -141,7 +141,7 @@ static void select_points(struct client *client, int count) {
         const int id = random_id(client);
         const struct reply row =
             bench_query_row(client, pattern_of(client, table, SELECT_POINT), id);
-        expect_c(client, table, id, reply_field(&row, 0, 0));
+        expect_c(client, table, id, reply_bytes(&row, 0, 0));
     }
 }
 
@@ -178,7 +178,7 @@ static void select_random_points(struct client *client) {
         bool is_wanted = false;
         for (int i = 0; i < POINT_COUNT; i++) is_wanted |= keys[i].number == k;
         client_expect(client, is_wanted, "a search for other values has found k = %ld", k);
-        expect_c(client, 0, reply_number(&rows, row, 0), reply_field(&rows, row, 2));
+        expect_c(client, 0, reply_number(&rows, row, 0), reply_bytes(&rows, row, 2));
     }
 }
 
@@ -315,7 +315,7 @@ static void check_rows(struct client *client, uint32_t table) {
             const int64_t id = reply_number(&rows, i, 0);
             client_expect(client, id == last_id + 1 || last_id >= sysbench->row_count,
                           "%s lacks row %ld", tables[table].name, last_id + 1);
-            expect_c(client, table, id, reply_field(&rows, i, 1));
+            expect_c(client, table, id, reply_bytes(&rows, i, 1));
             last_id = id;
         }
     } while (rows.row_count > 0);

@@ -241,9 +241,9 @@ static void order_status(struct client *client, struct district district) {
     client_expect(client, lines.row_count == reply_number(&order, 0, 1),
                   "order (%d, %d, %d) shows %u lines instead of %s", w, d, id, lines.row_count,
                   reply_text(&order, 0, 1));
-    const bool has_carrier = reply_field(&order, 0, 2).data != NULL;
+    const bool has_carrier = reply_bytes(&order, 0, 2).data != NULL;
     for (uint32_t i = 0; i < lines.row_count; i++)
-        client_expect(client, (reply_field(&lines, i, 0).data != NULL) == has_carrier,
+        client_expect(client, (reply_bytes(&lines, i, 0).data != NULL) == has_carrier,
                       "order (%d, %d, %d) shows a part of a delivery", w, d, id);
     (void)bench_commit(client);
 }

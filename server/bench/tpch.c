@@ -44,7 +44,7 @@ static void tpch_run(struct client *client, const struct operation *operation) {
     for (uint32_t row = 0; row < right->row_count; row++)
         for (uint32_t i = 0; i < right->column_count; i++)
             client_expect(client,
-                          values_agree(reply_field(&found, row, i), reply_field(right, row, i)),
+                          values_agree(reply_bytes(&found, row, i), reply_bytes(right, row, i)),
                           "query %u has '%s' instead of '%s' in row %u, column %u", number,
                           reply_text(&found, row, i), reply_text(right, row, i), row + 1, i + 1);
 }
