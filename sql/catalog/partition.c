@@ -69,7 +69,7 @@ static void put_value(struct buffer *out, const struct value *value) {
         append(out, "0x");
         for (uint32_t i = 0; i < value->size; i++) buffer_printf(out, "%02X", value->bytes[i]);
     } else {
-        put_text(out, value_slice(value));
+        put_text(out, column_text_to_utf8(value->collation, value_slice(value), out->arena));
     }
 }
 

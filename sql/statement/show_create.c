@@ -72,10 +72,16 @@ static void put_default(struct buffer *out, const struct column_definition *colu
     }
     append(out, " DEFAULT ");
     struct slice text = column_default_text(column, arena);
-    if (column->type.kind == COLUMN_BIT)
+    const bool is_binary =
+        column->default_value.kind == VALUE_STRING && column->type.collation == COLLATION_BINARY;
+    if (column->type.kind == COLUMN_BIT) {
         buffer_append(out, text);
-    else
+    } else if (is_binary && charset_check(CHARSET_UTF8MB3, text) < text.size) {
+        append(out, "0x"); /* A client would damage such bytes between quotes. */
+        for (size_t i = 0; i < text.size; i++) buffer_printf(out, "%02X", text.data[i]);
+    } else {
         quote_string(out, text);
+    }
 }
 
 static void put_generated(struct buffer *out, const struct column_definition *column) {

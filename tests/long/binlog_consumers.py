@@ -58,7 +58,7 @@ OTHER_TYPES = {
     "VARCHAR(5) CHARSET utf16le": TEXTS, "LONGTEXT CHARSET gbk": ("'中文'",), "VARCHAR(5) CHARSET gb18030": ("'中😀'",),
     "CHAR(4) CHARSET sjis": ("'日本ｱ'",), "VARCHAR(4) CHARSET ujis": ("'日本'",), "VARCHAR(4) CHARSET euckr": ("'한글'",),
     "VARCHAR(4) CHARSET big5": ("'中文'",), "VARCHAR(4) CHARSET koi8r": ("'да'",), "VARCHAR(4) CHARSET utf8mb3": TEXTS,
-    "LONGBLOB": ("REPEAT('l', 70000)",), "ENUM('x', 'é') CHARSET utf16": ("'é'", "'none'"), "ENUM('x', 'é') CHARSET latin1": ("'x'",),
+    "LONGBLOB": ("REPEAT('l', 70000)",), "ENUM('x', 'é') CHARSET utf16": ("'é'", "'none'"), "ENUM('x', 'é') CHARSET latin1": ("'x'", "'é'"),
     f"ENUM({', '.join(repr(f'e{i}') for i in range(300))})": ("'e299'",), f"SET({', '.join(repr(f's{i}') for i in range(40))})": ("'s0,s39'",),
     "POINT": ("POINT(1, 2)",), "GEOMETRY": ("ST_GeomFromText('LINESTRING(0 0, 1 1)', 4326)",),
     "JSON": ("JSON_ARRAY(1.50, -12345678901.000000001, DATE '2024-02-29', TIME '-100:00:00.5', TIMESTAMP '2024-02-29 01:02:03.4')",
