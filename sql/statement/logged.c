@@ -179,10 +179,13 @@ enum status logged_attach(struct session *session, struct ddl_change *change) {
         put_text(session, change, &query);
     }
     if (statement->kind == AST_FLUSH) query.text = SLICE_LITERAL(LOGGED_ROTATION);
-    if (query.text.size > TEXT_BYTES_MAX) {
+    /* The event has one byte for the size of the database's name. */
+    if (query.text.size > TEXT_BYTES_MAX || query.database.size > UINT8_MAX) {
         if (cluster_binlog(session_cluster(session)) == NULL) return STATUS_OK;
         (void)!diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
-                                 "the statement is too long");
+                                 query.text.size > TEXT_BYTES_MAX
+                                     ? "the statement is too long"
+                                     : "the name of the database has more than 255 bytes");
         return STATUS_INVALID;
     }
     if (query.text.size > 0 && change->kind == DDL_CREATE_TABLE && change->confirms) {
