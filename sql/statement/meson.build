@@ -19,6 +19,7 @@ sources = files(
     'replica/binlog.c',
     'replica/channel.c',
     'replica/control.c',
+    'replica/copy.c',
     'replica/ddl.c',
     'replica/filter.c',
     'replica/rows.c',

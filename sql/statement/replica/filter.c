@@ -15,6 +15,7 @@
 #include "sql/common/quote.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
+#include "sql/statement/replica/copy.h"
 
 static const char *const rule_names[FILTER_RULE_COUNT] = {
     "REPLICATE_DO_DB",        "REPLICATE_IGNORE_DB",     "REPLICATE_DO_TABLE",
@@ -310,5 +311,8 @@ enum status filter_statement(const struct filter *filter, struct session *sessio
         *text_out = drop_text(filter, ast, &names);
     else if (renames)
         *text_out = renamed_text(filter, session, statement);
-    return STATUS_OK;
+    const bool is_copy =
+        has_only_table(filter) && !passes_name(filter, &filter->renamed, names.arena);
+    return is_copy ? copy_adapt_statement(session, &filter->renamed, ast->kind, text_out)
+                   : STATUS_OK;
 }
