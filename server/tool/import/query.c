@@ -19,7 +19,8 @@ static const char *const session_settings[] = {
     /* The source may hold values that a strict mode would refuse. */
     [SIDE_TARGET] = "SET time_zone = '+00:00', max_execution_time = 0, foreign_key_checks = 0, "
                     "sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', autocommit = 1, "
-                    "transaction_isolation = 'REPEATABLE-READ', wait_timeout = 2592000",
+                    "transaction_isolation = 'REPEATABLE-READ', wait_timeout = 2592000, "
+                    "restrict_fk_on_non_standard_key = 0",
 };
 
 static const char *side_name(const struct import_link *link) {

@@ -75,7 +75,8 @@ static enum status put_variables(struct replicated *replicated) {
         {VARIABLE_timestamp, true, value_of_double(time_s)},
         {VARIABLE_foreign_key_checks, true,
          value_of_int((query->options & BINLOG_OPTION_NO_FOREIGN_KEY_CHECKS) == 0)},
-        /* The source has enforced the first, and has written the result of the second. */
+        /* The source has enforced the first two, and has written the result of the third. */
+        {VARIABLE_restrict_fk_on_non_standard_key, true, value_of_int(0)},
         {VARIABLE_sql_require_primary_key, true, value_of_int(0)},
         {VARIABLE_sql_generate_invisible_primary_key, true, value_of_int(0)},
         {VARIABLE_character_set_client, query->client_collation != 0,
