@@ -19,6 +19,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/common/quote.h"
 
 #define PERSISTED_FORMAT 1
 #define PERSISTED_PREFIX SLICE_LITERAL("variable/")
@@ -223,7 +224,28 @@ enum status persisted_forget(struct session *session, struct slice name) {
     return status;
 }
 
-/* ---- the virtual table ---- */
+/* ---- listing the values ---- */
+
+bool persisted_next_statement(const struct schema *schema, struct schema_cursor *cursor,
+                              struct arena *arena, struct slice *name_out,
+                              struct slice *statement_out) {
+    struct persisted persisted;
+    const enum variable variable = next(schema, cursor, &persisted);
+    if (variable == VARIABLE_COUNT) return false;
+    const char *name = variable_info(variable)->name;
+    struct buffer out = buffer_of(arena);
+    buffer_printf(&out, "SET PERSIST%s %s = ", persisted.from == PERSISTED_FROM_NOW ? "" : "_ONLY",
+                  name);
+    if (persisted.value.kind == VALUE_STRING)
+        quote_string(&out, value_slice(&persisted.value));
+    else if (value_is_null(&persisted.value))
+        buffer_printf(&out, "NULL");
+    else
+        buffer_append(&out, variable_text(variable, &persisted.value, arena));
+    *name_out = slice_of_text(name);
+    *statement_out = buffer_slice(&out);
+    return true;
+}
 
 enum status info_persisted_variables(struct info_row *row) {
     struct schema_cursor cursor = {0};

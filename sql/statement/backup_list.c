@@ -9,6 +9,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/event.h"
+#include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/catalog/system_table.h"
@@ -285,7 +286,7 @@ static bool key_is_of(struct slice key, enum ast_routine_kind kind, struct arena
     return has_prefix(key, routine_key(arena, kind, SLICE_EMPTY));
 }
 
-/* Other objects, such as table locks and persisted variables, are not part of a backup. */
+/* Other objects, such as table locks and replication channels, are not part of a backup. */
 static enum status send_object(const struct listing *listing, struct slice database,
                                struct slice key, struct slice bytes) {
     struct arena *arena = listing->arena;
@@ -371,7 +372,7 @@ static enum status send_account(const struct listing *listing, struct slice key,
     return status == STATUS_OK ? send_roles(listing, &account, item.name) : status;
 }
 
-/* ---- databases ---- */
+/* ---- databases and variables ---- */
 
 static enum status send_database(const struct listing *listing, struct slice database) {
     struct session *session = listing->session;
@@ -395,6 +396,16 @@ static enum status send_database(const struct listing *listing, struct slice dat
     return status;
 }
 
+static enum status send_variables(const struct listing *listing) {
+    struct schema_cursor cursor = {0};
+    struct item item = {.kind = "variable"};
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && persisted_next_statement(listing->session->schema, &cursor,
+                                                           listing->arena, &item.name, &item.text))
+        status = item_send(listing, &item);
+    return status;
+}
+
 enum status backup_list(struct session *session, const struct kept_name *name, uint32_t lease_ms) {
     static const char *const columns[] = {"kind",     "database",  "name",      "number",
                                           "head",     "text",      "copy_text", "current_database",
@@ -408,5 +419,5 @@ enum status backup_list(struct session *session, const struct kept_name *name, u
     struct slice database;
     while (status == STATUS_OK && schema_next_database(session->schema, &cursor, &database))
         status = send_database(&listing, database);
-    return status;
+    return status == STATUS_OK ? send_variables(&listing) : status;
 }

@@ -28,6 +28,7 @@ static const struct {
     [ITEM_ACCOUNT] = {"account", "", "CREATE USER "},
     [ITEM_GRANT] = {"grant", "", "GRANT "},
     [ITEM_TABLESPACE] = {"tablespace", "", "CREATE TABLESPACE "},
+    [ITEM_VARIABLE] = {"variable", "", "SET PERSIST"},
 };
 
 void definitions_append(struct buffer *out, const struct slice fields[ITEM_FIELD_COUNT]) {

@@ -34,6 +34,7 @@ enum item_kind {
     ITEM_GRANT,   /* It belongs to the last account before it. */
     /* One of the statements that create a tablespace or a log file group with its files. */
     ITEM_TABLESPACE,
+    ITEM_VARIABLE, /* The value of a SET PERSIST. */
 };
 
 struct item {

@@ -110,7 +110,8 @@ static const char *action_of(struct restore *restore, const struct item *item) {
                                         [ITEM_ACCOUNT] = "create the account",
                                         [ITEM_GRANT] = "restore a grant to",
                                         [ITEM_TABLESPACE] =
-                                            "create the tablespace or log file group"};
+                                            "create the tablespace or log file group",
+                                        [ITEM_VARIABLE] = "persist the variable"};
     return target_action(&restore->main, verbs[item->kind], restore_target_of(restore, item));
 }
 
@@ -166,6 +167,51 @@ static enum status grant_run(struct restore *restore, uint32_t place) {
         return status;
     log_warning("cannot %s, because its object was missing in the backup: %s",
                 action_of(restore, &items[place]), restore->main.link.error);
+    return STATUS_OK;
+}
+
+/* ALTER TABLE may drop a column that a trigger uses, but CREATE TRIGGER refuses such a body. */
+static enum status trigger_create(struct restore *restore, uint32_t place) {
+    const enum status status = object_create(restore, place);
+    if (status != STATUS_ABORTED || restore->main.link.error_number != ER_BAD_FIELD_ERROR)
+        return status;
+    log_warning("cannot %s, which was invalid in the backup too: %s",
+                action_of(restore, &restore->backup.definitions.items[place]),
+                restore->main.link.error);
+    return STATUS_OK;
+}
+
+/* These variables describe the role of the old cluster, and would stop the restore itself. */
+static bool variable_forbids_writes(struct slice name) {
+    return slice_equal(name, SLICE_LITERAL("read_only")) ||
+           slice_equal(name, SLICE_LITERAL("super_read_only")) ||
+           slice_equal(name, SLICE_LITERAL("transaction_read_only"));
+}
+
+struct variable_probe {
+    struct slice name;
+    uint64_t count;
+};
+
+static enum status variable_probe_work(struct job *job, void *context) {
+    struct variable_probe *probe = context;
+    struct buffer query = buffer_of(&job->arena);
+    buffer_printf(&query, "SELECT COUNT(*) FROM performance_schema.persisted_variables "
+                          "WHERE variable_name = ");
+    sql_put_bytes(&query, probe->name);
+    return job_query_number(job, buffer_slice(&query), &probe->count);
+}
+
+/* A value that the cluster has persisted itself stays (RESTORE-1). A refusal is only a warning,
+ * because another release may lack the variable, and the data does not depend on it. */
+static enum status variable_persist(struct restore *restore, uint32_t place) {
+    const struct item *item = &restore->backup.definitions.items[place];
+    struct variable_probe probe = {.name = item->name};
+    if (variable_forbids_writes(item->name)) return STATUS_OK;
+    enum status status = job_run(&restore->main, variable_probe_work, &probe);
+    if (status == STATUS_OK && probe.count == 0) status = statement_run(restore, place);
+    if (status != STATUS_ABORTED) return status;
+    log_warning("cannot %s: %s", action_of(restore, item), restore->main.link.error);
     return STATUS_OK;
 }
 
@@ -228,7 +274,8 @@ bool restore_create_tables(struct restore *restore) {
 bool restore_create_rest(struct restore *restore) {
     return kind_create(restore, ITEM_ACCOUNT, account_create) &&
            kind_create(restore, ITEM_ROUTINE, object_create) && views_create(restore) &&
-           kind_create(restore, ITEM_TRIGGER, object_create) &&
+           kind_create(restore, ITEM_TRIGGER, trigger_create) &&
            kind_create(restore, ITEM_GRANT, grant_run) &&
-           kind_create(restore, ITEM_EVENT, object_create);
+           kind_create(restore, ITEM_EVENT, object_create) &&
+           kind_create(restore, ITEM_VARIABLE, variable_persist);
 }
