@@ -1,10 +1,12 @@
 /* archive.c: opens a backup store, checks names, and lists and removes objects. */
 #include <ctype.h>
+#include <errno.h>
 #include <limits.h>
 #include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/codec/compress.h"
 #include "base/grow.h"
@@ -87,6 +89,14 @@ void archive_close(struct archive *archive) {
     heap_close(&archive->heap);
     OPENSSL_cleanse(archive->key, sizeof archive->key);
     free(archive);
+}
+
+enum status archive_check_exists(struct archive *archive) {
+    if (archive->s3 != NULL || access(archive->location, F_OK) == 0 || errno != ENOENT)
+        return STATUS_OK;
+    return archive_fail(archive, STATUS_NOT_FOUND,
+                        "the directory %s does not exist. Check the path, and that it is mounted.",
+                        archive->location);
 }
 
 enum status archive_export(struct archive *archive, struct arena *arena,

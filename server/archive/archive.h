@@ -64,6 +64,10 @@ void archive_close(struct archive *archive);
 const char *archive_error(const struct archive *archive);
 bool archive_is_encrypted(const struct archive *archive);
 
+/* Returns NOT_FOUND for a directory that does not exist, as after a typing error or while its file
+ * system is not mounted. A missing bucket is reported by every request instead. */
+MUST_USE enum status archive_check_exists(struct archive *archive);
+
 /* What another process needs to open the same store without this one's environment. */
 struct archive_access {
     const char *location; /* An absolute path, or an s3:// location with its endpoint and region. */

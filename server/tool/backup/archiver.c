@@ -13,6 +13,8 @@
  *   (ARCHIVER-3) If the cluster has purged transactions that were not uploaded, or has a new
  *       stream, the upload begins again at the binlog's end, and a backup follows at once.
  *   (ARCHIVER-4) A backup runs in a child process, so the upload goes on meanwhile.
+ *   (ARCHIVER-5) The archiver does not create a store's directory that has vanished. It would
+ *       otherwise fill the local disk below a mount point, and report no problem.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -417,7 +419,8 @@ static void report_write(struct archiver *archiver) {
 static bool round_run(struct archiver *archiver) {
     arena_reset(&archiver->round_arena);
     archiver->problem[0] = '\0';
-    bool is_known = lock_take(archiver) && position_read(archiver);
+    bool is_known = lock_take(archiver) && position_read(archiver) &&
+                    store_ok(archiver, archive_check_exists(archiver->archive)); /* ARCHIVER-5 */
     backup_review(archiver);
     bool is_uploaded = is_known && binlog_follow(archiver);
     /* Backups are all the more needed while the binlog cannot be uploaded. */

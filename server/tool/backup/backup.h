@@ -49,6 +49,10 @@ bool backup_read_definitions(struct archive *archive, struct arena *arena,
 /* Reads a finished backup with its definitions. If `id` is NULL, it reads the newest. */
 bool backup_read(struct archive *archive, const char *id, struct arena *arena,
                  struct stored_backup *backup_out);
+/* Finds the number of the last transaction of the cluster's binlog that the backup has. Returns
+ * false, without a message, if the backup has no place in a binlog. */
+bool backup_place_in_binlog(const struct manifest *manifest, struct arena *arena,
+                            uint64_t *count_out);
 /* Lists the ids of all backups, finished or not, oldest first. */
 bool backup_list_ids(struct archive *archive, struct arena *arena,
                      struct archive_listing *listing_out);
@@ -59,7 +63,8 @@ struct archive *backup_open_store(const struct archive_options *options);
 
 /* ---- verify.c ---- */
 
-/* Reads every object of a backup, and compares it with the manifest. `id` may be NULL. */
+/* Reads every object of a backup, and compares it with the manifest. It then reads the uploaded
+ * binlog that follows the backup. `id` may be NULL. */
 bool backup_verify(const struct backup_access *access, const char *id);
 
 /* ---- restore.c ---- */

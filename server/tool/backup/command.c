@@ -22,7 +22,8 @@ static const char list_usage[] = "tessera backup list STORE [options]\n\n"
                                  "Shows the backups in a directory or under s3://BUCKET/PREFIX.";
 static const char verify_usage[] =
     "tessera backup verify STORE [options]\n\n"
-    "Reads a whole backup, and checks that nothing is damaged or missing. It needs no cluster.";
+    "Reads a whole backup and the uploaded binlog after it, and checks that nothing is damaged or\n"
+    "missing. It needs no cluster.";
 static const char restore_usage[] =
     "tessera restore STORE [options]\n\n"
     "Loads a backup, or one database or table of it, into a running cluster of any size.\n"
@@ -128,7 +129,7 @@ static int run_list(int argument_count, char **arguments) {
     struct job job;
     struct archive_listing ids = {0};
     backup_job_open(&job, &call.access, 0, 0);
-    bool is_sound = job_open_store(&job) && backup_list_ids(job.archive, &job.arena, &ids);
+    bool is_sound = job_open_existing_store(&job) && backup_list_ids(job.archive, &job.arena, &ids);
     const uint32_t count = is_sound ? ids.count : 0;
     if (is_sound && count == 0) printf("The store has no backups.\n");
     if (count > 0)

@@ -23,6 +23,11 @@ bool job_open_store(struct job *job) {
     return job->archive != NULL;
 }
 
+bool job_open_existing_store(struct job *job) {
+    return job_open_store(job) &&
+           (archive_check_exists(job->archive) == STATUS_OK || job_report_store(job) == STATUS_OK);
+}
+
 void job_close(struct job *job) {
     sql_link_close(&job->link);
     if (job->archive != NULL) archive_close(job->archive);

@@ -27,6 +27,8 @@ struct job {
 void backup_job_open(struct job *job, const struct backup_access *access, uint32_t index,
                      uint32_t timeout_s);
 bool job_open_store(struct job *job);
+/* The same for a command that only reads, to which a missing directory is an error. */
+bool job_open_existing_store(struct job *job);
 void job_close(struct job *job);
 uint32_t job_count_of(const struct backup_access *access);
 bool job_is_cancelled(const struct job *job);

@@ -8,8 +8,6 @@ static enum status backup_learn(struct archive *archive, struct arena *scratch,
                                 struct known_backup *backup, struct arena *arena) {
     struct stored_backup stored;
     const struct manifest *manifest = &stored.manifest;
-    struct gtid_set set;
-    struct gtid_source source = {0};
     enum status status =
         backup_read_manifest(archive, backup->name, MANIFEST_FINISHED, scratch, &stored);
     backup->is_complete = status == STATUS_OK;
@@ -21,11 +19,8 @@ static enum status backup_learn(struct archive *archive, struct arena *scratch,
     backup->cluster_id = manifest->cluster_id;
     backup->is_scheduled = manifest->is_scheduled;
     backup->wall_us = manifest->snapshot_us;
-    if (gtid_uuid_parse(manifest->binlog_uuid, source.uuid) != STATUS_OK ||
-        gtid_set_parse(manifest->gtid_set, scratch, &set) != STATUS_OK)
-        return STATUS_OK;
-    backup->stream = arena_text(arena, manifest->binlog_uuid);
-    backup->count = gtid_set_last(&set, &source);
+    if (backup_place_in_binlog(manifest, scratch, &backup->count))
+        backup->stream = arena_text(arena, manifest->binlog_uuid);
     return STATUS_OK;
 }
 

@@ -27,7 +27,7 @@ void restore_open_job(const struct restore *restore, struct job *job, uint32_t i
         "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+00:00', "
         "collation_connection = utf8mb4_0900_ai_ci, autocommit = 1, foreign_key_checks = 0, "
         "sql_require_primary_key = 0, sql_generate_invisible_primary_key = 0, "
-        "sql_select_limit = 18446744073709551615");
+        "restrict_fk_on_non_standard_key = 0, sql_select_limit = 18446744073709551615");
 }
 
 /* ---- the objects and their names ---- */
@@ -266,7 +266,7 @@ static bool choice_is_new(struct restore *restore) {
 static bool restore_begin(struct restore *restore) {
     struct job *job = &restore->main;
     struct stored_backup *backup = &restore->backup;
-    if (!job_open_store(job) ||
+    if (!job_open_existing_store(job) ||
         !backup_read(job->archive, restore->options->id, &restore->arena, backup) ||
         !restore_check_choice(restore))
         return false;

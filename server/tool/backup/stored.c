@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/codec/crc32c.h"
+#include "binlog/format/gtid.h"
 #include "server/tool/backup/backup.h"
 
 #define MANIFEST_BYTES_MAX    GIB
@@ -61,6 +62,17 @@ bool backup_read_definitions(struct archive *archive, struct arena *arena,
                     definitions_fit(backup_io);
     if (!is_sound) log_error("%s is damaged, or belongs to another backup.", name.text);
     return is_sound;
+}
+
+bool backup_place_in_binlog(const struct manifest *manifest, struct arena *arena,
+                            uint64_t *count_out) {
+    struct gtid_set set;
+    struct gtid_source source = {0};
+    if (gtid_uuid_parse(manifest->binlog_uuid, source.uuid) != STATUS_OK ||
+        gtid_set_parse(manifest->gtid_set, arena, &set) != STATUS_OK)
+        return false;
+    *count_out = gtid_set_last(&set, &source);
+    return true;
 }
 
 bool backup_list_ids(struct archive *archive, struct arena *arena,

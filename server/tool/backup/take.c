@@ -7,6 +7,9 @@
  *   (TAKE-2) A run holds a named lock of the cluster for its backup's id. A second run therefore
  *       does not take a running backup for an interrupted one.
  *   (TAKE-3) All files are of one snapshot. If that has ended, the backup begins anew.
+ *   (TAKE-4) Before it writes the manifest, a run lists the objects that it names. A directory that
+ *       was removed or unmounted meanwhile is created anew by the next write, so no write fails.
+ *   (TAKE-5) All backups of a store have one key, or none. Otherwise no command reads them all.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -205,6 +208,23 @@ static enum status take_resume(struct take *take) {
     return STATUS_OK;
 }
 
+/* TAKE-5. The newest manifest decides. If it is damaged, that must not prevent a new backup. */
+static bool take_check_key(struct take *take) {
+    struct archive *archive = take->main.archive;
+    struct archive_listing ids;
+    if (!backup_list_ids(archive, &take->arena, &ids)) return false;
+    enum status status = STATUS_NOT_FOUND;
+    for (uint32_t i = ids.count; i-- > 0 && status == STATUS_NOT_FOUND;) {
+        struct slice bytes;
+        status = archive_get(archive, backup_object_name(ids.entries[i].name, "manifest").text, 0,
+                             &take->arena, &bytes);
+    }
+    if (status == STATUS_DENIED)
+        log_error("%s All backups of a store need the same key, so use that one or another store.",
+                  archive_error(archive));
+    return status != STATUS_DENIED;
+}
+
 /* Resumes a backup or begins one. A backup of this cluster that cannot be resumed is removed. */
 static bool take_start(struct take *take) {
     const enum status status = take_resume(take);
@@ -230,17 +250,50 @@ static int file_compare(const void *left, const void *right) {
     return (a->name > b->name) - (a->name < b->name);
 }
 
-/* Removes the files that an interrupted run has written after its last record of progress. */
-static enum status take_remove_strays(struct take *take) {
+static bool take_has_file(const struct take *take, const struct archive_entry *entry) {
     const struct manifest *manifest = &take->backup.manifest;
-    struct archive_listing stored;
-    enum status status =
-        archive_list(take->main.archive, backup_object_name(take->backup.id, "rows").text,
-                     &take->arena, &stored);
-    for (uint32_t i = 0; status == STATUS_OK && i < stored.count; i++) {
-        const struct backup_file file = {.name = strtoull(stored.entries[i].name, NULL, 16)};
-        if (manifest->file_count == 0 || bsearch(&file, manifest->files, manifest->file_count,
-                                                 sizeof file, file_compare) == NULL)
+    const struct backup_file key = {.name = strtoull(entry->name, NULL, 16)};
+    const struct backup_file *file =
+        manifest->file_count == 0
+            ? NULL
+            : bsearch(&key, manifest->files, manifest->file_count, sizeof key, file_compare);
+    return file != NULL && file->summary.stored_size == entry->stored_size;
+}
+
+/* TAKE-4. A backup that has lost an object cannot be resumed, so it is removed. */
+static bool take_check_objects(struct take *take, struct archive_listing *files_out) {
+    struct archive *archive = take->main.archive;
+    const char *id = take->backup.id;
+    struct archive_listing top;
+    enum status status = archive_list(archive, backup_object_name(id, "").text, &take->arena, &top);
+    if (status == STATUS_OK)
+        status =
+            archive_list(archive, backup_object_name(id, "rows").text, &take->arena, files_out);
+    if (status == STATUS_TOO_LARGE) { /* The limit of a listing must not limit a backup. */
+        files_out->count = 0;
+        return true;
+    }
+    if (status != STATUS_OK) return job_report_store(&take->main) == STATUS_OK;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < top.count; i++)
+        count += strcmp(top.entries[i].name, "definitions") == 0;
+    for (uint32_t i = 0; i < files_out->count; i++)
+        count += take_has_file(take, &files_out->entries[i]);
+    if (count == take->backup.manifest.file_count + 1) return true;
+    log_error("files of backup %s have vanished from the store since they were written. Check the "
+              "store, and run the command again to begin a new backup.",
+              id);
+    take->has_progress = false;
+    (void)backup_remove(archive, id);
+    return false;
+}
+
+/* Removes the files that an interrupted run has written after its last record of progress. */
+static enum status take_remove_strays(struct take *take, const struct archive_listing *files) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; status == STATUS_OK && i < files->count; i++) {
+        const struct backup_file file = {.name = strtoull(files->entries[i].name, NULL, 16)};
+        if (!take_has_file(take, &files->entries[i]))
             status =
                 archive_remove(take->main.archive, backup_file_name(take->backup.id, &file).text);
     }
@@ -258,12 +311,13 @@ static bool take_finish(struct take *take) {
     struct stored_backup other;
     enum status status = backup_read_manifest(archive, id, MANIFEST_FINISHED, &take->arena, &other);
     if (status == STATUS_OK) log_error("another run has finished backup %s.", id);
-    if (status != STATUS_NOT_FOUND) return false;
+    struct archive_listing files;
+    if (status != STATUS_NOT_FOUND || !take_check_objects(take, &files)) return false;
     if (archive_put(archive, backup_object_name(id, "manifest").text,
                     manifest_encode(manifest, &take->arena)) != STATUS_OK)
         return job_report_store(&take->main) == STATUS_OK;
     if (archive_remove(archive, backup_object_name(id, "progress").text) != STATUS_OK ||
-        take_remove_strays(take) != STATUS_OK)
+        take_remove_strays(take, &files) != STATUS_OK)
         log_warning("backup %s has needless objects: %s", id, archive_error(archive));
     const struct manifest_totals totals = manifest_totals_of(manifest);
     job_print(take->access,
@@ -281,8 +335,8 @@ bool backup_take(const struct backup_access *access, const struct take_options *
     backup_job_open(&take.spare, access, 1, SPARE_TIMEOUT_S);
     /* The text of the definitions must not depend on the cluster's settings. */
     take.main.setup = SLICE_LITERAL("SET sql_mode = '', sql_quote_show_create = 1");
-    const bool is_done =
-        job_open_store(&take.main) && take_start(&take) && take_rows(&take) && take_finish(&take);
+    const bool is_done = job_open_store(&take.main) && take_check_key(&take) && take_start(&take) &&
+                         take_rows(&take) && take_finish(&take);
     if (!is_done && take.has_progress)
         log_error("backup %s is unfinished. Run the command again within %" PRIu32
                   " s to continue it.",

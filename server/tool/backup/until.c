@@ -130,6 +130,7 @@ static enum status segment_last_us(struct archive *archive, const struct segment
 struct reach {
     uint64_t number, wall_us;
     bool is_at_head; /* The uploader goes on from there. */
+    bool has_head;   /* A schedule has uploaded to this store. */
 };
 
 static enum status reach_find(struct until *until, struct reach *reach_out) {
@@ -138,12 +139,15 @@ static enum status reach_find(struct until *until, struct reach *reach_out) {
     struct stream_head head = {0};
     enum status status = stream_head_get(archive, backup->stream, &head);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) return status;
+    const bool has_head = status == STATUS_OK;
     status = segments_after(archive, backup->stream, backup->count, &until->until_arena,
                             &until->segments);
     if (status != STATUS_OK) return status;
     const struct segment *last =
         until->segments.count == 0 ? NULL : &until->segments.items[until->segments.count - 1];
-    *reach_out = (struct reach){last == NULL ? backup->count : last->last, backup->wall_us, false};
+    *reach_out = (struct reach){.number = last == NULL ? backup->count : last->last,
+                                .wall_us = backup->wall_us,
+                                .has_head = has_head};
     reach_out->is_at_head = reach_out->number >= head.last;
     if (reach_out->is_at_head) reach_out->wall_us = MAX(reach_out->wall_us, head.until_us);
     if (reach_out->is_at_head || last == NULL) return STATUS_OK;
@@ -165,6 +169,12 @@ static bool segments_choose(struct until *until) {
         const struct arena_mark mark = arena_mark(&until->until_arena);
         if (reach_find(until, &reach) != STATUS_OK)
             return job_report_store(&until->job) == STATUS_OK;
+        if (!reach.has_head && until->segments.count == 0) {
+            log_error("the store has no binlog after backup %s, because only `tessera backup "
+                      "schedule` uploads it. Without --until, you get the moment of the backup.",
+                      until->backup.name);
+            return false;
+        }
         if (target_is_within(until, &reach)) return true;
         uint64_t now_us = clock_wall_us();
         bool is_near = until->stream != NULL || until->wall_us_max < now_us + UPLOAD_WAIT_US;
@@ -328,7 +338,7 @@ bool restore_until(const struct backup_access *access, const struct restore_opti
     until.job.setup = SLICE_LITERAL("SET autocommit = 1");
     arena_open(&until.until_arena, &until.job.heap.source, 0);
     arena_open(&until.statement_arena, &until.job.heap.source, 0);
-    bool is_done = target_parse(&until, target) && job_open_store(&until.job) &&
+    bool is_done = target_parse(&until, target) && job_open_existing_store(&until.job) &&
                    backup_choose(&until) && segments_choose(&until);
     struct restore_options first = *options;
     first.id = until.backup.name;

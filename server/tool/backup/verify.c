@@ -2,11 +2,13 @@
  *
  * The store checks each block (ARCHIVE-2). This file adds that each object is the one that the
  * manifest names, and that its rows have the count and the checksum that the SQL daemon computed.
- * It goes on after a damaged file, so that the user learns of all of them.
+ * It goes on after a damaged file, so that the user learns of all of them. It also reads the
+ * uploaded binlog after the backup, because a restore to a later moment needs all of that too.
  */
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "server/archive/segments.h"
 #include "server/tool/backup/job.h"
 
 struct verification {
@@ -115,16 +117,60 @@ static bool verification_report(const struct verification *verification) {
     return true;
 }
 
+/* ---- the uploaded binlog ---- */
+
+static enum status segment_verify(struct archive *archive, const struct segment *segment) {
+    struct segment_reader *reader;
+    struct binlog_event event;
+    struct slice bytes;
+    enum status status = segment_reader_open(archive, segment, &reader);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK) status = segment_read(reader, &bytes, &event);
+    segment_reader_close(reader);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* Stops at the first fault, because no restore gets past it. */
+static bool binlog_verify(struct job *job, const struct stored_backup *backup) {
+    struct stream_head head = {0};
+    struct segment_list segments = {0};
+    uint64_t count;
+    if (!backup_place_in_binlog(&backup->manifest, &job->arena, &count)) return true;
+    const char *stream = arena_text(&job->arena, backup->manifest.binlog_uuid);
+    /* The head is read first, so the store has all segments that it counts (SEGMENTS-2). */
+    enum status status = stream_head_get(job->archive, stream, &head);
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND)
+        status = segments_after(job->archive, stream, count, &job->arena, &segments);
+    uint64_t last = count;
+    for (uint32_t i = 0; i < segments.count && status == STATUS_OK; i++) {
+        status = segment_verify(job->archive, &segments.items[i]);
+        if (status == STATUS_OK) last = segments.items[i].last;
+    }
+    /* The binlog before head.first has expired, or the cluster has purged it before its upload. */
+    const bool has_gap = head.first <= last + 1 && last < head.last;
+    if (status != STATUS_OK || has_gap) {
+        log_error("%s No moment after %s:%" PRIu64 " can be restored, so take a new backup.",
+                  status == STATUS_OK ? "a part of the uploaded binlog is missing."
+                                      : archive_error(job->archive),
+                  stream, last);
+        return false;
+    }
+    if (segments.count > 0)
+        job_print(job->access, "The binlog after it is intact up to %s:%" PRIu64 ".\n", stream,
+                  last);
+    return true;
+}
+
 bool backup_verify(const struct backup_access *access, const char *id) {
     struct verification verification = {.access = access};
     struct job job;
     backup_job_open(&job, access, 0, 0);
-    bool is_sound =
-        job_open_store(&job) && backup_read(job.archive, id, &job.arena, &verification.backup);
+    bool is_sound = job_open_existing_store(&job) &&
+                    backup_read(job.archive, id, &job.arena, &verification.backup);
     if (is_sound) {
         parallel_run(&(struct parallel_work){job_count_of(access), verification_run,
                                              verification_tick, JOB_TICK_MS, &verification});
-        is_sound = verification_report(&verification);
+        is_sound = verification_report(&verification) && binlog_verify(&job, &verification.backup);
     }
     job_close(&job);
     return is_sound;

@@ -6,11 +6,12 @@ import glob
 import json
 import os
 import shutil
+import subprocess
 
 import pymysql
 import pytest
 
-from live import EMBEDDED, Cluster, free_port, wait_until
+from live import BUILD, EMBEDDED, Cluster, free_port, wait_until
 from queries import run
 
 
@@ -24,6 +25,11 @@ def backups_of(cluster):
 
 def restore(cluster, store, *options):
     return cluster.tool("restore", store, "--until", *options, check=False)
+
+
+def verify(store):
+    return subprocess.run([os.path.join(BUILD, "server", "tessera"), "backup", "verify", store], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, timeout=120, check=False).stdout
 
 
 def mark(connection):
@@ -66,6 +72,42 @@ def test_a_table_comes_back_beside_the_live_one_and_a_gap_is_refused():
         os.remove(min(glob.glob(f"{store}/binlog/*/*/*-*")))
         assert "are missing" in restore(cluster, store, "latest", "--database", "d", "--as", "e")
         assert run(connection, "SHOW DATABASES LIKE 'e'") == ()
+
+
+def test_a_copy_gets_past_changes_of_constraints_and_is_not_tied_to_live_tables():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        cluster.mysql("CREATE DATABASE s; USE s; CREATE TABLE p (id INT PRIMARY KEY); INSERT INTO p VALUES (1);"
+                      "CREATE TABLE c (a INT, b INT, CONSTRAINT ab CHECK (a <= b), CONSTRAINT up FOREIGN KEY (a) REFERENCES p (id))")
+        store, _ = scheduled(cluster)
+        cluster.mysql("USE s; INSERT INTO c VALUES (1, 1); ALTER TABLE c DROP FOREIGN KEY up;"
+                      "ALTER TABLE c ADD CONSTRAINT fk FOREIGN KEY (b) REFERENCES p (id), ADD d INT, ADD CONSTRAINT one UNIQUE (d);"
+                      "ALTER TABLE c DROP CONSTRAINT fk, DROP CHECK ab, DROP CONSTRAINT one; DROP INDEX fk ON c; ALTER TABLE c DROP b;"
+                      "ALTER TABLE c ADD CONSTRAINT small CHECK (d < 9), ADD FOREIGN KEY (d) REFERENCES s.p (id) ON DELETE CASCADE;"
+                      "CREATE TABLE n (CONSTRAINT f FOREIGN KEY (a) REFERENCES p (id), a INT CONSTRAINT k CHECK (a > 0));"
+                      "INSERT INTO c VALUES (5, 1), (6, 1); INSERT INTO n VALUES (1)")
+        await_span(cluster)
+        for table in "c", "n":
+            assert "The binlog is applied" in restore(cluster, store, "latest", "--table", f"s.{table}", "--as", f"{table}_then")
+            created = cluster.mysql(f"SHOW CREATE TABLE s.{table}_then")
+            assert "CHECK" in created and "FOREIGN" not in created and "UNIQUE" not in created
+        assert cluster.mysql("DELETE FROM s.n; DELETE FROM s.p; SELECT a FROM s.c_then ORDER BY a", "-N") == "1\n5\n6\n"
+
+
+def test_a_vanished_store_and_a_damaged_or_absent_binlog_are_reported():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        cluster.tool("backup", f"{cluster.directory}/manual")
+        assert "has no binlog" in restore(cluster, f"{cluster.directory}/manual", "latest")
+        store, connection = scheduled(cluster)
+        run(connection, "INSERT INTO d.t VALUES (2, 2)")
+        await_span(cluster)
+        assert "binlog after it is intact" in verify(store)
+        os.rename(store, moved := f"{store}.moved")
+        assert wait_until(lambda: "does not exist" in cluster.tool("status"))
+        segment = max(glob.glob(f"{moved}/binlog/*/*/*-*"))
+        os.truncate(segment, 50)
+        assert "is damaged" in verify(moved)
+        os.remove(segment)
+        assert "binlog is missing" in verify(moved)
 
 
 def test_an_interrupted_replay_continues():

@@ -35,6 +35,9 @@ CREATE TABLE big (id INT, k INT, pad VARCHAR(300), PRIMARY KEY (id DESC), KEY (k
 SET cte_max_recursion_depth = 9000;
 INSERT INTO big WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 8000) SELECT i, i % 7, REPEAT(MD5(i), 8) FROM n;
 CREATE TABLE nothing (a INT); CREATE TABLE computed (a INT AS (1)); INSERT INTO computed VALUES (), ();
+CREATE TABLE accents (e ENUM('é', 'a\\') DEFAULT 'é', c CHAR(2) DEFAULT 'ü', k CHAR(1), KEY (k))
+    PARTITION BY LIST COLUMNS (k) (PARTITION p VALUES IN ('ñ'));
+INSERT INTO accents (k) VALUES ('ñ');
 CREATE TRIGGER counts BEFORE INSERT ON parent FOR EACH ROW SET NEW.late = NEW.late + 1;
 CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM nothing;
 CREATE FUNCTION half(n INT) RETURNS INT DETERMINISTIC RETURN n DIV 2;
@@ -56,7 +59,7 @@ def cluster():
 def store(cluster):
     """A store with one backup, in which the table `big` has many files."""
     path = os.path.join(cluster.directory, "store")
-    assert "8011 rows" in succeed("backup", path, "--file-size", "64K", "--data", cluster.data)
+    assert "8012 rows" in succeed("backup", path, "--file-size", "64K", "--data", cluster.data)
     return path
 
 
@@ -82,6 +85,12 @@ def query(port, statement, **options):
         cursor = connection.cursor()
         cursor.execute(statement)
         return cursor.fetchall()
+
+
+def has_progress(path):
+    """Returns whether an unfinished backup in this store has recorded some rows."""
+    return any(line.split()[1:2] == ["unfinished"] and line.split()[5:6] > ["0"]
+               for line in succeed("backup", "list", path).splitlines())
 
 
 @contextlib.contextmanager
@@ -117,9 +126,10 @@ def stalled(port, *arguments):
 def test_a_backup_is_restored_into_another_shape(cluster, store):
     assert "is intact" in succeed("backup", "verify", store)
     with Cluster(*EMBEDDED) as target:
-        assert "8011 rows" in succeed("restore", store, "--data", target.data)
+        assert "8012 rows" in succeed("restore", store, "--data", target.data)
         expect_same(Server(cluster.port).contents("shop"), Server(target.port).contents("shop"))
         for statement in ("SHOW CREATE TABLE shop.kinds", "SHOW CREATE TABLE shop.`a child.`", "SHOW CREATE TABLE shop.big",
+                          "SHOW CREATE TABLE shop.accents",
                           "SHOW CREATE DATABASE shop", "SHOW CREATE USER ann", "SHOW GRANTS FOR ann", "SHOW TABLES FROM mysql",
                           "SHOW GRANTS FOR readers", "CALL shop.names()", "SELECT h, e + 0, JSON_TYPE(j->'$[2]') FROM shop.kinds",
                           "SELECT id FROM shop.kinds WHERE MATCH (words) AGAINST ('brown')"):
@@ -149,8 +159,7 @@ def test_both_commands_are_resumed_and_the_snapshot_outlives_its_tables(cluster,
         f"CREATE TABLE {name} (PRIMARY KEY (id)) SELECT * FROM shop.big WHERE id <= 700;" for name in changes))
     before = Server(cluster.port).contents("live")
     with stalled(cluster.port, "backup", tmp_path, "--file-size", "64K"):
-        assert wait_until(lambda: any(line.split()[1:2] == ["unfinished"] and line.split()[5:6] > ["0"]
-                                      for line in succeed("backup", "list", tmp_path).splitlines()))
+        assert wait_until(lambda: has_progress(tmp_path))
     assert "no finished backup" in fail("restore", tmp_path, "--data", cluster.data)
     cluster.mysql("USE live;" + ";".join(change.format(name) for name, change in changes.items()) + "; DELETE FROM rebuilt")
     assert "continues after" in succeed("backup", tmp_path, "--data", cluster.data)
@@ -174,6 +183,41 @@ def test_damaged_missing_and_exchanged_files_are_found(cluster, store, tmp_path)
     assert "3 of its" in said and all(path.name in said for path in (flipped, missing, replaced))
     said = fail("restore", copy, "--table", "shop.big", "--as", "shop.damaged", "--data", cluster.data)
     cluster.mysql(f"DROP TABLE shop.damaged, {said.split('drop the table ')[1].split()[0]}")
+
+
+def test_loose_definitions_and_persisted_variables_are_restored(tmp_path):
+    with Cluster(*EMBEDDED) as server:
+        data = "--data", server.data
+        server.mysql("CREATE DATABASE d; USE d; CREATE TABLE p (a INT, b INT, KEY (a)); SET restrict_fk_on_non_standard_key = OFF;"
+                     "CREATE TABLE c (a INT, FOREIGN KEY (a) REFERENCES p (a));"
+                     "CREATE TRIGGER broken BEFORE INSERT ON p FOR EACH ROW SET NEW.b = 1; ALTER TABLE p DROP b;"
+                     "SET PERSIST time_zone = '+02:00', wait_timeout = 700, long_query_time = 1.5, local_infile = ON, read_only = ON;"
+                     "SET PERSIST_ONLY lock_wait_timeout = 9")
+        succeed("backup", tmp_path, *data)
+        server.mysql("SET GLOBAL read_only = OFF, time_zone = DEFAULT; DROP DATABASE d; RESET PERSIST; SET PERSIST wait_timeout = 800")
+        assert "trigger of d.p, which was invalid" in succeed("restore", tmp_path, *data)
+        assert "REFERENCES `p`" in server.mysql("SHOW CREATE TABLE d.c")
+        assert dict(query(server.port, "SELECT * FROM performance_schema.persisted_variables")) == {
+            "time_zone": "+02:00", "wait_timeout": "800", "long_query_time": "1.500000", "local_infile": "ON", "lock_wait_timeout": "9"}
+        assert query(server.port, "SELECT @@time_zone, @@read_only, @@lock_wait_timeout > 9") == (("+02:00", 0, 1),)
+
+
+def test_a_backup_that_has_lost_a_file_is_not_called_complete(cluster, tmp_path):
+    with stalled(cluster.port, "backup", tmp_path, "--file-size", "64K"):
+        assert wait_until(lambda: has_progress(tmp_path))
+    min(tmp_path.glob("backups/*/rows/[0-9a-f]*")).unlink()
+    assert "have vanished" in fail("backup", tmp_path, "--data", cluster.data)
+    assert "begins" in succeed("backup", tmp_path, "--data", cluster.data)
+    succeed("backup", "verify", tmp_path)
+
+
+def test_another_key_and_a_missing_store_are_refused(cluster, store, tmp_path):
+    (tmp_path / "key").write_bytes(b"k" * 32)
+    data, key = ("--data", cluster.data), ("--key-file", tmp_path / "key")
+    assert "need the same key" in fail("backup", store, *key, *data)
+    succeed("backup", tmp_path / "secret", *key, *data)
+    assert "need the same key" in fail("backup", tmp_path / "secret", *data)
+    assert "does not exist" in fail("backup", "list", tmp_path / "typo")
 
 
 def test_the_procedures_check_privileges_and_bytes(cluster, tmp_path, monkeypatch):
