@@ -97,7 +97,7 @@ MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_defin
 
 /* ---- expiry.c ---- */
 
-/* Returns whether rows expire at other times in the `wanted` definition than in the old one. */
+/* Returns whether the table has a time to live that the `wanted` definition changes or removes. */
 bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted);
 /* Deletes the rows that have expired in the old definition, and commits that (DDL-EXPIRY-3). The
  * session may have a newer version of the dictionary afterwards. */

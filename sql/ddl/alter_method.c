@@ -228,8 +228,10 @@ static enum status without_rebuild(struct ddl_alter *alter, const struct alter_c
     if (clauses->algorithm_kind == ALTER_INSTANT &&
         (rule->method != METHOD_INSTANT || alter->is_forced))
         return refuse_instant(alter, rule->reason);
-    if (clauses->algorithm_kind != ALTER_INSTANT &&
-        (alter_may_be_violated(pending) || alter_changes_expiry(alter, pending))) {
+    const bool changes_expiry = alter_changes_expiry(alter, pending);
+    if (clauses->algorithm_kind == ALTER_INSTANT && changes_expiry)
+        return refuse_instant(alter, "Changing the TTL must first delete the expired rows");
+    if (changes_expiry || alter_may_be_violated(pending)) {
         enum status status = alter_purge(alter);
         if (status != STATUS_OK) return status;
     }

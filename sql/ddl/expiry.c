@@ -90,8 +90,7 @@ enum status ddl_expiry_finish(struct ddl_table *table, struct table_definition *
 
 bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted) {
     const struct table_definition *old = alter->old;
-    if (!table_expires(old) || !table_expires(wanted))
-        return table_expires(old) != table_expires(wanted);
+    if (!table_expires(old) || !table_expires(wanted)) return table_expires(old);
     return old->expiry_s != wanted->expiry_s ||
            alter->sources[wanted->expiry_column] != old->expiry_column;
 }
