@@ -10,6 +10,7 @@ row_tests = [
     'type/type',
     'mysql_error',
     'type/number_text',
+    'table/expiry',
     'table/partition',
     'program/program',
     'format/stub',

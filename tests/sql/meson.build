@@ -24,7 +24,7 @@ sql_tests = {
     ],
     'bind': ['bind'],
     'catalog': ['event'],
-    'statement': ['load_reader'],
+    'statement': ['load_reader', 'purge_pace'],
 }
 foreach module, names : sql_tests
     foreach name : names
