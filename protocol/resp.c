@@ -3,13 +3,13 @@
  *     array:   *2 CRLF $3 CRLF GET CRLF $1 CRLF k CRLF      which client libraries send
  *     inline:  GET k LF                                     which people type
  *
- * The specification is "Redis serialization protocol" at redis.io. The texts of the errors are those
- * of Redis 7.0, because clients and their tests match them.
+ * The specification is "Redis serialization protocol" at redis.io. The texts of the errors are
+ * those of Redis 7.0, because clients and their tests match them.
  *
  *   (RESP-1) Memory grows with the bytes that have arrived, and never with a size that a header
  *       claims. The words of an array point into the input buffer, which stays pinned meanwhile.
- *   (RESP-2) The decoder resumes an incomplete array where it has stopped, so a command that arrives
- *       in many pieces takes linear time.
+ *   (RESP-2) The decoder resumes an incomplete array where it has stopped, so a command that
+ *       arrives in many pieces takes linear time.
  *   (RESP-3) Many clients send a whole pipeline before they read any reply. While replies cannot be
  *       sent, the decoder therefore accepts much more input, or both sides would wait for ever.
  */

@@ -14,8 +14,8 @@ struct resp;
 /* The decoder starts with the limits for a client that has not logged in. */
 struct resp *resp_open(struct chunk_source *source);
 void resp_close(struct resp *resp);
-/* Sets the size of the largest word, which also bounds a command. 0 restores the limits for a client
- * that has not logged in. */
+/* Sets the size of the largest word, which also bounds a command. 0 restores the limits for a
+ * client that has not logged in. */
 void resp_set_word_bytes_max(struct resp *resp, uint64_t bytes_max);
 
 /* Copies received bytes. It may be called while the caller works on a batch. */
@@ -32,8 +32,8 @@ struct resp_batch {
     const struct redis_command *commands;
     uint32_t count;
 };
-/* Decodes the commands that have arrived, up to a bound. They stay valid until the next call. Before
- * the login a batch has one command, because that command may change the limits. */
+/* Decodes the commands that have arrived, up to a bound. They stay valid until the next call.
+ * Before the login a batch has one command, because that command may change the limits. */
 enum resp_next resp_next(struct resp *resp, struct resp_batch *batch_out);
 
 /* Encodes items until all are done or enough bytes wait to be sent, and returns how many it has
@@ -41,7 +41,8 @@ enum resp_next resp_next(struct resp *resp, struct resp_batch *batch_out);
  * unsent, and call again with the remaining items. A long string is thus never copied whole. */
 #define RESP_FLUSH_BYTES ((size_t)65536)
 size_t resp_write(struct resp *resp, const struct redis_item *items, size_t count);
-/* Appends an error as the last reply before the connection closes, however many bytes are unsent. */
+/* Appends an error as the last reply before the connection closes, however many bytes are
+ * unsent. */
 void resp_write_last(struct resp *resp, const struct redis_item *error);
 /* Returns the encoded bytes that wait to be sent. They are valid until the next call. */
 struct slice resp_unsent(const struct resp *resp);

@@ -5,7 +5,7 @@ sql_headers = []
 sql_dep = declare_dependency(dependencies: [
     cluster_dep, binlog_format_dep, row_dep, base_dep, dependency('icu-i18n')])
 foreach module : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec', 'dml', 'explain', 'session',
-                'catalog', 'query', 'ddl', 'routine', 'statement', 'keys']
+                'catalog', 'query', 'ddl', 'routine', 'statement', 'keys', 'redis']
     below = sql_dep
     objects = []
     subdir(module)

@@ -1,0 +1,154 @@
+/* hash.c: a hash in memory, and its packed form in the keyspace.
+ *
+ *     packed:  | varint size | name | varint size | value | ..     the fields in order of insertion
+ *
+ * Clients usually ask for fields in the order in which they wrote them, so a search begins after
+ * the field that the last one has found. A large hash gets an index once it is searched repeatedly.
+ */
+#include "base/grow.h"
+#include "sql/redis/private.h"
+
+#define UNINDEXED_FIELDS_MAX   64
+#define UNINDEXED_SEARCHES_MAX 4
+
+/* ---- searching ---- */
+
+/* The index stores a place plus 1, because the fields move when they grow. */
+static void index_add(struct redis_hash *hash, uint32_t place) {
+    slice_map_put(hash->index, hash->fields[place].name, (void *)((uintptr_t)place + 1));
+}
+
+static void index_open(struct redis_group *group, struct redis_hash *hash) {
+    hash->index = arena_new(group->arena, struct slice_map);
+    slice_map_open(hash->index, &group->source, random_u64(&group->session->random));
+    for (uint32_t i = 0; i < hash->count; i++) {
+        index_add(hash, i);
+        waiter_count(group->waiter, REDIS_ITEM_WORK + hash->fields[i].name.size);
+    }
+}
+
+/* Finds a field, even if it has been deleted. */
+static struct redis_field *search(struct redis_group *group, struct redis_hash *hash,
+                                  struct slice name) {
+    if (hash->count > UNINDEXED_FIELDS_MAX && hash->index == NULL && !hash->ignores_case &&
+        hash->search_count++ >= UNINDEXED_SEARCHES_MAX)
+        index_open(group, hash);
+    if (hash->index != NULL) {
+        const uintptr_t place = (uintptr_t)slice_map_find(hash->index, name);
+        waiter_count(group->waiter, REDIS_ITEM_WORK + name.size);
+        return place == 0 ? NULL : &hash->fields[place - 1];
+    }
+    waiter_count(group->waiter, hash->count + name.size);
+    for (uint32_t left = hash->count; left > 0; left--) {
+        if (hash->next >= hash->count) hash->next = 0;
+        struct redis_field *field = &hash->fields[hash->next++];
+        if (slice_equal(field->name, name) ||
+            (hash->ignores_case && slice_equal_nocase(field->name, name)))
+            return field;
+    }
+    return NULL;
+}
+
+struct redis_field *redis_hash_find(struct redis_group *group, struct redis_hash *hash,
+                                    struct slice name) {
+    struct redis_field *field = search(group, hash, name);
+    return field != NULL && field->is_present ? field : NULL;
+}
+
+/* ---- changing ---- */
+
+bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct slice name,
+                    struct slice value) {
+    struct redis_hash *hash = entry->hash;
+    struct redis_field *field = search(group, hash, name);
+    const bool is_new = field == NULL || !field->is_present;
+    if (field == NULL) {
+        hash->fields = array_grow(group->arena, hash->fields, hash->count, &hash->capacity,
+                                  sizeof *hash->fields);
+        field = &hash->fields[hash->count++];
+        field->name = name;
+        if (hash->index != NULL) index_add(hash, hash->count - 1);
+    }
+    field->value = value;
+    field->is_present = field->is_changed = true;
+    hash->present_count += is_new;
+    hash->is_changed = entry->is_dirty = true;
+    entry->type = REDIS_HASH_TYPE;
+    return is_new;
+}
+
+bool redis_hash_remove(struct redis_group *group, struct redis_entry *entry, struct slice name) {
+    struct redis_hash *hash = entry->hash;
+    struct redis_field *field = redis_hash_find(group, hash, name);
+    if (field == NULL) return false;
+    field->is_present = false;
+    field->is_changed = hash->is_changed = entry->is_dirty = true;
+    hash->present_count--;
+    return true;
+}
+
+/* ---- the packed form ---- */
+
+/* Returns NULL if the bytes are not a packed hash. */
+static struct redis_hash *unpack(struct redis_group *group, struct slice packed) {
+    struct reader reader = reader_of(packed);
+    uint32_t count = 0;
+    if (packed.size > REDIS_HASH_BYTES_MAX) return NULL;
+    for (; reader_left(&reader) > 0; count++) {
+        (void)reader_slice(&reader);
+        (void)reader_slice(&reader);
+        waiter_count(group->waiter, 8);
+    }
+    if (reader.failed) return NULL;
+    struct redis_field *fields = arena_alloc(group->arena, count * sizeof *fields);
+    reader = reader_of(packed);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct slice name = reader_slice(&reader);
+        fields[i] = (struct redis_field){name, reader_slice(&reader), .is_present = true};
+        waiter_count(group->waiter, sizeof *fields);
+    }
+    struct redis_hash *hash = arena_alloc(group->arena, sizeof *hash);
+    *hash = (struct redis_hash){
+        .fields = fields, .count = count, .capacity = count, .present_count = count};
+    return hash;
+}
+
+struct redis_hash *redis_hash_of(struct redis_group *group, struct redis_entry *entry) {
+    if (redis_refuses_type(group, entry, REDIS_HASH_TYPE)) return NULL;
+    if (entry->hash == NULL) entry->hash = unpack(group, entry->value);
+    if (entry->hash == NULL)
+        redis_reply_error(group, "ERR SQL has written a value to " REDIS_KEYSPACE
+                                 " that is not a packed hash; delete the key");
+    return entry->hash;
+}
+
+static uint8_t *put_sized(struct redis_group *group, uint8_t *at, struct slice bytes) {
+    at = varint_write(at, bytes.size);
+    if (bytes.size > 0) memcpy(at, bytes.data, bytes.size);
+    waiter_count(group->waiter, 8 + bytes.size);
+    return at + bytes.size;
+}
+
+void redis_hash_pack(struct redis_group *group, struct redis_entry *entry) {
+    struct redis_hash *hash = entry->hash;
+    if (entry->type != REDIS_HASH_TYPE || hash == NULL || !hash->is_changed) return;
+    const struct redis_field *const end = hash->fields + hash->count;
+    size_t size = 0;
+    for (const struct redis_field *field = hash->fields; field < end; field++)
+        if (field->is_present)
+            size += varint_size(field->name.size) + field->name.size +
+                    varint_size(field->value.size) + field->value.size;
+    if (size > REDIS_HASH_BYTES_MAX) {
+        group->error = redis_own_error(
+            group, "ERR a hash holds at most 16 MiB; use a key for each field, or a SQL table");
+        return;
+    }
+    if (!redis_has_room(group, size)) return;
+    uint8_t *at = arena_alloc(group->arena, size);
+    entry->value = slice_of(at, size);
+    for (const struct redis_field *field = hash->fields; field < end; field++)
+        if (field->is_present)
+            at = put_sized(group, put_sized(group, at, field->name), field->value);
+    hash->is_changed = false;
+}
+static_assert(REDIS_HASH_BYTES_MAX == 16 * MIB, "the error message states the limit");

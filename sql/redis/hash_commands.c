@@ -1,0 +1,211 @@
+/* hash_commands.c: the commands for hashes, which also serve the rows of SQL tables. */
+#include <math.h>
+
+#include "sql/redis/private.h"
+
+enum parts { NAMES = 1, VALUES = 2, PAIRS = NAMES | VALUES };
+
+/* Finds the field that the word after the key names. Returns false after an error reply. */
+static bool find_named(struct redis_group *group, const struct redis_call *call,
+                       const struct redis_field **field_out) {
+    struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
+    *field_out = hash == NULL ? NULL : redis_hash_find(group, hash, call->words[2]);
+    return hash != NULL;
+}
+
+static void reply_value(struct redis_group *group, const struct redis_field *field) {
+    if (field == NULL)
+        redis_reply_null(group);
+    else
+        redis_reply_string(group, field->value);
+}
+
+static void reply_field(struct redis_group *group, const struct redis_field *field,
+                        enum parts parts) {
+    if ((parts & NAMES) != 0) redis_reply_string(group, field->name);
+    if ((parts & VALUES) != 0) redis_reply_string(group, field->value);
+    waiter_count(group->waiter, REDIS_ITEM_WORK);
+}
+
+/* ---- reading ---- */
+
+void redis_hget(struct redis_group *group, const struct redis_call *call) {
+    const struct redis_field *field;
+    if (find_named(group, call, &field)) reply_value(group, field);
+}
+
+void redis_hexists(struct redis_group *group, const struct redis_call *call) {
+    const struct redis_field *field;
+    if (find_named(group, call, &field)) redis_reply_integer(group, field != NULL);
+}
+
+void redis_hstrlen(struct redis_group *group, const struct redis_call *call) {
+    const struct redis_field *field;
+    if (find_named(group, call, &field))
+        redis_reply_integer(group, field == NULL ? 0 : (int64_t)field->value.size);
+}
+
+void redis_hmget(struct redis_group *group, const struct redis_call *call) {
+    struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
+    if (hash == NULL) return;
+    redis_reply_count(group, REDIS_ARRAY, call->word_count - 2);
+    for (uint32_t i = 2; i < call->word_count; i++)
+        reply_value(group, redis_hash_find(group, hash, call->words[i]));
+}
+
+void redis_hlen(struct redis_group *group, const struct redis_call *call) {
+    const struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
+    if (hash != NULL) redis_reply_integer(group, hash->present_count);
+}
+
+static void reply_all(struct redis_group *group, struct redis_entry *entry, enum parts parts) {
+    const struct redis_hash *hash = redis_hash_of(group, entry);
+    if (hash == NULL) return;
+    redis_reply_count(group, parts == PAIRS ? REDIS_MAP : REDIS_ARRAY, hash->present_count);
+    for (uint32_t i = 0; i < hash->count; i++)
+        if (hash->fields[i].is_present) reply_field(group, &hash->fields[i], parts);
+}
+
+void redis_hgetall(struct redis_group *group, const struct redis_call *call) {
+    reply_all(group, call->keys[0], PAIRS);
+}
+
+void redis_hkeys(struct redis_group *group, const struct redis_call *call) {
+    reply_all(group, call->keys[0], NAMES);
+}
+
+void redis_hvals(struct redis_group *group, const struct redis_call *call) {
+    reply_all(group, call->keys[0], VALUES);
+}
+
+/* ---- sampling ---- */
+
+static uint32_t *present_places(struct redis_group *group, const struct redis_hash *hash) {
+    uint32_t *places = arena_array(group->arena, uint32_t, hash->present_count);
+    for (uint32_t i = 0, count = 0; i < hash->count; i++)
+        if (hash->fields[i].is_present) places[count++] = i;
+    waiter_count(group->waiter, hash->count);
+    return places;
+}
+
+/* A positive count draws different fields by a partial Fisher-Yates shuffle. A negative one draws
+ * each field independently. */
+static void reply_sample(struct redis_group *group, const struct redis_hash *hash, int64_t count,
+                         enum parts parts) {
+    const uint64_t total = hash->present_count;
+    const uint64_t size = count >= 0 || total == 0 ? MIN((uint64_t)count, total) : (uint64_t)-count;
+    const bool nests = parts == PAIRS && group->client->protocol == 3;
+    /* A pair has up to three items, and the list of items doubles as it grows. */
+    if (!redis_has_room(group, MIN(size, (uint64_t)UINT32_MAX) * 6 * sizeof(struct redis_item)))
+        return;
+    uint32_t *places = present_places(group, hash);
+    redis_reply_count(group, REDIS_ARRAY, (int64_t)size * (parts == PAIRS && !nests ? 2 : 1));
+    for (uint64_t i = 0; i < size; i++) {
+        const uint64_t first = count >= 0 ? i : 0;
+        uint32_t *drawn = &places[random_range(&group->session->random, first, total - 1)];
+        if (nests) redis_reply_count(group, REDIS_ARRAY, 2);
+        reply_field(group, &hash->fields[*drawn], parts);
+        if (count >= 0) *drawn = places[first];
+    }
+}
+
+void redis_hrandfield(struct redis_group *group, const struct redis_call *call) {
+    const enum parts parts = call->word_count == 4 ? PAIRS : NAMES;
+    int64_t count = 1;
+    if (call->word_count > 2 && !redis_take_integer(group, call->words[2], &count)) return;
+    if (call->word_count > 4 || (parts == PAIRS && !redis_word_is(call->words[3], "withvalues"))) {
+        redis_reply_error(group, REDIS_SYNTAX_ERROR);
+        return;
+    }
+    const int64_t count_max = parts == PAIRS ? INT64_MAX / 2 : INT64_MAX;
+    if (count < -count_max || count > count_max) {
+        redis_reply_error(group, REDIS_RANGE_ERROR);
+        return;
+    }
+    const struct redis_hash *hash = redis_hash_of(group, call->keys[0]);
+    if (hash == NULL) return;
+    if (call->word_count > 2) {
+        reply_sample(group, hash, count, parts);
+    } else if (hash->present_count == 0) {
+        redis_reply_null(group);
+    } else {
+        const uint64_t drawn = random_below(&group->session->random, hash->present_count);
+        reply_field(group, &hash->fields[present_places(group, hash)[drawn]], NAMES);
+    }
+}
+
+/* ---- writing ---- */
+
+/* Returns the number of new fields, or -1 after an error reply. */
+static int64_t put_pairs(struct redis_group *group, const struct redis_call *call) {
+    int64_t new_count = 0;
+    if (call->word_count % 2 == 1) {
+        redis_reply_arity(group, call->definition->name);
+        return -1;
+    }
+    if (redis_hash_of(group, call->keys[0]) == NULL) return -1;
+    for (uint32_t i = 2; i < call->word_count; i += 2)
+        new_count += redis_hash_put(group, call->keys[0], call->words[i], call->words[i + 1]);
+    return new_count;
+}
+
+void redis_hset(struct redis_group *group, const struct redis_call *call) {
+    const int64_t new_count = put_pairs(group, call);
+    if (new_count >= 0) redis_reply_integer(group, new_count);
+}
+
+void redis_hmset(struct redis_group *group, const struct redis_call *call) {
+    if (put_pairs(group, call) >= 0) redis_reply_status(group, "OK");
+}
+
+void redis_hsetnx(struct redis_group *group, const struct redis_call *call) {
+    const struct redis_field *field;
+    if (!find_named(group, call, &field)) return;
+    if (field == NULL) redis_hash_put(group, call->keys[0], call->words[2], call->words[3]);
+    redis_reply_integer(group, field == NULL);
+}
+
+void redis_hdel(struct redis_group *group, const struct redis_call *call) {
+    struct redis_entry *entry = call->keys[0];
+    const struct redis_hash *hash = redis_hash_of(group, entry);
+    int64_t count = 0;
+    if (hash == NULL) return;
+    for (uint32_t i = 2; i < call->word_count; i++)
+        count += redis_hash_remove(group, entry, call->words[i]);
+    /* A row always has the columns of its key, although they may not have been read. */
+    if (hash->present_count == 0 && entry->row == NULL) redis_entry_delete(entry);
+    redis_reply_integer(group, count);
+}
+
+void redis_hincrby(struct redis_group *group, const struct redis_call *call) {
+    const struct redis_field *field;
+    int64_t number = 0, increment;
+    if (!redis_take_integer(group, call->words[3], &increment) || !find_named(group, call, &field))
+        return;
+    if (field != NULL && !redis_parse_integer(field->value, &number)) {
+        redis_reply_error(group, "ERR hash value is not an integer");
+        return;
+    }
+    if (!redis_add_integers(group, number, increment, &number)) return;
+    redis_hash_put(group, call->keys[0], call->words[2], redis_integer_text(group, number));
+    redis_reply_integer(group, number);
+}
+
+void redis_hincrbyfloat(struct redis_group *group, const struct redis_call *call) {
+    const struct redis_field *field;
+    long double number = 0, increment;
+    struct slice sum;
+    const bool is_number = redis_parse_float(call->words[3], &increment);
+    if (!is_number || isinf(increment)) {
+        redis_reply_error(group, is_number ? "ERR value is NaN or Infinity" : REDIS_FLOAT_ERROR);
+        return;
+    }
+    if (!find_named(group, call, &field)) return;
+    if (field != NULL && !redis_parse_float(field->value, &number)) {
+        redis_reply_error(group, "ERR hash value is not a float");
+        return;
+    }
+    if (!redis_add_floats(group, number, increment, &sum)) return;
+    redis_hash_put(group, call->keys[0], call->words[2], sum);
+    redis_reply_string(group, sum);
+}

@@ -1,0 +1,385 @@
+/* private.h: declarations that only the files of sql/redis share. README.md has the design. */
+#ifndef SQL_REDIS_PRIVATE_H
+#define SQL_REDIS_PRIVATE_H
+
+#include "base/slice_map.h"
+#include "sql/session/session.h"
+
+/* The release of Redis whose behaviour the commands have. Clients choose their features by it. */
+#define REDIS_RELEASE        "7.0.15"
+#define REDIS_DATABASE_COUNT 16
+#define REDIS_KEY_BYTES_MAX  3000
+#define REDIS_HASH_BYTES_MAX (16 * MIB)
+#define REDIS_KEYSPACE       "redis.keyspace"
+/* The work that a command, a key or a field counts as, in addition to its bytes (WAIT-7). */
+#define REDIS_ITEM_WORK 64
+
+#define REDIS_SYNTAX_ERROR  "ERR syntax error"
+#define REDIS_INTEGER_ERROR "ERR value is not an integer or out of range"
+#define REDIS_FLOAT_ERROR   "ERR value is not a valid float"
+#define REDIS_RANGE_ERROR   "ERR value is out of range"
+
+struct redis_call;
+struct redis_group;
+struct redis_row;
+
+/* ---- commands ---- */
+
+enum redis_access {
+    REDIS_LOCAL,   /* The command uses no table. */
+    REDIS_READS,   /* It reads the keys that it names. */
+    REDIS_WRITES,  /* It reads them, and may change them. */
+    REDIS_SCANS,   /* It reads keys that it does not name. */
+    REDIS_FLUSHES, /* It deletes keys that it does not name. */
+};
+
+/* The columns that a command uses if its key names a row of a SQL table. */
+enum redis_columns {
+    REDIS_NO_ROWS, /* The command refuses such a key. */
+    REDIS_NO_COLUMNS,
+    REDIS_ALL_COLUMNS,
+    REDIS_ONE_COLUMN,     /* The word after the key names it. */
+    REDIS_LISTED_COLUMNS, /* All words after the key name one. */
+    REDIS_PAIRED_COLUMNS, /* Names and values alternate after the key. */
+};
+
+enum redis_flag {
+    REDIS_BEFORE_LOGIN = 1 << 0,
+    REDIS_NEVER_QUEUED = 1 << 1, /* The command runs at once after MULTI, and in no group. */
+    REDIS_NOT_IN_MULTI = 1 << 2,
+    REDIS_OVERWRITES = 1 << 3, /* Its effect and its reply do not depend on the old values. */
+};
+
+/* Runs a command on the entries of its keys, and adds exactly one reply to the group. */
+typedef void redis_handler(struct redis_group *group, const struct redis_call *call);
+
+struct redis_definition {
+    const char *name;
+    redis_handler *run;
+    int8_t arity; /* The number of words with the name. A negative number is a minimum. */
+    enum redis_access access;
+    /* The words that are keys, as COMMAND reports them. A `last` of -1 is the last word. */
+    struct {
+        int8_t first, last, step;
+    } keys;
+    enum redis_columns columns;
+    uint8_t flags; /* Bits of enum redis_flag. */
+};
+
+/* A command with its definition. */
+struct redis_call {
+    const struct redis_definition *definition;
+    const struct slice *words;
+    uint32_t word_count;
+    /* Each attempt of a group sets these. */
+    uint32_t key_count;
+    struct redis_entry **keys;
+};
+
+/* ---- values ---- */
+
+struct redis_field {
+    struct slice name, value;
+    bool is_present; /* A deleted field keeps its place. */
+    bool is_changed;
+};
+
+/* An unpacked hash, or the columns of a row that are not NULL. */
+struct redis_hash {
+    struct redis_field *fields;
+    uint32_t count, capacity;
+    uint32_t present_count;
+    uint32_t next;           /* The place at which the next linear search begins. */
+    uint32_t search_count;   /* The linear searches so far. */
+    struct slice_map *index; /* Maps a name to its place, or is NULL. */
+    bool ignores_case, is_changed;
+};
+
+enum redis_type { REDIS_ABSENT, REDIS_STRING_TYPE, REDIS_HASH_TYPE };
+
+/* The state of one key while a group runs. The bytes of a value never change, because replies point
+ * to them. */
+struct redis_entry {
+    struct slice name;
+    uint8_t database;
+    bool is_dirty;  /* The entry differs from the table. */
+    bool is_stored; /* The table may have a row for the key. */
+    enum redis_type type;
+    struct slice value;      /* A string, or a packed hash. */
+    struct redis_hash *hash; /* The unpacked hash, or NULL. It is newer than `value`. */
+    int64_t expires_ms;      /* In milliseconds since 1970, or 0 for never. */
+    uint64_t version;
+    struct redis_row *row;         /* It is set if the key names a row of a SQL table. */
+    const struct key_error *error; /* Why the key cannot be read, or NULL. */
+};
+
+/* ---- clients and groups ---- */
+
+struct redis_watch {
+    struct slice name;
+    uint8_t database;
+    uint64_t fingerprint;
+};
+
+/* The state of MULTI and WATCH (multi.c). */
+struct redis_multi {
+    struct arena arena;
+    struct redis_call *calls;
+    uint32_t count, capacity;
+    struct redis_watch *watches;
+    uint32_t watch_count, watch_capacity;
+    bool is_open;
+    bool is_doomed; /* A command was refused, so EXEC will run none. */
+};
+
+/* A short text that a client has set about itself. */
+struct redis_label {
+    char text[256];
+};
+
+struct redis_client {
+    struct redis_options options;
+    struct arena arena;   /* Holds the running pipeline, and above it the running attempt. */
+    struct arena scratch; /* Holds one page of a scan. */
+    struct redis_multi multi;
+    uint8_t database, protocol;
+    bool must_close;
+    struct redis_label name, library, library_version;
+};
+
+struct redis_operations {
+    struct key_operation *items;
+    uint32_t count, capacity;
+};
+
+/* What may let a failed attempt succeed, other than repeating it. */
+enum redis_remedy { REDIS_NO_REMEDY, REDIS_CREATE_KEYSPACE, REDIS_READ_ALL_COLUMNS };
+
+/* One attempt to run some commands as one transaction. */
+struct redis_group {
+    struct redis_client *client;
+    struct session *session; /* It is NULL before the login. */
+    struct waiter *waiter;
+    struct arena *arena;
+    struct chunk_source source; /* Allocates from `arena`. */
+    struct redis_call *calls;
+    uint32_t call_count;
+    uint32_t uncounted; /* The commands that the next batch counts as queries. */
+    bool is_exec, locks, keeps_transaction, reads_all_columns;
+    bool has_transaction; /* A batch has kept its transaction. */
+    int64_t now_ms;       /* The time by which all commands of the group judge expiry. */
+    struct slice description;
+
+    struct redis_entry **entries;
+    uint32_t entry_count, entry_capacity;
+    /* Finds the entries by database and name. Only a group that locks needs it. */
+    struct slice_map by_name;
+    struct redis_operations writes; /* The writes that the next batch begins with. */
+    bool has_written_rows;
+
+    struct redis_item *items; /* The replies. */
+    uint32_t item_count, item_capacity;
+    const struct key_error *error; /* Why the attempt has failed, or NULL. */
+    enum redis_remedy remedy;
+};
+
+/* ---- command_table.c ---- */
+
+/* Finds the definition of a command. A command that is unknown, or has the wrong number of words,
+ * gets a definition that replies with the error. */
+struct redis_call redis_resolve(const struct redis_command *command);
+bool redis_is_malformed(const struct redis_call *call);
+extern const struct redis_definition redis_no_login, redis_queued, redis_not_queued;
+redis_handler redis_command;
+
+/* ---- group.c ---- */
+
+/* (fiber) Runs the calls in as few transactions as their failures allow, and sends the replies. */
+void redis_run_pipeline(struct redis_client *client, struct redis_call *calls, uint32_t count);
+/* (fiber) Runs the client's queued calls as one transaction, and sends the reply of EXEC. */
+void redis_run_queue(struct redis_client *client);
+/* Returns an error that the SQL layer has not raised. `text` begins with its code. */
+const struct key_error *redis_own_error(struct redis_group *group, const char *text);
+/* Returns whether the group has memory for `bytes` more. If not, its attempt has failed. */
+bool redis_has_room(struct redis_group *group, size_t bytes);
+/* Returns false, with the attempt failed, if it has failed before or the client was killed. */
+bool redis_goes_on(struct redis_group *group);
+
+/* ---- entries.c ---- */
+
+/* Returns the entry of a key that `call` names. It is empty until redis_load. */
+struct redis_entry *redis_entry_for(struct redis_group *group, const struct redis_call *call,
+                                    uint8_t database, struct slice name);
+/* Sets the keys of all calls. */
+void redis_find_keys(struct redis_group *group);
+/* (fiber) Sends the pending writes, and reads the entries. */
+void redis_load(struct redis_group *group, struct redis_entry *const *entries, uint32_t count);
+/* (fiber) Writes the dirty entries, and commits. */
+void redis_commit(struct redis_group *group);
+/* (fiber) Writes the dirty entries, and runs a statement on the keyspace. Returns its results in
+ * `arena`, or NULL if the attempt has failed. */
+const struct key_operation *redis_query(struct redis_group *group, struct key_statement statement,
+                                        const struct value *values, struct arena *arena);
+struct key_operation *redis_add_operation(struct redis_group *group, struct redis_operations *list);
+/* Makes the entry an absent key, which the table does not know yet. */
+void redis_entry_delete(struct redis_entry *entry);
+/* Returns true, and replies with WRONGTYPE, if the key exists with another type. */
+bool redis_refuses_type(struct redis_group *group, const struct redis_entry *entry,
+                        enum redis_type type);
+
+/* ---- keyspace.c ---- */
+
+struct key_operation redis_keyspace_read(struct redis_group *group,
+                                         const struct redis_entry *entry);
+void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
+                         const struct key_operation *read);
+/* Adds the write of a dirty entry to the group's pending writes. */
+void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry);
+/* Returns whether the operation has failed because the keyspace's table is missing. */
+bool redis_keyspace_is_missing(const struct key_operation *operation);
+/* (fiber) Creates the table, or replaces group->error by the reason why that has failed. */
+bool redis_keyspace_create(struct redis_group *group);
+const struct key_error *redis_keyspace_altered(struct redis_group *group);
+
+/* ---- row.c ---- */
+
+static inline bool redis_names_row(struct slice key) {
+    return key.size >= 4 && memcmp(key.data, "sql:", 4) == 0;
+}
+/* Parses the key of a row. `call` is NULL for a watched key, and `earlier` is the group's previous
+ * entry of the same name, or NULL. Returns `earlier` if the same call has named it. */
+struct redis_entry *redis_row_open(struct redis_group *group, const struct redis_call *call,
+                                   struct slice name, struct redis_entry *earlier);
+struct key_operation redis_row_read(const struct redis_entry *entry);
+void redis_row_take(struct redis_group *group, struct redis_entry *entry,
+                    const struct key_operation *read);
+/* Returns whether the group's writes so far may have changed the row since it was read. */
+bool redis_row_is_stale(const struct redis_group *group, const struct redis_entry *entry);
+/* (fiber) Adds the write of a dirty entry to the group's pending writes. */
+void redis_row_write(struct redis_group *group, struct redis_entry *entry);
+
+/* ---- hash.c ---- */
+
+/* Returns the entry's hash, which is empty for an absent key. Returns NULL, and replies with the
+ * error, if the key holds something else. */
+struct redis_hash *redis_hash_of(struct redis_group *group, struct redis_entry *entry);
+/* Returns NULL if the field is absent. */
+struct redis_field *redis_hash_find(struct redis_group *group, struct redis_hash *hash,
+                                    struct slice name);
+/* These two return whether they have changed the number of fields. */
+bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct slice name,
+                    struct slice value);
+bool redis_hash_remove(struct redis_group *group, struct redis_entry *entry, struct slice name);
+/* Brings entry->value up to date. The attempt fails if the hash is too large. */
+void redis_hash_pack(struct redis_group *group, struct redis_entry *entry);
+
+/* ---- reply.c ---- */
+
+void redis_grow_replies(struct redis_group *group);
+/* Adds an item, and returns its place, so that the caller can set the size of an array later. */
+static inline uint32_t redis_reply(struct redis_group *group, struct redis_item item) {
+    if (group->item_count == group->item_capacity) redis_grow_replies(group);
+    group->items[group->item_count] = item;
+    return group->item_count++;
+}
+static inline uint32_t redis_reply_count(struct redis_group *group, enum redis_item_kind kind,
+                                         int64_t number) {
+    return redis_reply(group, (struct redis_item){.kind = kind, .number = number});
+}
+static inline void redis_reply_integer(struct redis_group *group, int64_t number) {
+    redis_reply_count(group, REDIS_INTEGER, number);
+}
+static inline void redis_reply_null(struct redis_group *group) {
+    redis_reply_count(group, REDIS_NULL, 0);
+}
+static inline void redis_reply_string(struct redis_group *group, struct slice text) {
+    redis_reply(group, (struct redis_item){.kind = REDIS_STRING, .text = text});
+}
+void redis_reply_text(struct redis_group *group, const char *text);
+void redis_reply_status(struct redis_group *group, const char *text);
+void redis_reply_error(struct redis_group *group, const char *text);
+void redis_reply_arity(struct redis_group *group, const char *name);
+void redis_reply_unknown_subcommand(struct redis_group *group, const struct redis_call *call,
+                                    const char *supported);
+/* Returns the text of the reply for an error, which begins with the code that Redis would use. */
+const char *redis_error_text(struct redis_group *group, const struct key_error *error);
+/* Returns the start of a client's word, for a message. */
+const char *redis_shown(struct redis_group *group, struct slice word);
+
+/* ---- words.c ---- */
+
+bool redis_word_is(struct slice word, const char *keyword);
+/* These two return false, and reply with the error, for a word that is not a valid number. */
+bool redis_take_integer(struct redis_group *group, struct slice word, int64_t *number_out);
+bool redis_take_database(struct redis_group *group, struct slice word, uint8_t *database_out);
+/* Leaves *database_io as it is if the word is not the number of a database. */
+bool redis_parse_database(struct slice word, uint8_t *database_io);
+bool redis_parse_float(struct slice word, long double *number_out);
+struct slice redis_integer_text(struct redis_group *group, int64_t number);
+/* These two return false, and reply with the error, if the sum cannot be represented. */
+bool redis_add_integers(struct redis_group *group, int64_t a, int64_t b, int64_t *sum_out);
+bool redis_add_floats(struct redis_group *group, long double a, long double b,
+                      struct slice *sum_out);
+/* Returns whether the text matches a pattern of KEYS. It gives up if the waiter is cancelled. */
+bool redis_glob_matches(struct slice pattern, struct slice text, struct waiter *waiter);
+
+/* ---- multi.c ---- */
+
+/* Returns what runs now for a command that arrives after MULTI. It queues the command if it may. */
+const struct redis_definition *redis_multi_queue(struct redis_client *client,
+                                                 const struct redis_call *call);
+/* Ends MULTI and forgets the watched keys. */
+void redis_multi_clear(struct redis_multi *multi);
+/* Returns a hash of all that was read about a key. */
+uint64_t redis_fingerprint(const struct redis_entry *entry);
+redis_handler redis_multi, redis_exec, redis_discard, redis_watch, redis_unwatch;
+
+/* ---- expiry_commands.c ---- */
+
+enum redis_time_unit { REDIS_IN_SECONDS, REDIS_IN_MS, REDIS_AT_SECOND, REDIS_AT_MS };
+/* Converts the positive time of SET or GETEX to milliseconds since 1970. Returns false, and replies
+ * with the error, if it is not valid. */
+bool redis_take_expiry(struct redis_group *group, const struct redis_call *call, struct slice word,
+                       enum redis_time_unit unit, int64_t *at_ms_out);
+/* Makes an existing key expire at this time, which deletes it if the time has passed. */
+void redis_set_expiry(const struct redis_group *group, struct redis_entry *entry, int64_t at_ms);
+redis_handler redis_expire, redis_pexpire, redis_expireat, redis_pexpireat, redis_ttl, redis_pttl,
+    redis_expiretime, redis_pexpiretime, redis_persist;
+
+/* ---- string_commands.c ---- */
+
+/* Returns whether the call, whose definition has REDIS_OVERWRITES, has no option that reads. */
+bool redis_only_overwrites(const struct redis_call *call);
+redis_handler redis_get, redis_mget, redis_getdel, redis_getex, redis_getset, redis_set,
+    redis_setex, redis_psetex, redis_mset, redis_msetnx, redis_append, redis_strlen, redis_getrange,
+    redis_setrange, redis_incr, redis_decr, redis_incrby, redis_decrby, redis_incrbyfloat;
+
+/* ---- hash_commands.c ---- */
+
+redis_handler redis_hget, redis_hmget, redis_hgetall, redis_hkeys, redis_hvals, redis_hlen,
+    redis_hexists, redis_hstrlen, redis_hrandfield, redis_hset, redis_hmset, redis_hsetnx,
+    redis_hdel, redis_hincrby, redis_hincrbyfloat;
+
+/* ---- key_commands.c ---- */
+
+const char *redis_type_name(enum redis_type type);
+/* Returns the database of the destination of MOVE or COPY, whose source is in `database`. */
+uint8_t redis_destination_database(const struct redis_call *call, uint8_t database);
+redis_handler redis_del, redis_exists, redis_type, redis_rename, redis_renamenx, redis_copy,
+    redis_move, redis_memory;
+
+/* ---- scan_commands.c ---- */
+
+redis_handler redis_scan, redis_hscan, redis_keys, redis_randomkey, redis_dbsize, redis_flushdb,
+    redis_flushall;
+
+/* ---- connection_commands.c ---- */
+
+redis_handler redis_auth, redis_hello, redis_ping, redis_echo, redis_select, redis_quit,
+    redis_reset, redis_client, redis_refuse_http;
+
+/* ---- server_commands.c ---- */
+
+redis_handler redis_info, redis_config, redis_time, redis_function;
+
+#endif

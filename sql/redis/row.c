@@ -1,0 +1,210 @@
+/* row.c: shows a row of any SQL table as a hash, whose fields are its columns that are not NULL.
+ *
+ *     sql:DATABASE.TABLE:VALUE:VALUE      one value for each column of the primary key
+ *
+ * A backslash makes the next byte an ordinary one.
+ *
+ *   (REDIS-ROW-1) A command reads and writes only the columns that it names, so privileges on
+ *       columns work. Each command therefore has its own entry of a row.
+ *   (REDIS-ROW-2) Only SQL knows what a write does: it converts values, fills in defaults, and runs
+ *       triggers and cascades, and two spellings of a key may name one row. After a write to any
+ *       row, a command therefore reads its row again. HSET is exempt unless its own key was named
+ *       before, because its effect does not depend on the old values. A pipeline of HSETs is thus
+ *       one batch.
+ */
+#include "sql/redis/private.h"
+
+struct redis_row {
+    const struct redis_call *call; /* NULL for a watched key. */
+    struct key_target target;
+    struct value *key;
+    const struct key_columns *columns; /* The columns that were read. */
+    bool is_repeated;                  /* An earlier command of the group has the same key. */
+};
+
+/* ---- names ---- */
+
+/* Takes the bytes up to the separator or the end. Returns whether it has found the separator. */
+static bool take_part(struct reader *name, uint8_t separator, struct arena *arena,
+                      struct slice *part_out) {
+    const uint8_t *start = name->at;
+    bool has_escapes = false;
+    for (; name->at < name->end && *name->at != separator; name->at++) {
+        if (*name->at != '\\' || name->at + 1 == name->end) continue;
+        has_escapes = true;
+        name->at++;
+    }
+    *part_out = slice_of(start, (size_t)(name->at - start));
+    if (has_escapes) {
+        struct writer part = writer_of(arena_alloc(arena, part_out->size), part_out->size);
+        for (const uint8_t *at = start; at < name->at; at++) {
+            if (*at == '\\' && at + 1 < name->at) at++;
+            writer_u8(&part, *at);
+        }
+        *part_out = writer_written(&part);
+    }
+    if (name->at == name->end) return false;
+    name->at++;
+    return true;
+}
+
+static bool parse_name(struct redis_row *row, struct slice text, struct arena *arena) {
+    struct reader name = reader_of(slice_part(text, sizeof "sql:" - 1, text.size));
+    struct value key[KEY_PARTS_MAX];
+    if (text.size > 2 * KEY_ENCODED_BYTES_MAX ||
+        !take_part(&name, '.', arena, &row->target.database) ||
+        !take_part(&name, ':', arena, &row->target.table))
+        return false;
+    for (bool has_more = true; has_more;) {
+        struct slice part;
+        if (row->target.key_count == KEY_PARTS_MAX) return false;
+        has_more = take_part(&name, ':', arena, &part);
+        key[row->target.key_count++] = value_of_string(part, COLLATION_BINARY);
+    }
+    row->key = arena_alloc(arena, row->target.key_count * sizeof *key);
+    memcpy(row->key, key, row->target.key_count * sizeof *key);
+    return true;
+}
+
+static void choose_columns(struct redis_group *group, struct redis_row *row) { /* REDIS-ROW-1 */
+    const struct redis_call *call = row->call;
+    const enum redis_columns columns = call == NULL ? REDIS_ALL_COLUMNS : call->definition->columns;
+    struct key_target *target = &row->target;
+    if (columns == REDIS_ALL_COLUMNS || (group->reads_all_columns && columns != REDIS_NO_COLUMNS))
+        return;
+    target->columns = call->words + 2;
+    if (columns == REDIS_ONE_COLUMN) target->column_count = 1;
+    if (columns == REDIS_LISTED_COLUMNS) target->column_count = call->word_count - 2;
+    if (columns != REDIS_PAIRED_COLUMNS) return;
+    target->column_count = (call->word_count - 2) / 2;
+    struct slice *names = arena_alloc(group->arena, target->column_count * sizeof *names);
+    for (uint32_t i = 0; i < target->column_count; i++) names[i] = call->words[2 + 2 * i];
+    target->columns = names;
+}
+
+struct redis_entry *redis_row_open(struct redis_group *group, const struct redis_call *call,
+                                   struct slice name, struct redis_entry *earlier) {
+    if (earlier != NULL && earlier->row->call == call) return earlier;
+    struct redis_entry *entry = arena_new(group->arena, struct redis_entry);
+    struct redis_row *row = entry->row = arena_new(group->arena, struct redis_row);
+    entry->name = name;
+    row->call = call;
+    row->is_repeated = earlier != NULL;
+    if (call != NULL && call->definition->columns == REDIS_NO_ROWS)
+        entry->error = redis_own_error(
+            group, arena_printf(group->arena,
+                                "WRONGTYPE a key that begins with sql: is a row of a table, to "
+                                "which '%s' does not apply; use the commands for hashes",
+                                call->definition->name));
+    else if (!parse_name(row, name, group->arena))
+        entry->error = redis_own_error(
+            group, "ERR the key of a row must be sql:DATABASE.TABLE:VALUE, with one :VALUE for "
+                   "each column of the primary key");
+    else
+        choose_columns(group, row);
+    return entry;
+}
+
+/* ---- reading ---- */
+
+struct key_operation redis_row_read(const struct redis_entry *entry) {
+    return (struct key_operation){.target = &entry->row->target, .key = entry->row->key};
+}
+
+void redis_row_take(struct redis_group *group, struct redis_entry *entry,
+                    const struct key_operation *read) {
+    entry->error = read->error;
+    /* A field that is no column is absent. The next attempt finds that out by reading them all. */
+    if (read->error != NULL && read->error->number == ER_BAD_FIELD_ERROR &&
+        !group->reads_all_columns) {
+        group->error = read->error;
+        group->remedy = REDIS_READ_ALL_COLUMNS;
+    }
+    if (read->error != NULL) return;
+    const struct key_columns *columns = entry->row->columns = read->columns;
+    struct redis_hash *hash = entry->hash = arena_new(group->arena, struct redis_hash);
+    hash->ignores_case = true;
+    entry->is_stored = read->row_count > 0;
+    entry->type = entry->is_stored ? REDIS_HASH_TYPE : REDIS_ABSENT;
+    if (!entry->is_stored) return;
+    hash->fields = arena_alloc(group->arena, columns->count * sizeof *hash->fields);
+    hash->capacity = columns->count;
+    for (uint32_t i = 0; i < columns->count; i++) {
+        const struct key_column *column = &columns->items[i];
+        /* A command may name a column twice, and must then find the same field both times. */
+        if (value_is_null(&read->rows[i]) ||
+            (group->locks && redis_hash_find(group, hash, column->name) != NULL))
+            continue;
+        hash->fields[hash->count++] = (struct redis_field){
+            .name = column->name,
+            .value = value_text_typed(&read->rows[i], &column->type, group->arena),
+            .is_present = true};
+        hash->present_count++;
+    }
+    waiter_count(group->waiter, REDIS_ITEM_WORK * (uint64_t)columns->count);
+}
+
+bool redis_row_is_stale(const struct redis_group *group, const struct redis_entry *entry) {
+    const struct redis_row *row = entry->row;
+    return group->has_written_rows && row != NULL && /* REDIS-ROW-2 */
+           (row->is_repeated || row->call->definition->columns != REDIS_PAIRED_COLUMNS);
+}
+
+/* ---- writing ---- */
+
+static bool is_key_column(const struct redis_row *row, struct slice name) {
+    for (uint32_t i = 0; i < row->columns->count; i++)
+        if (row->columns->items[i].is_key && slice_equal_nocase(row->columns->items[i].name, name))
+            return true;
+    return false;
+}
+
+/* A client may write back all that HGETALL has returned, so a column of the primary key may be set
+ * to the value that it has in the key. */
+static void check_key_column(struct redis_group *group, const struct redis_row *row,
+                             const struct redis_field *field) {
+    struct key_table table;
+    if (!redis_goes_on(group)) return;
+    group->error = session_describe_keys(group->session, &row->target, group->arena, &table);
+    if (group->error != NULL) return;
+    for (uint32_t i = 0; i < MIN(table.key.count, row->target.key_count); i++)
+        if (field->is_present && slice_equal_nocase(table.key.items[i].name, field->name) &&
+            slice_equal(value_slice(&row->key[i]), field->value))
+            return;
+    group->error = redis_own_error(
+        group, arena_printf(group->arena,
+                            "ERR the field '%s' is part of the primary key, and cannot be changed; "
+                            "delete the row and write a new one",
+                            redis_shown(group, field->name)));
+}
+
+void redis_row_write(struct redis_group *group, struct redis_entry *entry) {
+    const struct redis_row *row = entry->row;
+    struct key_target *target = arena_new(group->arena, struct key_target);
+    *target = row->target;
+    target->columns = NULL;
+    target->column_count = 0;
+    entry->is_dirty = false;
+    group->has_written_rows = true;
+    struct key_operation *write = redis_add_operation(group, &group->writes);
+    *write = (struct key_operation){.kind = KEY_DELETE, .target = target, .key = row->key};
+    if (entry->type == REDIS_ABSENT) return;
+    const struct redis_hash *hash = entry->hash;
+    struct slice *names = arena_array(group->arena, struct slice, hash->count);
+    struct value *values = arena_array(group->arena, struct value, hash->count);
+    for (uint32_t i = 0; i < hash->count; i++) {
+        const struct redis_field *field = &hash->fields[i];
+        waiter_count(group->waiter, row->columns->count);
+        if (!field->is_changed) continue;
+        if (is_key_column(row, field->name)) {
+            check_key_column(group, row, field);
+            continue;
+        }
+        names[target->column_count] = field->name;
+        values[target->column_count++] =
+            field->is_present ? value_of_string(field->value, COLLATION_BINARY) : value_null();
+    }
+    target->columns = names;
+    write->kind = entry->is_stored ? KEY_UPDATE : KEY_UPSERT;
+    write->values = values;
+}

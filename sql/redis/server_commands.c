@@ -1,0 +1,178 @@
+/* server_commands.c: INFO, CONFIG and the other commands that describe the server. */
+#include <inttypes.h>
+
+#include "base/version.h"
+#include "sql/redis/private.h"
+
+/* ---- INFO ---- */
+
+static void print_server(struct redis_group *group, struct buffer *text) {
+    const struct sql_server *server = group->session->server;
+    const uint64_t started_us = MIN(server->counters.started_wall_us, server->wall_us);
+    buffer_printf(text,
+                  "redis_version:" REDIS_RELEASE "\r\nredis_mode:standalone\r\n"
+                  "server_name:tessera\r\ntessera_version:" TESSERA_VERSION "\r\narch_bits:64\r\n"
+                  "tcp_port:%u\r\nuptime_in_seconds:%" PRIu64 "\r\n",
+                  group->client->options.port, (server->wall_us - started_us) / 1000000);
+}
+
+static void print_clients(struct redis_group *group, struct buffer *text) {
+    buffer_printf(text, "connected_clients:%u\r\n",
+                  group->session->server->counters.threads_connected);
+}
+
+/* The port accepts no client before the daemon is ready. */
+static void print_persistence(struct redis_group *group, struct buffer *text) {
+    (void)group;
+    buffer_append(text, SLICE_LITERAL("loading:0\r\n"));
+}
+
+static void print_stats(struct redis_group *group, struct buffer *text) {
+    const struct sql_counters *counters = &group->session->server->counters;
+    buffer_printf(text,
+                  "total_connections_received:%" PRIu64 "\r\ntotal_net_input_bytes:%" PRIu64
+                  "\r\ntotal_net_output_bytes:%" PRIu64 "\r\n",
+                  counters->connections, counters->bytes_received, counters->bytes_sent);
+}
+
+static void print_replication(struct redis_group *group, struct buffer *text) {
+    (void)group;
+    buffer_append(text, SLICE_LITERAL("role:master\r\n"));
+}
+
+static void print_cluster(struct redis_group *group, struct buffer *text) {
+    (void)group;
+    buffer_append(text, SLICE_LITERAL("cluster_enabled:0\r\n"));
+}
+
+static void print_keyspace(struct redis_group *group, struct buffer *text) {
+    const struct key_statement statement = {
+        .text =
+            SLICE_LITERAL("SELECT CONCAT('db', db, ':keys=', COUNT(*), ',expires=', "
+                          "COUNT(expires_at)) FROM " REDIS_KEYSPACE " GROUP BY db ORDER BY db")};
+    const struct key_operation *read = redis_query(group, statement, NULL, group->arena);
+    for (uint64_t i = 0; read != NULL && i < read->row_count; i++) {
+        buffer_append(
+            text, value_text_typed(&read->rows[i], &read->columns->items[0].type, group->arena));
+        buffer_append(text, SLICE_LITERAL("\r\n"));
+    }
+}
+
+static const struct section {
+    const char *name;
+    void (*print)(struct redis_group *group, struct buffer *text);
+    bool is_default;
+} sections[] = {
+    {"Server", print_server, true},
+    {"Clients", print_clients, true},
+    {"Persistence", print_persistence, true},
+    {"Stats", print_stats, true},
+    {"Replication", print_replication, true},
+    {"Cluster", print_cluster, true},
+    /* Counting the keys takes a scan, and some libraries send INFO whenever they connect. */
+    {"Keyspace", print_keyspace, false},
+};
+
+static bool is_wanted(const struct section *section, const struct redis_call *call) {
+    bool wanted = call->word_count == 1 && section->is_default;
+    for (uint32_t i = 1; i < call->word_count && !wanted; i++) {
+        const struct slice word = call->words[i];
+        wanted = redis_word_is(word, section->name) || redis_word_is(word, "all") ||
+                 redis_word_is(word, "everything") ||
+                 (redis_word_is(word, "default") && section->is_default);
+    }
+    return wanted;
+}
+
+void redis_info(struct redis_group *group, const struct redis_call *call) {
+    struct buffer text = buffer_of(group->arena);
+    for (size_t i = 0; i < ARRAY_COUNT(sections); i++) {
+        if (!is_wanted(&sections[i], call)) continue;
+        buffer_printf(&text, "%s# %s\r\n", text.size > 0 ? "\r\n" : "", sections[i].name);
+        sections[i].print(group, &text);
+    }
+    redis_reply(group, (struct redis_item){.kind = REDIS_VERBATIM, .text = buffer_slice(&text)});
+}
+
+/* ---- CONFIG ---- */
+
+/* These only choose between two encodings of a hash in Redis, which no command can tell apart. */
+#define HASH_ENCODING_SETTINGS "hash-max-*"
+
+static void config_get(struct redis_group *group, const struct redis_call *call) {
+    const struct session *session = group->session;
+    const struct slice hash_bytes = redis_integer_text(group, REDIS_HASH_BYTES_MAX);
+    const struct {
+        const char *name;
+        struct slice value;
+    } settings[] = {
+        {"appendonly", SLICE_LITERAL("yes")},
+        {"databases", redis_integer_text(group, REDIS_DATABASE_COUNT)},
+        {"hash-max-listpack-entries", hash_bytes},
+        {"hash-max-listpack-value", hash_bytes},
+        {"hash-max-ziplist-entries", hash_bytes},
+        {"hash-max-ziplist-value", hash_bytes},
+        {"maxmemory-policy", SLICE_LITERAL("noeviction")},
+        {"port", redis_integer_text(group, group->client->options.port)},
+        {"proto-max-bulk-len",
+         redis_integer_text(group, (int64_t)session_packet_bytes_max(session))},
+        {"save", SLICE_EMPTY},
+        {"timeout", redis_integer_text(group, session_idle_timeout_s(session))},
+    };
+    const uint32_t map = redis_reply_count(group, REDIS_MAP, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(settings); i++) {
+        const struct slice name = slice_of_text(settings[i].name);
+        uint32_t at = 2;
+        while (at < call->word_count && !slice_equal_nocase(call->words[at], name) &&
+               !redis_glob_matches(call->words[at], name, group->waiter))
+            at++;
+        if (at == call->word_count) continue;
+        redis_reply_string(group, name);
+        redis_reply_string(group, settings[i].value);
+        group->items[map].number++;
+    }
+}
+
+static void config_set(struct redis_group *group, const struct redis_call *call) {
+    for (uint32_t i = 2; i < call->word_count; i += 2) {
+        if (redis_glob_matches(SLICE_LITERAL(HASH_ENCODING_SETTINGS), call->words[i],
+                               group->waiter))
+            continue;
+        redis_reply_error(group,
+                          arena_printf(group->arena,
+                                       "ERR CONFIG SET failed (possibly related to argument '%s') "
+                                       "- Tessera is configured by SET GLOBAL in SQL",
+                                       redis_shown(group, call->words[i])));
+        return;
+    }
+    redis_reply_status(group, "OK");
+}
+
+void redis_config(struct redis_group *group, const struct redis_call *call) {
+    if (redis_word_is(call->words[1], "get") && call->word_count > 2)
+        config_get(group, call);
+    else if (redis_word_is(call->words[1], "set") && call->word_count > 2 &&
+             call->word_count % 2 == 0)
+        config_set(group, call);
+    else
+        redis_reply_unknown_subcommand(group, call, "GET and SET");
+}
+
+/* ---- others ---- */
+
+void redis_time(struct redis_group *group, const struct redis_call *call) {
+    const int64_t now_us = (int64_t)group->session->server->wall_us;
+    (void)call;
+    redis_reply_count(group, REDIS_ARRAY, 2);
+    redis_reply_string(group, redis_integer_text(group, now_us / 1000000));
+    redis_reply_string(group, redis_integer_text(group, now_us % 1000000));
+}
+
+/* Tools that empty a server send FUNCTION FLUSH. No function can exist, so none has to be
+ * deleted. */
+void redis_function(struct redis_group *group, const struct redis_call *call) {
+    if (redis_word_is(call->words[1], "flush") && call->word_count <= 3)
+        redis_reply_status(group, "OK");
+    else
+        redis_reply_unknown_subcommand(group, call, "FLUSH, because it runs no scripts");
+}
