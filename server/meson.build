@@ -74,6 +74,7 @@ server_sources = files(
     'front/open_work.c',
     'front/password.c',
     'front/readiness.c',
+    'front/redis.c',
     'front/rest_reads.c',
     'front/result.c',
     'front/side.c',

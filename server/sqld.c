@@ -24,7 +24,7 @@ enum { OWN_SETTING_COUNT = 13, SHARED_SETTING_COUNT = 3, PORT_SETTING_COUNT = 4 
 static const struct dialect *const dialects[SHARED_LISTENER_SOCKETS] = {
     [SHARED_LISTENER_UNIX] = &mysql_dialect,
     [SHARED_LISTENER_TCP] = &mysql_dialect,
-    [SHARED_LISTENER_REDIS] = NULL /* &redis_dialect */,
+    [SHARED_LISTENER_REDIS] = &redis_dialect,
     [SHARED_LISTENER_HTTP] = &http_dialect,
 };
 
