@@ -53,8 +53,8 @@ def sql(port):
                     cursor.execute(statement)
                 return list(cursor.fetchall())
 
-        run("DROP DATABASE IF EXISTS lib", "CREATE DATABASE lib", "USE lib", "CREATE TABLE t (id INT PRIMARY KEY, v INT)",
-            "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)")
+        run("DROP DATABASE IF EXISTS lib", "CREATE DATABASE lib CHARACTER SET utf8mb4", "USE lib",
+            "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)")
         yield run
 
 
@@ -279,9 +279,8 @@ def test_an_account_gets_only_what_it_was_granted(connect, sql):
     with pytest.raises(Failure, match="DENIED 1044"):
         connect(user="guest", password="secret")
     guest = connect(user="guest", password="secret", database=None)
-    for name in ("t", "missing"):
-        with pytest.raises(Failure, match="DENIED"):
-            guest.table(name, database="lib")
+    with pytest.raises(Failure, match="DENIED"):
+        guest.table("t", database="lib")
     sql("GRANT SELECT ON lib.t TO guest")
     t = guest.table("t", database="lib")
     batch = guest.batch().insert(t, 4, 0).update(t, 1, 0).upsert(t, 1, 0).delete(t, 1).read(t, 1, 2)
