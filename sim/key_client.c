@@ -118,24 +118,40 @@ static void read_by_batch(struct sql_client *client, uint32_t group) {
 /* ---- Writing ---- */
 
 /* Adds the writes that give the group a new version. Returns an operation among them that must
- * fail as a duplicate, or NULL. An atomic batch always has one (KEY-CLIENT-4). */
+ * fail as a duplicate, or NULL. */
 static const struct key_operation *add_writes(struct group_batch *own, int64_t version) {
     struct random *random = &own->client->random;
     const enum key_operation_kind kind = random_chance(random, 0.5) ? KEY_UPDATE : KEY_UPSERT;
     const struct key_operation *duplicate = NULL;
     own->version = value_of_int(version);
     for (uint32_t row = 0; row < LAST_ROW; row += 2) batch_add(own, kind, row);
-    if (own->batch.is_atomic || random_chance(random, 0.3))
-        duplicate = batch_add(own, KEY_INSERT, 1);
+    if (random_chance(random, 0.3)) duplicate = batch_add(own, KEY_INSERT, 1);
     batch_add(own, version % 2 == 1 ? KEY_INSERT : KEY_DELETE, LAST_ROW);
     for (uint32_t row = 1; row < LAST_ROW; row += 2) batch_add(own, kind, row);
     return duplicate;
 }
 
+/* Runs the writes and commits them. A full disk may refuse single writes, so a batch that is not
+ * atomic keeps its transaction until the writer has seen that none was refused. */
+static bool commit_writes(struct group_batch *own) {
+    own->batch.keeps_transaction = !own->batch.is_atomic;
+    if (!batch_run(own)) return false;
+    if (own->batch.is_atomic) return true;
+    for (uint32_t i = 0; i < own->batch.count; i++) {
+        const struct key_error *error = own->operations[i].error;
+        if (error == NULL || error->number != ER_RECORD_FILE_FULL) continue;
+        session_roll_back_keys(own->client->session);
+        return false;
+    }
+    struct group_batch empty;
+    batch_open(&empty, own->client, own->group);
+    return batch_run(&empty);
+}
+
 static void note_commit(const struct group_batch *own, const struct key_operation *duplicate) {
     struct history *history = history_of(own->client);
     int64_t *acknowledged = &own_of(own->client)->history->acknowledged[own->group];
-    for (uint32_t i = 0; i < own->batch.count; i++) {
+    for (uint32_t i = 0; i < own->batch.count; i++) { /* KEY-CLIENT-4 */
         const struct key_operation *write = &own->operations[i];
         const uint16_t number = write->error != NULL ? write->error->number : 0;
         if (write == duplicate ? number != ER_DUP_ENTRY : write->row_count != 1)
@@ -164,11 +180,11 @@ static void advance_group(struct sql_client *client, uint32_t group) {
         return;
     }
     batch_open(&own, client, group);
-    own.batch.is_atomic = random_chance(&client->random, 0.1);
+    own.batch.is_atomic = random_chance(&client->random, 0.5);
     const struct key_operation *duplicate = add_writes(&own, version + 1);
-    if (!own.batch.is_atomic)
+    if (!own.batch.is_atomic || duplicate == NULL)
         history->attempted[group] = MAX(history->attempted[group], version + 1);
-    if (!batch_run(&own)) {
+    if (!commit_writes(&own)) {
         count_outcome(client,
                       session_must_close(client->session) ? HISTORY_IN_DOUBT : HISTORY_ABSENT);
         return;
