@@ -43,6 +43,7 @@ sim_sources = files(
     'node_memory.c',
     'order_client.c',
     'rebuild_client.c',
+    'redis_workload.c',
     'restart.c',
     'run.c',
     'seed_options.c',

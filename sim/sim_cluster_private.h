@@ -3,6 +3,7 @@
 #define SIM_SIM_CLUSTER_PRIVATE_H
 
 #include "sim/key_client.h"
+#include "sim/redis_workload.h"
 #include "sim/sim_cluster.h"
 #include "sim/workload.h"
 
@@ -36,6 +37,7 @@ struct sim_cluster {
     struct rebuild_history rebuild_history;
     struct backup_history backup_history;
     struct key_history key_history;
+    struct redis_history redis_history;
     struct nearest_history nearest_history;
     struct bucket_history bucket_history;
     struct binlog_history binlog_history;

@@ -45,6 +45,7 @@ struct sql_node_machine {
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
     struct sql_client purger;
     struct key_client key_clients[KEY_CLIENT_COUNT];
+    struct redis_workload redis_clients[REDIS_WORKLOAD_COUNT];
     struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     struct applier_client applier_client;
@@ -156,6 +157,20 @@ static void sql_node_open_key_clients(struct sql_node_machine *sql_node,
         struct key_client *client = &sql_node->key_clients[i];
         client->history = &sql_node->node->sim_cluster->key_history;
         key_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_redis_clients(struct sql_node_machine *sql_node,
+                                        const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    for (uint32_t i = 0; i < REDIS_WORKLOAD_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct redis_workload *client = &sql_node->redis_clients[i];
+        client->history = &sim_cluster->redis_history;
+        client->fault =
+            sim_cluster->options.fault == FAULT_UNLOCKED_REDIS ? REDIS_SKIPS_LOCKS : REDIS_SOUND;
+        redis_workload_open(client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }
 }
@@ -365,6 +380,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
     if (options->has_expiry_clients) sql_node_open_expiry_clients(sql_node, common);
     if (options->has_key_clients) sql_node_open_key_clients(sql_node, common);
+    if (options->has_key_clients) sql_node_open_redis_clients(sql_node, common);
     if (options->has_backup_clients) sql_node_open_backup_clients(sql_node, common);
     if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
     if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);

@@ -143,6 +143,7 @@ foreach fault : [
     'keep-expired-keys',
     'split-key-reads',
     'split-read-group',
+    'unlocked-redis',
     'skip-definitions',
     'early-statement',
     'progress-apart',

@@ -1,0 +1,31 @@
+/* sim/redis_workload.h: clients that send pipelines and transactions of Redis commands.
+ *
+ * They run beside the clients of sim/key_client.h, and check the retries and the replies of
+ * sql/redis/ under faults.
+ *
+ *   (REDIS-WORKLOAD-1) Transfers between keys are atomic, so MGET always finds the sum 0.
+ *   (REDIS-WORKLOAD-2) An INCR returns more than every INCR that was acknowledged before it.
+ *   (REDIS-WORKLOAD-3) An INCR takes effect at most once, and never if its reply is an error.
+ */
+#ifndef SIM_REDIS_WORKLOAD_H
+#define SIM_REDIS_WORKLOAD_H
+
+#include "sim/sql_client.h"
+
+#define REDIS_WORKLOAD_COUNT 2 /* The clients in each SQL daemon. */
+
+struct redis_history {
+    int64_t possible;     /* The INCRs that were sent, and have not been refused. */
+    int64_t acknowledged; /* The highest reply to an INCR. */
+};
+
+struct redis_workload {
+    struct sql_client sql_client;
+    struct redis_history *history;
+    enum redis_fault fault;
+};
+
+/* Starts a client, whose other fields the caller has set. */
+void redis_workload_open(struct redis_workload *client, const struct sql_client_options *options);
+
+#endif
