@@ -70,6 +70,7 @@ struct parser {
     struct ast_targets targets; /* The variables of an INTO clause. */
     /* Grammar rules fill in the remaining fields as they are reduced. One copy suffices, because
      * these constructs do not nest. */
+    enum ast_scope set_scope; /* The last keyword such as GLOBAL in the list of a SET. */
     struct ast_insert *insert;
     struct ast_column *column;
     struct ast_key *key;
@@ -477,6 +478,9 @@ struct ast_setting *build_set_system(struct parser *p, const struct token *name,
                                      struct ast_expr *value);
 struct ast_setting *build_setting(struct parser *p, const struct token *base,
                                   const struct token *name, struct ast_expr *value);
+/* Returns the scope of a variable that SET names without @@. As in MySQL, a keyword such as GLOBAL
+ * also holds for the later variables of the list that have none. */
+enum ast_scope build_set_scope(struct parser *p, int scope);
 struct ast_setting *build_set_names(struct parser *p, int kind, struct slice charset,
                                     struct slice collation);
 /* Converts a bare name on the right of SET into a string literal, as in SET sql_mode = ANSI. */

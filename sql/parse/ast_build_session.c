@@ -217,6 +217,11 @@ struct ast_setting *build_setting(struct parser *p, const struct token *base,
     return setting;
 }
 
+enum ast_scope build_set_scope(struct parser *p, int scope) {
+    if (scope != AST_SCOPE_NONE) p->set_scope = (enum ast_scope)scope;
+    return p->set_scope;
+}
+
 struct ast_setting *build_set_names(struct parser *p, int kind, struct slice charset,
                                     struct slice collation) {
     struct ast_setting *setting = build_new(p, struct ast_setting);

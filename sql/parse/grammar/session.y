@@ -2,17 +2,19 @@
 
 /* ---- Session ---- */
 
-statement ::= SET set_items(S). { build_statement(p, AST_SET, S); }
+statement ::= SET set_items(S). { build_statement(p, AST_SET, S); p->set_scope = AST_SCOPE_NONE; }
 %type set_items {struct ast_set *}
 set_items(A) ::= set_item(I). { A = build_set(p, NULL, I); }
 set_items(A) ::= set_items(A) COMMA set_item(I). { build_set(p, A, I); }
 %type set_item {struct ast_setting *}
 set_item(A) ::= AT_NAME(T) assign_word expr(E). { A = build_set_user(p, &T, E); }
 set_item(A) ::= SYSTEM_VARIABLE(T) assign_word set_value(E). { A = build_set_system(p, &T, E); }
-set_item(A) ::= set_scope(S) IDENT(N) assign_word set_value(E). { A = build_setting(p, NULL, &N, E); A->scope = S; }
+set_item(A) ::= set_scope(S) IDENT(N) assign_word set_value(E). {
+    A = build_setting(p, NULL, &N, E);
+    A->scope = build_set_scope(p, S); }
 set_item(A) ::= set_scope(S) IDENT(B) DOT IDENT(N) assign_word set_value(E). {
     A = build_setting(p, &B, &N, E);
-    A->scope = S; }
+    A->scope = build_set_scope(p, S); }
 set_item(A) ::= NAMES charset_name(C). { A = build_set_names(p, AST_SET_NAMES, C, SLICE_EMPTY); }
 set_item(A) ::= NAMES charset_name(C) COLLATE collation_name(L). { A = build_set_names(p, AST_SET_NAMES, C, L); }
 set_item(A) ::= NAMES DEFAULT. { A = build_set_names(p, AST_SET_NAMES, SLICE_EMPTY, SLICE_EMPTY); }
