@@ -194,6 +194,27 @@ static void members_convert(struct column_type *type, uint16_t collation, struct
     type->members = members;
 }
 
+/* Converts a string of a column's definition to the column's new type. Returns whether it fits. */
+static bool string_convert(struct value *value_io, const struct column_type *type,
+                           struct arena *arena) {
+    struct value converted;
+    if (value_io->kind != VALUE_STRING) return true;
+    if (value_convert(value_io, type, &(struct convert_options){0}, arena, &converted) != STATUS_OK)
+        return false;
+    *value_io = value_copy(&converted, arena);
+    return true;
+}
+
+static enum status defaults_convert(struct ddl_alter *alter, struct column_definition *column) {
+    struct ddl_table *table = &alter->table;
+    if (!string_convert(&column->absent_value, &column->type, table->arena)) {
+        column->absent_value = value_null();
+        alter->needs_copy = true;
+    }
+    if (string_convert(&column->default_value, &column->type, table->arena)) return STATUS_OK;
+    return diagnostics_error(table->diagnostics, ER_INVALID_DEFAULT, ddl_text(table, column->name));
+}
+
 static enum status convert_charset(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ast_option options[2] = {{.kind = AST_OPTION_CHARSET, .value = action->charset},
                                     {.kind = AST_OPTION_COLLATE, .value = action->collation}};
@@ -220,6 +241,8 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
             text_keep_room(&alter->table.columns[i].type, collation);
         members_convert(&alter->table.columns[i].type, collation, alter->table.arena);
         alter->table.columns[i].type.collation = collation;
+        status = defaults_convert(alter, &alter->table.columns[i]);
+        if (status != STATUS_OK) return status;
     }
     alter->table.definition.collation = collation;
     return STATUS_OK;

@@ -129,12 +129,12 @@ def test_a_backup_is_restored_into_another_shape(cluster, store):
         assert "8012 rows" in succeed("restore", store, "--data", target.data)
         expect_same(Server(cluster.port).contents("shop"), Server(target.port).contents("shop"))
         for statement in ("SHOW CREATE TABLE shop.kinds", "SHOW CREATE TABLE shop.`a child.`", "SHOW CREATE TABLE shop.big",
-                          "SHOW CREATE TABLE shop.accents",
                           "SHOW CREATE DATABASE shop", "SHOW CREATE USER ann", "SHOW GRANTS FOR ann", "SHOW TABLES FROM mysql",
                           "SHOW GRANTS FOR readers", "CALL shop.names()", "SELECT h, e + 0, JSON_TYPE(j->'$[2]') FROM shop.kinds",
                           "SELECT id FROM shop.kinds WHERE MATCH (words) AGAINST ('brown')"):
             assert target.mysql(statement, "--binary-as-hex", "--default-character-set=latin1") == \
                 cluster.mysql(statement, "--binary-as-hex", "--default-character-set=latin1")
+        assert query(target.port, "SHOW CREATE TABLE shop.accents") == query(cluster.port, "SHOW CREATE TABLE shop.accents")
         assert query(target.port, "SELECT COUNT(*) FROM shop.big", user="ann", password="it's") == ((8000,),)
 
 
