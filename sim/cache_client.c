@@ -196,11 +196,15 @@ static void alter_accounts(struct sql_client *client) {
 
 static void make_tables(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
+    const char *partitions =
+        random_chance(&client->random, 0.4) ? "PARTITION BY HASH (id) PARTITIONS 3" : "";
     client->has_tables = sql_run(&answer, "CREATE DATABASE IF NOT EXISTS cached") &&
                          sql_run(&answer, "USE cached") &&
                          sql_run(&answer, "SET innodb_lock_wait_timeout = 1") &&
-                         sql_run(&answer, "CREATE TABLE IF NOT EXISTS accounts "
-                                          "(id INT PRIMARY KEY, grade INT, n INT, KEY (grade))");
+                         sql_run(&answer,
+                                 "CREATE TABLE IF NOT EXISTS accounts "
+                                 "(id INT PRIMARY KEY, grade INT, n INT, KEY (grade)) %s",
+                                 partitions);
     for (uint32_t id = 1; id <= ID_END && client->has_tables; id++)
         client->has_tables =
             sql_run(&answer, "INSERT IGNORE INTO accounts (id, grade, n) VALUES (%u, 1, 0)", id);

@@ -14,13 +14,14 @@
 #include "cluster/scan/scan.h"
 #include "cluster/txn/cached_run.h"
 
-static bool cache_has_scan(struct txn *txn, const struct scan_spec *spec, enum lock_mode mode) {
-    const struct cached_table *cached = row_cache_table(txn, spec->table);
+static bool cache_has_scan(struct txn *txn, const struct scan_spec *spec, enum lock_mode mode,
+                           struct arena *arena) {
+    const struct split_spec search = scan_split_spec(spec);
     const bool sees_newest =
         txn->options.isolation <= ISOLATION_READ_COMMITTED && txn->snapshot == 0;
     const bool is_faulty = txn->cluster->options.row_cache_fault == ROW_CACHE_IGNORES_SNAPSHOT;
     if (mode == LOCK_NONE && (sees_newest || is_faulty)) mode = LOCK_SHARED;
-    return cached != NULL && row_cache_has_keys(txn, cached, spec->positions, mode);
+    return row_cache_has_keys(txn, &search, mode, arena);
 }
 
 static enum status scan_add_row(struct scan *scan, const struct cached_run *run, uint32_t ordinal,
@@ -68,7 +69,7 @@ enum status cached_scan_open(struct txn *txn, const struct scan_spec *spec, stru
         const enum status status = scan_need_snapshot(txn, spec->table); /* CACHED-SCAN-3 */
         if (status != STATUS_OK) return status;
     }
-    if (!cache_has_scan(txn, spec, mode)) return STATUS_NOT_FOUND;
+    if (!cache_has_scan(txn, spec, mode, arena)) return STATUS_NOT_FOUND;
     struct scan *scan = scan_open_without_parts(txn, spec, arena);
     scan->is_cached = true;
     scan->cached_count = 0;

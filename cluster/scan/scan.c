@@ -672,7 +672,7 @@ static enum status part_absorb(struct scan_part *part) {
     if (scan_is_counted(scan)) {
         struct txn_shard *entry = txn_shard_find(scan->txn, part->shard);
         if (entry != NULL) entry->is_answered = true;
-        row_cache_absorb(scan->txn, scan->spec.table, &part->cache, &part->rpc);
+        row_cache_absorb(scan->txn, scan->spec.table, part->partition, &part->cache, &part->rpc);
     }
     bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
     if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);

@@ -193,7 +193,8 @@ static enum status part_absorb(struct table_change *change, struct change_part *
     struct txn_shard *entry = txn_shard_find(change->txn, part->split.shard);
     if (entry != NULL) entry->is_answered = true;
     change_count_rows(change, (struct change_result){written->matched, written->changed});
-    row_cache_absorb(change->txn, change->spec->table, &change->cache, &part->rpc);
+    row_cache_absorb(change->txn, change->spec->table, part->split.partition, &change->cache,
+                     &part->rpc);
     part->resume = written->resume;
     part->reroute.refusal_count = 0;
     uint32_t limit = change->spec->row_limit;
@@ -431,6 +432,9 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     enum status status = txn_check_writable(spec->table);
     if (status == STATUS_OK) status = change_check(spec, arena);
     if (status != STATUS_OK) return status;
-    if (deferred_change_try(txn, spec, arena, result_out)) return STATUS_OK;
+    const struct split_spec search = change_split_spec(spec);
+    if (row_cache_has_keys(txn, &search, LOCK_EXCLUSIVE, arena) &&
+        deferred_change_try(txn, spec, arena, result_out))
+        return STATUS_OK;
     return change_in_shards(txn, spec, arena, result_out);
 }

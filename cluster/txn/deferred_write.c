@@ -3,6 +3,7 @@
 #include "cluster/txn/deferred_write.h"
 
 #include "cluster/cluster_private.h"
+#include "cluster/scan/scan.h"
 #include "cluster/txn/cached_run.h"
 #include "cluster/txn/txn.h"
 
@@ -13,7 +14,7 @@
 /* One write to a cached row. `row` is empty for a delete. */
 struct deferred_op {
     struct slice key, row;
-    uint16_t shard;
+    uint16_t shard, partition;
 };
 struct deferred_batch {
     struct txn *txn;
@@ -63,13 +64,13 @@ static bool batch_open(struct deferred_batch *batch, struct txn *txn, const stru
 static bool batch_add(struct deferred_batch *batch, const struct cached_row *old,
                       struct slice row) {
     const struct cluster_options *options = &batch->txn->cluster->options;
-    if (old == NULL || old->lock_mode != LOCK_EXCLUSIVE || old->row.size == 0) return false;
+    if (old->lock_mode != LOCK_EXCLUSIVE || old->row.size == 0) return false;
     if (row.size > MIN(LOCKED_ROW_BYTES_MAX, options->row_bytes_max)) return false;
     const bool never_waits = row.size == 0 ? delete_needs_no_lock(batch->table)
                                            : update_keeps_entries(batch->table, old->row, row);
     if (!never_waits && (options->row_cache_fault != ROW_CACHE_DEFERS_ENTRIES || row.size == 0))
         return false;
-    batch->ops[batch->count++] = (struct deferred_op){old->key, row, old->shard};
+    batch->ops[batch->count++] = (struct deferred_op){old->key, row, old->shard, old->partition};
     /* Each shard must allow the whole batch, which saves adding up its own part. */
     batch->bytes += OP_OVERHEAD_BYTES + old->key.size + row.size;
     return true;
@@ -80,26 +81,28 @@ static bool batch_is_allowed(const struct deferred_batch *batch) {
         const struct txn_shard *entry = txn_shard_find(batch->txn, batch->ops[i].shard);
         if (entry->deferred_bytes_left < batch->bytes) return false;
         /* The write would queue behind an abandoned request, and a ROLL_BACK cancels both. */
-        if (entry->is_waiting || entry->request_count >= TXN_NUMBER_END) return false;
+        if (entry->is_waiting || entry->request_count >= TXN_NUMBER_END - batch->count)
+            return false;
     }
     return true;
 }
 
 /* ---- sending ---- */
 
-/* Sends the operations for the shard of ops[first] in one WRITE, and sets their `shard` to 0. */
+/* Sends the operations for the shard and partition of ops[first] in one WRITE, and sets their `shard` to 0. */
 static void batch_send_shard(struct deferred_batch *batch, uint32_t first, uint32_t statement) {
     struct txn *txn = batch->txn;
     struct cluster *cluster = txn->cluster;
-    const uint16_t shard = batch->ops[first].shard;
+    const uint16_t shard = batch->ops[first].shard, partition = batch->ops[first].partition;
     struct buffer ops = buffer_of(cluster->out->arena);
     uint32_t op_count = 0;
     for (struct deferred_op *op = &batch->ops[first]; op < batch->ops + batch->count; op++) {
-        if (op->shard != shard) continue;
+        if (op->shard != shard || op->partition != partition) continue;
         pack_op(&ops, &(struct pack_op){op->row.size == 0 ? WRITE_DELETE : WRITE_UPDATE, op->key,
                                         op->row});
-        row_cache_write(txn, batch->table,
-                        &(struct cached_row){op->key, op->row, LOCK_EXCLUSIVE, shard, true});
+        row_cache_write(
+            txn, batch->table,
+            &(struct cached_row){op->key, op->row, LOCK_EXCLUSIVE, shard, partition, true});
         op->shard = 0;
         op_count++;
     }
@@ -108,7 +111,7 @@ static void batch_send_shard(struct deferred_batch *batch, uint32_t first, uint3
     CHECK(status == STATUS_OK); /* row_cache_find has checked all that could refuse the request. */
     entry->lock_round = txn_is_in_attempt(txn) ? txn->attempt_round : txn_lock_round(txn);
     entry->written_tables |= txn_table_bit(batch->table);
-    entry->deferred_bytes_left -= (uint32_t)batch->bytes;
+    entry->deferred_bytes_left -= MIN(entry->deferred_bytes_left, (uint32_t)batch->bytes);
     struct message *message =
         cluster_message_to_shard(cluster, MESSAGE_WRITE, route_shard_find(&cluster->route, shard));
     message->header.schema_version = (uint32_t)batch->table->definition->schema_version;
@@ -116,7 +119,7 @@ static void batch_send_shard(struct deferred_batch *batch, uint32_t first, uint3
                                     .txn_number = txn->watermark_entry.number,
                                     .request_number = entry->request_count,
                                     .statement_number = statement,
-                                    .table_id = (uint32_t)batch->table->definition->id,
+                                    .table_id = scan_table_id(batch->table, partition),
                                     .lock_round = entry->lock_round,
                                     .op_count = op_count,
                                     .ops = buffer_slice(&ops),
@@ -138,6 +141,26 @@ static bool batch_send(struct deferred_batch *batch) {
 
 /* ---- rows that the SQL daemon has computed ---- */
 
+static bool row_is_in_partition(const struct table *table, struct slice row, uint16_t partition,
+                                struct arena *arena) {
+    return table->partitions == NULL ||
+           partition_of_row(table->partitions, row, arena) == (int32_t)partition - 1;
+}
+
+/* Returns false unless the write replaces a cached row and leaves it in its partition (WRITE-5). */
+static bool batch_add_write(struct deferred_batch *batch, const struct row_write *write,
+                            struct arena *arena) {
+    const struct table *table = batch->table;
+    struct buffer key = buffer_of(arena);
+    key_of_row(table->index_keys[0], write->old_row, &key);
+    const struct cached_row *old = row_cache_find(batch->txn, batch->cached, buffer_slice(&key));
+    if (old == NULL || !row_is_in_partition(table, write->old_row, old->partition, arena))
+        return false;
+    if (write->kind == ROW_DELETE) return batch_add(batch, old, SLICE_EMPTY);
+    return row_is_in_partition(table, write->row, old->partition, arena) &&
+           batch_add(batch, old, write->row);
+}
+
 bool deferred_write_try(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
     struct deferred_batch batch;
     if (!batch_open(&batch, txn, spec->table) || spec->count > STEP_ROWS_MAX) return false;
@@ -146,17 +169,10 @@ bool deferred_write_try(struct txn *txn, const struct write_spec *spec, struct a
     if (kind == ROW_INSERT) return false;
     const struct arena_mark mark = arena_mark(arena);
     batch.ops = arena_array(arena, struct deferred_op, spec->count);
-    struct buffer key = buffer_of(arena);
     bool is_deferred = true;
-    for (uint32_t i = 0; i < spec->count && is_deferred; i++) {
-        const struct row_write *write = &spec->writes[i];
-        is_deferred = write->kind == kind;
-        if (!is_deferred) break;
-        key.size = 0;
-        key_of_row(spec->table->index_keys[0], write->old_row, &key);
-        is_deferred = batch_add(&batch, row_cache_find(txn, batch.cached, buffer_slice(&key)),
-                                kind == ROW_DELETE ? SLICE_EMPTY : write->row);
-    }
+    for (uint32_t i = 0; i < spec->count && is_deferred; i++)
+        is_deferred =
+            spec->writes[i].kind == kind && batch_add_write(&batch, &spec->writes[i], arena);
     is_deferred = is_deferred && batch_send(&batch);
     arena_release(arena, &mark);
     return is_deferred;
@@ -209,10 +225,7 @@ static bool change_rows(struct cached_change *change) {
 bool deferred_change_try(struct txn *txn, const struct change_spec *spec, struct arena *arena,
                          struct change_result *result_out) {
     struct cached_change change = {.spec = spec, .arena = arena};
-    if (spec->index != 0 || spec->position_kind != POSITION_POINTS) return false;
-    if (!batch_open(&change.batch, txn, spec->table) ||
-        !row_cache_has_keys(txn, change.batch.cached, spec->positions, LOCK_EXCLUSIVE))
-        return false;
+    if (!batch_open(&change.batch, txn, spec->table)) return false;
     const struct arena_mark mark = arena_mark(arena);
     const bool is_deferred = change_rows(&change);
     arena_release(arena, &mark);

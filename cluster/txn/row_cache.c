@@ -9,6 +9,7 @@
 
 #include "base/slice_map.h"
 #include "cluster/cluster_private.h"
+#include "cluster/scan/scan.h"
 #include "cluster/txn/txn.h"
 #include "row/format/stub.h"
 
@@ -25,11 +26,10 @@ struct cached_table {
     struct slice_map rows; /* Maps a primary key to its struct cached_row. */
 };
 
-/* A key of a partitioned table does not name one row. The entries of index tables and the rows of
- * a successor are written without passing through this cache. */
+/* The entries of index tables and the rows of a successor are written without passing through this
+ * cache. */
 static bool table_is_cacheable(const struct txn *txn, const struct table *table) {
-    return table->partitions == NULL && table->definition->successor == NULL &&
-           !schema_table_of(table)->is_index_table &&
+    return table->definition->successor == NULL && !schema_table_of(table)->is_index_table &&
            cluster_format_level(txn->cluster) >= FORMAT_LEVEL_KEYS;
 }
 
@@ -92,7 +92,7 @@ struct cache_request row_cache_request(struct txn *txn, const struct table *tabl
     return (struct cache_request){bytes_max, txn->row_cache.change_count};
 }
 
-void row_cache_absorb(struct txn *txn, const struct table *table,
+void row_cache_absorb(struct txn *txn, const struct table *table, uint16_t partition,
                       const struct cache_request *request, const struct rpc *rpc) {
     struct txn_shard *entry = request->bytes_max == 0 ? NULL : txn_shard_find(txn, rpc->shard);
     if (entry == NULL) return;
@@ -108,7 +108,7 @@ void row_cache_absorb(struct txn *txn, const struct table *table,
     for (struct pack_locked_row locked; cached != NULL && unpack_locked_row(&reader, &locked);)
         table_put(txn, cached,
                   &(struct cached_row){locked.key, locked.row, locked.lock_mode, rpc->shard,
-                                       locked.is_written});
+                                       partition, locked.is_written});
 }
 
 /* ---- lookups ---- */
@@ -131,16 +131,49 @@ const struct cached_row *row_cache_find(struct txn *txn, const struct cached_tab
     return is_locked ? row : NULL; /* ROW-CACHE-4 */
 }
 
-bool row_cache_has_keys(struct txn *txn, const struct cached_table *cached, struct slice points,
-                        enum lock_mode lock_mode) {
-    struct reader reader = reader_of(points);
-    uint32_t count = 0;
-    for (struct slice key; unpack_point(&reader, &key); count++) {
+/* Returns whether the keys that would go to one shard have their entries from that shard. */
+static bool split_is_cached(struct txn *txn, const struct cached_table *cached,
+                            const struct scan_split *split) {
+    struct reader reader = reader_of(split->positions);
+    for (struct slice key; unpack_point(&reader, &key);) {
         const struct cached_row *row = row_cache_find(txn, cached, key);
-        if (row == NULL || row->lock_mode < lock_mode || count == STEP_ROWS_MAX) return false;
+        if (row == NULL || row->shard != split->shard || row->partition != split->partition)
+            return false;
+    }
+    return true;
+}
+
+/* The shards return rows one partition after the other (SCAN-5), and none of a pruned partition. */
+static bool search_reads_cached_partition(struct txn *txn, const struct cached_table *cached,
+                                          const struct split_spec *search, struct arena *arena) {
+    const struct arena_mark mark = arena_mark(arena);
+    struct scan_split one;
+    uint32_t count, key_count = 0;
+    const struct scan_split *splits = scan_split(txn->cluster, search, arena, &one, &count);
+    bool is_cached = true;
+    for (uint32_t i = 0; i < count && is_cached; i++) {
+        is_cached =
+            splits[i].partition == splits[0].partition && split_is_cached(txn, cached, &splits[i]);
+        key_count += splits[i].position_count;
+    }
+    arena_release(arena, &mark);
+    return is_cached && key_count == search->position_count;
+}
+
+bool row_cache_has_keys(struct txn *txn, const struct split_spec *search, enum lock_mode lock_mode,
+                        struct arena *arena) {
+    const struct cached_table *cached = row_cache_table(txn, search->table);
+    if (cached == NULL || search->index != 0 || search->position_kind != POSITION_POINTS ||
+        search->position_count > STEP_ROWS_MAX)
+        return false;
+    struct reader reader = reader_of(search->positions);
+    for (struct slice key; unpack_point(&reader, &key);) {
+        const struct cached_row *row = row_cache_find(txn, cached, key);
+        if (row == NULL || row->lock_mode < lock_mode) return false;
         if (lock_mode == LOCK_NONE && !row->is_written) return false;
     }
-    return !reader.failed;
+    return !reader.failed && (search->table->partitions == NULL ||
+                              search_reads_cached_partition(txn, cached, search, arena));
 }
 
 /* ---- writes and undos (ROW-CACHE-2) ---- */

@@ -6,7 +6,8 @@
  * with its transaction. The shards fill it through their replies, and txn_write through its rows.
  *
  *   (ROW-CACHE-1) An entry has the newest row that the transaction sees, or says that the key has
- *       no row. The transaction holds at least the entry's lock in the entry's shard.
+ *       no row. The transaction holds at least the entry's lock in the entry's shard. An entry
+ *       describes one partition, because a hidden row id may occur in several.
  *   (ROW-CACHE-2) Every write replaces or removes the entries that it could make wrong. An undo and
  *       a release of locks empty the whole cache.
  *   (ROW-CACHE-3) A reply is cached only if the transaction has written, undone and released
@@ -26,7 +27,8 @@ struct cached_row {
     struct slice row; /* It is empty if the key has no row. */
     enum lock_mode lock_mode;
     uint16_t shard;
-    bool is_written; /* The row is the transaction's own, so its snapshot sees this row too. */
+    uint16_t partition; /* It counts as in scan_table_id. */
+    bool is_written;    /* The row is the transaction's own, so its snapshot sees this row too. */
 };
 
 struct cached_table;
@@ -53,7 +55,7 @@ struct cache_request row_cache_request(struct txn *txn, const struct table *tabl
 struct rpc;
 /* Caches the locked rows of a successful READ, WRITE or CHANGE, and notes how many bytes of writes
  * its shard lets the transaction defer. */
-void row_cache_absorb(struct txn *txn, const struct table *table,
+void row_cache_absorb(struct txn *txn, const struct table *table, uint16_t partition,
                       const struct cache_request *request, const struct rpc *rpc);
 
 /* Returns the entries of this table, or NULL if it has none that the transaction may use now. */
@@ -69,8 +71,10 @@ void row_cache_forget_keys(struct txn *txn, const struct table *table, struct sl
 void row_cache_forget_table(struct txn *txn, const struct table *table);
 void row_cache_clear(struct txn *txn);
 
-/* Returns whether all of the `points` have entries with at least this lock. */
-bool row_cache_has_keys(struct txn *txn, const struct cached_table *cached, struct slice points,
-                        enum lock_mode lock_mode);
+struct split_spec;
+/* Returns whether the search is a lookup of primary keys that all have entries with at least this
+ * lock. In a partitioned table, they must be in the only partition that the search reads. */
+bool row_cache_has_keys(struct txn *txn, const struct split_spec *search, enum lock_mode lock_mode,
+                        struct arena *arena);
 
 #endif

@@ -72,6 +72,7 @@ struct write_origin {
 struct write_target {
     uint32_t table_id;
     uint32_t index;
+    uint16_t partition; /* It counts as in scan_table_id. */
 };
 /* The stored tables that the writes to an unpartitioned table, or to one partition, can go to. They
  * are the base table and an internal table for each unique index. */
@@ -388,7 +389,9 @@ static struct write_targets *targets_open(const struct write_batch *batch, uint3
             own == NULL ? definition->indexes[i].index_table_id : own->index_table_ids[i];
         uint64_t rows = own == NULL ? definition->id : own->table_id;
         targets->targets[i] =
-            (struct write_target){.table_id = (uint32_t)(i == 0 ? rows : index_table), .index = i};
+            (struct write_target){.table_id = (uint32_t)(i == 0 ? rows : index_table),
+                                  .index = i,
+                                  .partition = (uint16_t)(own == NULL ? 0 : partition + 1)};
     }
     size_t open_count = (size_t)index_count * batch->map->shard_count;
     targets->open = arena_array(batch->arena, struct write_group *, open_count);
@@ -728,12 +731,13 @@ static void batch_cache_rows(const struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->group_count; i++) {
         const struct write_group *group = batch->groups[i];
         if (group->target->index != 0) continue;
-        row_cache_absorb(batch->txn, batch->spec->table, &batch->cache, &group->rpc);
+        const uint16_t partition = group->target->partition;
+        row_cache_absorb(batch->txn, batch->spec->table, partition, &batch->cache, &group->rpc);
         struct reader ops = reader_of(buffer_slice(&group->ops));
         for (struct pack_op op; unpack_op(&ops, &op);)
-            row_cache_write(
-                batch->txn, batch->spec->table,
-                &(struct cached_row){op.key, op.row, LOCK_EXCLUSIVE, group->shard, true});
+            row_cache_write(batch->txn, batch->spec->table,
+                            &(struct cached_row){op.key, op.row, LOCK_EXCLUSIVE, group->shard,
+                                                 partition, true});
     }
 }
 
