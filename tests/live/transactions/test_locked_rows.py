@@ -2,6 +2,7 @@
 
 The tests count the requests that a session waits for, and check that nothing else shows the saving.
 """
+import concurrent.futures
 import contextlib
 import os
 import signal
@@ -13,6 +14,7 @@ from live import Cluster, wait_until
 
 ER_RECORD_FILE_FULL, ER_LOCK_WAIT_TIMEOUT, ER_LOCK_DEADLOCK = 1114, 1205, 1213
 ER_DUP_ENTRY, ER_WARN_DATA_OUT_OF_RANGE = 1062, 1264
+ER_QUERY_INTERRUPTED, ER_NO_REFERENCED_ROW_2 = 1317, 1452
 ROW_COUNT = 200
 
 
@@ -93,6 +95,76 @@ def test_a_written_row_is_not_read_again(sessions):
     assert ann.counted("DELETE FROM plain WHERE id = 1") == (1, 0)
     assert ann.counted("SELECT v FROM plain WHERE id = 1") == ([], 0)
     assert ann("COMMIT", "SELECT v FROM plain") == [8]
+
+
+@pytest.mark.parametrize("clause", ["KEY (a)", "KEY (a) PARTITIONS 4", "HASH (a + b) PARTITIONS 4"])
+def test_rows_of_partitions_are_cached(sessions, clause):
+    ann, bob = sessions
+    ann("DROP TABLE IF EXISTS parts", f"CREATE TABLE parts (a INT, b INT, v INT, PRIMARY KEY (a, b)) PARTITION BY {clause}",
+        "INSERT INTO parts VALUES " + ",".join(f"({a}, 1, 0)" for a in range(8)), "BEGIN")
+    for a in range(8):
+        key = f"WHERE a = {a} AND b = 1"
+        ann(f"SELECT v FROM parts {key} FOR UPDATE")
+        assert ann.counted(f"UPDATE parts SET v = a + 1 {key}") == (1, 0)
+        assert ann.counted(f"UPDATE parts SET v = v * 10 {key} ORDER BY v") == (1, 0)
+        assert ann.counted(f"SELECT v FROM parts {key}") == ([10 * a + 10], 0)
+    lookup = "SELECT v FROM parts WHERE (a, b) IN (" + ",".join(f"({a}, 1)" for a in range(8)) + ")"
+    searches = [lookup, lookup.replace("parts", "parts PARTITION (p0)")]
+    searches += [f"SELECT v FROM parts PARTITION (p0) WHERE a = {a} AND b = 1" for a in range(8)]
+    inside = [ann(search) for search in searches]
+    ann("COMMIT")
+    assert inside == [bob(search) for search in searches] and sum(inside[0]) == 360
+
+
+def test_a_row_without_a_primary_key_moves_between_partitions(sessions):
+    ann, bob = sessions
+    ann("CREATE TABLE heap (a INT, v INT) PARTITION BY LIST (a) (PARTITION p VALUES IN (1), PARTITION q VALUES IN (2))",
+        "BEGIN", "INSERT INTO heap VALUES (1, 0)")
+    for _ in range(3):
+        ann("UPDATE heap SET v = v + 1 ORDER BY v", "UPDATE heap SET a = 3 - a ORDER BY v")
+    ann("COMMIT")
+    assert (bob("SELECT v FROM heap PARTITION (p)"), bob("SELECT v FROM heap PARTITION (q)")) == ([], [3])
+
+
+def test_triggers_and_foreign_keys_see_deferred_writes(sessions):
+    ann, bob = sessions
+    ann("CREATE TABLE parent (id INT PRIMARY KEY, total INT)", "INSERT INTO parent VALUES (1, 0), (2, 0)",
+        "CREATE TABLE child (id INT PRIMARY KEY, p INT, v INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE)",
+        "CREATE TRIGGER summing BEFORE INSERT ON child FOR EACH ROW UPDATE parent SET total = total + NEW.v WHERE id = NEW.p",
+        "BEGIN", "INSERT INTO child VALUES (1, 1, 5), (2, 1, 6), (3, 2, 7)")
+    assert ann.error_of("INSERT INTO child VALUES (4, 1, 100), (1, 1, 100)") == ER_DUP_ENTRY
+    assert ann("SELECT total FROM parent WHERE id IN (1, 2) FOR UPDATE") == [11, 7]
+    assert ann("SELECT v FROM child WHERE id = 3 FOR UPDATE", "DELETE FROM parent WHERE id = 2") == 1
+    assert ann("SELECT v FROM child WHERE id = 3 FOR UPDATE") == []
+    assert ann.error_of("INSERT INTO child VALUES (5, 2, 1)") == ER_NO_REFERENCED_ROW_2
+    ann("COMMIT")
+    assert (bob("SELECT total FROM parent"), bob("SELECT id FROM child")) == ([11], [1, 2])
+
+
+def test_a_cached_row_that_has_expired_is_absent(sessions):
+    ann, bob = sessions
+    ann("CREATE TABLE short (id INT PRIMARY KEY, v INT, at DATETIME) COMMENT 'NDB_TABLE=TTL=60@at'",
+        "INSERT INTO short VALUES (1, 1, NULL)", "BEGIN", "SELECT v FROM short WHERE id = 1 FOR UPDATE")
+    assert ann.counted("UPDATE short SET at = '2001-01-01' WHERE id = 1") == (1, 0)
+    assert ann("SELECT v FROM short WHERE id = 1 FOR UPDATE") == []
+    assert ann("UPDATE short SET v = 2 WHERE id = 1") == 0
+    assert ann("INSERT INTO short VALUES (1, 3, NULL)", "SELECT v FROM short WHERE id = 1") == [3]
+    ann("COMMIT")
+    assert bob("SELECT v FROM short") == [3]
+
+
+def test_a_killed_statement_keeps_the_deferred_writes_before_it(sessions):
+    ann, bob = sessions
+    bob("BEGIN", "SELECT v FROM t WHERE id = 20 FOR UPDATE")
+    ann("BEGIN", "SELECT v FROM t WHERE id < 20 FOR UPDATE")
+    assert ann.counted(f"UPDATE t SET v = 1 WHERE id IN {tuple(range(1, 20))}") == (19, 0)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        error = pool.submit(ann.error_of, "UPDATE t SET v = v + 100 WHERE id <= 20")
+        wait_until(lambda: bob("SELECT id FROM information_schema.processlist WHERE state = 'Waiting for row lock'"))
+        bob(f"KILL QUERY {ann.connection.thread_id()}")
+        assert error.result() == ER_QUERY_INTERRUPTED
+    assert ann("SELECT v FROM t WHERE id = 1 FOR UPDATE") == [1]
+    assert ann("COMMIT", "SELECT SUM(v) FROM t") == [19]
 
 
 def test_a_batch_of_locked_rows_is_written_with_the_commit(sessions):
@@ -179,11 +251,11 @@ def test_a_lost_lock_aborts_the_transaction():
 
 
 def test_full_memory_fails_the_statement_and_not_the_transaction():
-    with Cluster("--embedded", "--memory", "16M") as server, sessions_of(server) as (ann, bob):
+    with Cluster("--embedded", "--memory", "128M") as server, sessions_of(server) as (ann, bob):
         ann("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
         with pytest.raises(pymysql.MySQLError) as caught:
-            for i in range(1000, 100000):
-                bob(f"INSERT INTO t (id, pad) VALUES ({i}, REPEAT('x', 4000))")
+            for first in range(1000, 1000000, 20):
+                bob("INSERT INTO t (id, pad) VALUES " + ",".join(f"({first + i}, REPEAT('x', 4000))" for i in range(20)))
         assert caught.value.args[0] == ER_RECORD_FILE_FULL
         # The first writes were allowed before the memory filled up, and use the reserve.
         done = 0
