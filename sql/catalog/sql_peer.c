@@ -19,8 +19,9 @@
 #define ANSWER_TIMEOUT_MS 1000
 /* How long a starting SQL daemon waits for the others' global variables. It is short, because
  * daemons that start together cannot answer each other yet. */
-#define INSERT_LIMIT_TIMEOUT_MS 20 /* The purge must not wait long for a silent daemon. */
-#define JOIN_TIMEOUT_MS         300
+#define JOIN_TIMEOUT_MS 300
+/* The purge must not wait long for a silent daemon. */
+#define INSERT_LIMIT_TIMEOUT_MS 20
 
 enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, struct slice text,
                             struct peer_query_answers *answers_out) {
