@@ -441,6 +441,7 @@ static enum status entry_check(struct session *session, const struct query *quer
     enum status status = STATUS_OK;
     /* The server builds some statements itself, on behalf of a statement that has already been
      * checked. They need no check of their own (PRINCIPAL-2). */
+    if (query->purge != NULL) return table_lock_pass_accesses(session, bound);
     if (principal_is_system(session_principal(session))) return STATUS_OK;
     status = check_privileges(session, bound, QUERY_TO_RUN);
     if (status == STATUS_OK && (query->is_explained | query->is_analyzed))
