@@ -1,0 +1,93 @@
+"""Tests that the binlog, replicas and backups stay exact copies of a table with a time to live (X17)."""
+import os
+import time
+
+import pytest
+
+from expiring import FUTURE, PAST, TTL, counter, fill, hold_purge, is_purged, release_purge, stored_count
+from live import TOOL, Cluster, output_of
+from queries import run
+from replica import catch_up, connect, expect_equal, run_all, value
+
+SMALL = ("--storage", "1", "--replicas", "1", "--shards", "2", "--durability", "replicated")
+# Each statement needs keys of expired rows, or deletes them for another reason.
+WRITES = f"""INSERT INTO e VALUES (1, 2, 1, {FUTURE})
+REPLACE INTO e VALUES (3, 4, 1, {FUTURE})
+INSERT INTO e VALUES (5, 6, 1, {PAST}), (5, 7, 1, {FUTURE}) ON DUPLICATE KEY UPDATE code = 0
+UPDATE e SET id = 8, code = 9 WHERE id = 1
+DELETE FROM parent WHERE id = 2"""
+
+
+@pytest.fixture(scope="module")
+def clusters():
+    with Cluster(*SMALL, "--binlog") as east, Cluster(*SMALL) as west:
+        west.mysql(f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {east.port}, SOURCE_USER = 'root', "
+                   "SOURCE_SSL = 1; START REPLICA")
+        yield east, west
+
+
+@pytest.fixture
+def sessions(clusters):
+    """A session in the source, and one in its read-only replica. Both store 100 expired rows in d.e."""
+    with connect(clusters[0].port) as source, connect(clusters[1].port) as replica:
+        run(replica, "SET GLOBAL super_read_only = ON")
+        hold_purge(source)
+        run_all(source, "DROP DATABASE IF EXISTS d\nCREATE DATABASE d\nUSE d\nCREATE TABLE parent (id INT PRIMARY KEY)\n"
+                        "INSERT INTO parent VALUES (1), (2)\nCREATE TABLE e (id INT PRIMARY KEY, code INT UNIQUE, up INT, "
+                        f"t DATETIME, FOREIGN KEY (up) REFERENCES parent (id)) {TTL}")
+        fill(source, "e", f"id, id, 1 + (id > 90), {PAST}", 100)
+        catch_up(source, replica)
+        yield source, replica
+
+
+def expect_same_stored_rows(source, replica, replica_database="d"):
+    for connection in (source, replica):
+        run(connection, "SET tessera_show_expired_rows = ON")
+    expect_equal(source, replica, "d", replica_database)
+    for connection in (source, replica):
+        run(connection, "SET tessera_show_expired_rows = OFF")
+
+
+def test_a_replica_without_expiry_gets_every_deletion(sessions):
+    """Any consumer of the binlog is such a replica. It would stop at a duplicate key if a deletion were not logged."""
+    source, replica = sessions
+    run_all(replica, "SET GLOBAL read_only = OFF\nSET tessera_show_expired_rows = ON\nCREATE TABLE d.copy SELECT * FROM d.e\n"
+                     "ALTER TABLE d.e COMMENT 'NDB_TABLE=TTL=OFF'\nINSERT IGNORE INTO d.e SELECT * FROM d.copy\nDROP TABLE d.copy")
+    run_all(source, WRITES)
+    catch_up(source, replica)
+    expect_same_stored_rows(source, replica)
+    release_purge(source)
+    assert is_purged(source, "e")
+    catch_up(source, replica)
+    assert run(replica, "SELECT id, code FROM d.e ORDER BY id") == ((3, 4), (5, 7), (8, 9))
+
+
+def test_a_read_only_replica_hides_rows_but_purges_only_after_its_promotion(sessions):
+    source, replica = sessions
+    run(replica, "SET GLOBAL tessera_expiry_allowance_ms = 0")
+    purged = counter(replica, "Tessera_expiry_purged_rows")
+    run_all(source, WRITES)
+    time.sleep(1.5)  # A purge would begin after one second.
+    catch_up(source, replica)
+    expect_same_stored_rows(source, replica)
+    assert value(replica, "SELECT COUNT(*) FROM d.e") == 3 and counter(replica, "Tessera_expiry_purged_rows") == purged
+    run(replica, "SET GLOBAL read_only = OFF")
+    assert is_purged(replica, "d.e")
+    # The source now updates and deletes rows that the replica has purged (REPLAY-4).
+    run_all(source, f"SET tessera_show_expired_rows = ON\nUPDATE e SET t = {FUTURE} WHERE id = 50\nSET tessera_show_expired_rows = OFF\n"
+                    "ALTER TABLE e COMMENT 'NDB_TABLE=TTL=OFF'")
+    catch_up(source, replica)
+    expect_same_stored_rows(source, replica)
+    assert stored_count(replica, "d.e") == 4
+
+
+def test_a_restored_table_goes_on_expiring(clusters, sessions):
+    source, _ = sessions
+    store = os.path.join(clusters[0].directory, "store")
+    run_all(source, WRITES)
+    output_of([TOOL, "backup", store, "--data", clusters[0].data])
+    output_of([TOOL, "restore", store, "--database", "d", "--as", "back", "--data", clusters[0].data])
+    expect_same_stored_rows(source, source, "back")
+    assert value(source, "SELECT COUNT(*) FROM back.e") == 3 < stored_count(source, "back.e")
+    release_purge(source)
+    assert is_purged(source, "back.e")
