@@ -158,7 +158,7 @@ static bool index_is_readable(const struct shard_table *table, const struct inde
                               uint32_t version) {
     if (index->state == INDEX_PUBLIC) return true;
     bool is_planned_before = version != 0 && version < table->version;
-    return is_planned_before && index->state == INDEX_WRITE_ONLY;
+    return index->state == INDEX_WRITE_ONLY && (is_planned_before || !index_is_uncommitted(index));
 }
 
 enum status table_index_ordinal(const struct shard_table *table, uint32_t version,

@@ -10,6 +10,7 @@
  *       by their bytes. A new table definition empties the cache.
  *   (ROWS-SCHEMA-3) A request that was planned while an index was public may still read it after
  *       DROP INDEX has begun. The index is maintained until no request uses the earlier version.
+ *       A unique one refuses writes for as long, so writers may search it for expired rows (X17).
  *   (ROWS-SCHEMA-4) An index backfill that runs out of memory is stuck. It schedules no further
  *       work, and requests that wait for it get FULL. It continues when a later call of schema_work
  *       finds memory, or ends when the index is dropped.

@@ -3,6 +3,7 @@
 #   full      It is so slow that only `./runtests --full` runs it.
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 live_tests = {
+    'binlog/expiry_replica': [],
     'binlog/schedule': ['extended'],
     'binlog/statements': [],
     'binlog/source': [],
@@ -98,6 +99,7 @@ live_tests = {
     'security/statement_privileges': [],
     'sql/differential': ['extended'],
     'sql/events': ['extended'],
+    'sql/expiry': [],
     'sql/full_text': ['extended'],
     'sql/grammar': [],
     'sql/index_lookups': [],

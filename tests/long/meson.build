@@ -8,6 +8,7 @@ foreach script : [
     'differential.sh',
     'elastic.py',
     'ends.py',
+    'expiry.py',
     'failover.sh',
     'follow_mysql.py',
     'fuzz.sh',
