@@ -12,34 +12,6 @@ server_sources = files(
     'archive/s3_store.c',
     'archive/sealed_object.c',
     'archive/segments.c',
-    'bench/check.c',
-    'bench/client.c',
-    'bench/command.c',
-    'bench/data_set_redis.c',
-    'bench/data_set_sql.c',
-    'bench/features.c',
-    'bench/hopsfs.c',
-    'bench/hopsfs_data.c',
-    'bench/key_batch.c',
-    'bench/key_library.c',
-    'bench/key_redis.c',
-    'bench/key_text.c',
-    'bench/keys.c',
-    'bench/latency.c',
-    'bench/loader.c',
-    'bench/redis_link.c',
-    'bench/report.c',
-    'bench/run.c',
-    'bench/server_cpu.c',
-    'bench/stages.c',
-    'bench/statement.c',
-    'bench/sysbench.c',
-    'bench/tpcc.c',
-    'bench/tpcc_data.c',
-    'bench/tpch.c',
-    'bench/tpch_data.c',
-    'bench/tpch_queries.c',
-    'bench/tpch_reference.c',
     'driver/discard.c',
     'driver/disk_files.c',
     'driver/driver.c',
@@ -178,8 +150,6 @@ server_sources = files(
 
 # Only the tool is a client of the MySQL protocol.
 mariadb_dep = dependency('libmariadb', include_type: 'system')
-# `tessera bench` is also a client of the Redis protocol.
-hiredis_dep = dependency('hiredis', include_type: 'system')
 server_below = [
     io_dep, protocol_dep, sql_dep, cluster_dep, meta_dep, binlog_dep, storage_dep, wire_dep, row_dep,
     base_dep,
@@ -187,12 +157,14 @@ server_below = [
 # The library is compiled with the headers of all modules, but each program links only those that it uses.
 # libcurl is loaded only when a backup goes to S3 (archive/s3_client.c), so no program links it.
 server_compiled_with = [dependency('libcurl').partial_dependency(compile_args: true, includes: true)]
-foreach below : server_below + [mariadb_dep, hiredis_dep]
+foreach below : server_below + [mariadb_dep]
     server_compiled_with += below.partial_dependency(compile_args: true, includes: true)
 endforeach
 server_lib = static_library('tessera_server', server_sources, sql_headers,
     c_args: frame_args, dependencies: server_compiled_with)
 server_dep = declare_dependency(link_with: server_lib, dependencies: server_below + [mariadb_dep])
+
+subdir('bench')
 
 # Each program has its main() in a file outside the library, and lists the modules that it links.
 server_directory = meson.current_source_dir()
@@ -200,8 +172,7 @@ server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
     'tessera-streamd': ['streamd.c', [io_dep, binlog_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],
-    'tessera': ['tessera.c',
-        [io_dep, client_dep, mariadb_dep, hiredis_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
+    'tessera': ['tessera.c', [workloads_dep, io_dep, mariadb_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
     'tessera-sqld': ['sqld.c', server_below],
 }
 server_executables = []
