@@ -10,6 +10,7 @@ live_tests = {
     'binlog/replica': [],
     'binlog/stream_hosts': ['extended', 'alone'],
     'binlog/stream_nodes': [],
+    'clients/bench': [],
     'clients/drivers': ['extended'],
     'clients/frameworks': ['extended'],
     'clients/libtessera': [],

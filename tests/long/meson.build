@@ -4,6 +4,7 @@ foreach script : [
     'binlog_consumers.py',
     'backup_faults.py',
     'backup.py',
+    'benchmarks.py',
     'catchup.py',
     'differential.sh',
     'elastic.py',
