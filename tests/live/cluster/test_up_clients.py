@@ -151,7 +151,8 @@ def test_a_mistyped_word_gets_a_suggestion(cluster, words, saying):
 
 
 @pytest.mark.parametrize("line, offered", [("res", "reset-root restart restore resume"), ("up --bind", "--bind --bind-address"),
-                                           ("logs s", "sql1"), ("down s", ""), ("up --durability r", "replicated")])
+                                           ("logs s", "sql1"), ("down s", ""), ("up --durability r", "replicated"),
+                                           ("bench tp", "tpcc tpch"), ("bench keys --api l", "library")])
 def test_the_shell_completes_commands_options_and_nodes(cluster, line, offered):
     script = f""". {ROOT}/etc/tessera.bash; COMP_WORDS=({TOOL} {line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
                  _tessera {TOOL} "${{COMP_WORDS[-1]}}" "${{COMP_WORDS[-2]}}"; echo "${{COMPREPLY[@]}}" """
