@@ -439,9 +439,10 @@ static enum status entry_check(struct session *session, const struct query *quer
                                const struct plan_entry *entry) {
     const struct bound_statement *bound = entry->bound;
     enum status status = STATUS_OK;
+    /* A purge needs no privilege, but it writes without a table lock of its own (X17). */
+    if (query->purge != NULL) return table_lock_pass_accesses(session, bound);
     /* The server builds some statements itself, on behalf of a statement that has already been
      * checked. They need no check of their own (PRINCIPAL-2). */
-    if (query->purge != NULL) return table_lock_pass_accesses(session, bound);
     if (principal_is_system(session_principal(session))) return STATUS_OK;
     status = check_privileges(session, bound, QUERY_TO_RUN);
     if (status == STATUS_OK && (query->is_explained | query->is_analyzed))
