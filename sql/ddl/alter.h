@@ -101,7 +101,7 @@ MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_defin
 bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted);
 /* Deletes the rows that have expired in the old definition, and commits that (DDL-EXPIRY-3). The
  * session may have a newer version of the dictionary afterwards. */
-MUST_USE enum status alter_purge(const struct ddl_alter *alter);
+MUST_USE enum status alter_purge(struct ddl_alter *alter);
 
 /* ---- rebuild.c ---- */
 

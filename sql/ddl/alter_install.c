@@ -12,6 +12,7 @@
 static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind kind,
                                    const struct table_definition *definition) {
     return (struct ddl_change){.kind = kind,
+                               .based_on = alter->based_on,
                                .database = arena_copy(alter->table.arena, definition->database),
                                .name = arena_copy(alter->table.arena, definition->name),
                                .definition = definition};
@@ -185,6 +186,7 @@ enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses
         if (status != STATUS_UNSUPPORTED || session->frame->diagnostics->error.number != 0)
             return status;
         if (!is_unchanged(alter, child_count)) return STATUS_OLD_SCHEMA;
+        alter->based_on = 0;
         obstacle = "Generating AUTO_INCREMENT values or row ids for existing rows requires a lock";
     }
     if (!clauses->is_lock_none) return alter_by_copy(alter, definition);

@@ -88,6 +88,8 @@ struct ddl_alter {
     /* A private copy of the old definition, because the session's dictionary version changes
      * meanwhile. */
     const struct table_definition *old;
+    /* The dictionary version that the statement has read, if a purge has left it behind, or 0. */
+    uint32_t based_on;
     /* The name of RENAME TO. It is NULL if there is none, or once a change has taken it along. */
     const struct ast_name *rename_to;
     struct ddl_change rename; /* The renames of that clause, if the table gets another name. */

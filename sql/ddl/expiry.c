@@ -95,11 +95,12 @@ bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_defi
            alter->sources[wanted->expiry_column] != old->expiry_column;
 }
 
-enum status alter_purge(const struct ddl_alter *alter) {
+enum status alter_purge(struct ddl_alter *alter) {
     struct session *session = alter->table.session;
     /* The source of a replicated statement has logged these deletions before the statement. */
     const bool is_replicated =
         session->is_applier || session->binlog_input != NULL || session->gtid_next != NULL;
     if (!table_expires(alter->old) || is_replicated) return STATUS_OK;
+    if (alter->based_on == 0) alter->based_on = schema_version(session->schema);
     return purge_run_table(session, alter->old);
 }

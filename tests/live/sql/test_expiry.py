@@ -181,6 +181,18 @@ def test_the_purge_passes_locked_rows_and_tables(sessions):
     assert is_purged(ann, "other") and is_purged(ann, "e") and run(ann, "SELECT id FROM e") == ((1,),)
 
 
+def test_an_alter_that_purges_keeps_a_concurrent_change(sessions):
+    ann, bob = sessions
+    run_all(ann, f"CREATE TABLE e (id INT PRIMARY KEY, t DATETIME) {TTL}\nINSERT INTO e VALUES (1, {PAST})\nLOCK TABLES e WRITE")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        altering = pool.submit(run, bob, "ALTER TABLE e COMMENT 'NDB_TABLE=TTL=OFF'")
+        assert wait_until(lambda: "metadata lock" in str(run(ann, "SHOW PROCESSLIST")))
+        run_all(ann, "ALTER TABLE e ALTER t SET DEFAULT '2030-01-01'\nUNLOCK TABLES")
+        altering.result()
+    assert all(part in run(ann, "SHOW CREATE TABLE e")[0][1] for part in ("2030-01-01", "TTL=OFF"))
+    assert not run(ann, "SELECT * FROM e")
+
+
 def test_the_purge_runs_beside_moving_buckets_and_rebuilds(cluster, sessions):
     ann, bob = sessions
     run(ann, f"CREATE TABLE e (id INT PRIMARY KEY, code INT UNIQUE, t DATETIME(6)) {TTL}")
