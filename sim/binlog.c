@@ -226,8 +226,9 @@ static void check_losses(struct binlogs *binlogs, uint16_t node, const struct ef
     reader->loss_count = state.loss_count;
     binlogs->counts.losses += has_lost;
     /* A node that has not heard that the binlog is off may find the logs gone. */
-    const bool is_excused =
-        binlogs->sim_cluster->checker.copies > 0 || binlogs->ended_generation != 0;
+    const bool is_excused = binlogs->sim_cluster->checker.copies > 0 ||
+                            sim_counts(sim_of(binlogs))->full_disks > 0 ||
+                            binlogs->ended_generation != 0;
     if (!has_lost || (state.defect_count == 0 && is_excused)) return;
     struct slice reason = SLICE_EMPTY;
     for (uint32_t i = 0; i < effects->count; i++)

@@ -9,7 +9,8 @@
  *   (BINLOG-1) A position has the same byte on every stream node and at all times. A snapshot has
  *       the same number of transactions before it.
  *   (BINLOG-2) A stream node gives up its files only if a shard's log is gone, which needs a
- *       replica that was built by a copy. The stream ends only after that, or by a command.
+ *       replica that was built by a copy, or a full disk (S6). The stream ends only after that, or
+ *       by a command.
  *   (BINLOG-3) After the faults, every member has the whole stream.
  *   (BINLOG-4) Without faults, a reader has a commit within 100 ms of its acknowledgement. When a
  *       host fails, it has it within a second.
