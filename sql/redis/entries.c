@@ -129,7 +129,11 @@ static bool send_writes(struct redis_group *group, enum transaction_fate fate) {
     group->writes.count = 0;
     if (batch.count == 0 && (fate == TRANSACTION_STAYS || !group->has_transaction))
         return group->error == NULL;
-    return submit(group, &batch);
+    if (!submit(group, &batch)) return false;
+    for (uint32_t i = 0; i < batch.count && batch.keeps_transaction; i++) /* REDIS-ROW-3 */
+        if (batch.operations[i].kind == KEY_UPDATE && batch.operations[i].row_count == 0)
+            group->error = redis_own_error(group, "ERR an earlier write has deleted the row");
+    return group->error == NULL;
 }
 
 /* Adds the writes of the keyspace. Writes of one kind are adjacent, so they share statements. */
@@ -175,6 +179,8 @@ void redis_load(struct redis_group *group, struct redis_entry *const *entries, u
 
 void redis_commit(struct redis_group *group) {
     collect_writes(group);
+    /* The outcome of these writes must be checked before the commit (REDIS-ROW-3). */
+    if (group->has_written_rows && group->call_count > 1) send_writes(group, TRANSACTION_STAYS);
     send_writes(group, TRANSACTION_COMMITS);
 }
 

@@ -166,6 +166,9 @@ static void run_calls(struct redis_group *group) {
 static void attempt_pipeline(struct redis_group *group) {
     redis_find_keys(group);
     redis_load(group, group->entries, only_overwrites(group) ? 0 : group->entry_count);
+    /* Only the lock may have been refused, which a command that reads does not need alone. */
+    if (group->error == NULL && group->locks && group->call_count > 1)
+        group->error = first_error(group->entries, group->entry_count);
     run_calls(group);
     redis_commit(group);
 }

@@ -8,9 +8,10 @@
  *       columns work. Each command therefore has its own entry of a row.
  *   (REDIS-ROW-2) Only SQL knows what a write does: it converts values, fills in defaults, and runs
  *       triggers and cascades, and two spellings of a key may name one row. After a write to any
- *       row, a command therefore reads its row again. HSET is exempt unless its own key was named
- *       before, because its effect does not depend on the old values. A pipeline of HSETs is thus
- *       one batch.
+ *       row, a command therefore reads its row again.
+ *   (REDIS-ROW-3) In a pipeline, HSET of a key that was not named before is exempt, so that many
+ *       of them are one batch. Its effect depends only on whether the row exists. If that has
+ *       changed, its INSERT fails or its UPDATE matches nothing, and the group is divided.
  */
 #include "sql/redis/private.h"
 
@@ -146,8 +147,9 @@ void redis_row_take(struct redis_group *group, struct redis_entry *entry,
 
 bool redis_row_is_stale(const struct redis_group *group, const struct redis_entry *entry) {
     const struct redis_row *row = entry->row;
-    return group->has_written_rows && row != NULL && /* REDIS-ROW-2 */
-           (row->is_repeated || row->call->definition->columns != REDIS_PAIRED_COLUMNS);
+    if (!group->has_written_rows || row == NULL) return false; /* REDIS-ROW-2, REDIS-ROW-3 */
+    return group->is_exec || row->is_repeated ||
+           row->call->definition->columns != REDIS_PAIRED_COLUMNS;
 }
 
 /* ---- writing ---- */
@@ -205,6 +207,6 @@ void redis_row_write(struct redis_group *group, struct redis_entry *entry) {
             field->is_present ? value_of_string(field->value, COLLATION_BINARY) : value_null();
     }
     target->columns = names;
-    write->kind = entry->is_stored ? KEY_UPDATE : KEY_UPSERT;
+    write->kind = entry->is_stored ? KEY_UPDATE : KEY_INSERT;
     write->values = values;
 }
