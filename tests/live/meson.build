@@ -16,6 +16,8 @@ live_tests = {
     'clients/libtessera': [],
     'clients/migration': ['extended'],
     'clients/mysql_tools': ['extended'],
+    'clients/redis': [],
+    'clients/redis_differential': ['extended'],
     'clients/rest': [],
     'clients/sysbench': ['extended', 'alone'],
     'clients/websites': ['extended'],
