@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "server/process/directory_level.h"
+#include "server/tool/backup/schedule.h"
 #include "server/tool/scale.h"
 
 struct split {
@@ -83,5 +84,7 @@ bool scale_split_embedded(struct scale *scale) {
         if (!scale_store(scale, &split)) return false;
     }
     split.scaling.is_splitting = false;
-    return files_move(&split) && scale_store(scale, &split) && scale_start_nodes(scale);
+    /* The archiver has stopped with the server, but is not one of the cluster's nodes. */
+    return files_move(&split) && scale_store(scale, &split) && scale_start_nodes(scale) &&
+           schedule_start_archiver(&split);
 }

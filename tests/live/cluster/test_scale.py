@@ -236,6 +236,7 @@ def test_an_embedded_server_becomes_a_replicated_cluster():
         assert "would have only 1" in cluster.tool("scale", "--replicas", "2", check=False)
         assert "tessera up --memory" in cluster.tool("scale", "--memory", "2G", check=False)
         assert "embedded" in cluster.tool("scale")
+        cluster.tool("backup", "schedule", f"{cluster.directory}/store")
         obstacle = pathlib.Path(cluster.data, "store1")
         obstacle.mkdir(0o700)
         assert "cannot move" in cluster.tool("scale", "--storage", "2", "--replicas", "2", check=False)
@@ -243,6 +244,7 @@ def test_an_embedded_server_becomes_a_replicated_cluster():
         obstacle.rmdir()
         cluster.tool("scale", "--storage", "2", "--replicas", "2")
         assert is_healthy(cluster) and "2 copies" in report(cluster)["reason"]
+        assert wait_until(lambda: "archiver is not running" not in cluster.tool("status"))
         cluster.tool("kill", "store1")
         assert has_all_rows(cluster)
 
