@@ -73,10 +73,11 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
 }
 
 void cluster_close(struct cluster *cluster) {
-    txns_close(cluster); /* This gives back the arenas of their caches. */
+    row_cache_clear_all(cluster);
     list_append(&cluster->free_calls, &cluster->open_calls);
     LIST_EACH(link, &cluster->free_calls)
     arena_close(&CONTAINER_OF(link, struct call_arena, link)->arena);
+    txns_close(cluster);
     scans_close(cluster);
     committers_close(cluster);
     statistics_close(cluster);
@@ -294,6 +295,8 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
         }
         low_watermark_on_change(cluster, peer->node);
     } else {
+        /* A shard rolls back the transactions of a closed connection (X10, ROW-CACHE-4). */
+        if (node_is_storage(peer->node)) row_cache_clear_all(cluster);
         uint32_t cursor = 0;
         for (struct rpc *rpc; (rpc = rpc_next_lost(cluster, peer->node, &cursor)) != NULL;)
             cluster_on_rpc_done(cluster, rpc);

@@ -206,3 +206,7 @@ void row_cache_clear(struct txn *txn) {
     txn->cluster->row_cache_bytes -= cache->bytes;
     *cache = (struct row_cache){.change_count = cache->change_count + 1};
 }
+
+void row_cache_clear_all(struct cluster *cluster) {
+    LIST_EACH(link, &cluster->txns) row_cache_clear(CONTAINER_OF(link, struct txn, link));
+}

@@ -12,8 +12,9 @@
  *       a release of locks empty the whole cache.
  *   (ROW-CACHE-3) A reply is cached only if the transaction has written, undone and released
  *       nothing since the request was sent. A nested statement could otherwise have outdated it.
- *   (ROW-CACHE-4) An entry is not used once the daemon knows that its shard has lost the lock.
- *       Before that, the transaction may still read it, but cannot commit (X1).
+ *   (ROW-CACHE-4) An entry is not used once the daemon knows that its shard has lost the lock, by
+ *       a fail-over or a closed connection. Before that, the transaction may still read it, but
+ *       cannot commit (X1).
  *   (ROW-CACHE-5) The cache of a transaction and those of the whole daemon are bounded in bytes. A
  *       row that does not fit is read from its shard again.
  */
@@ -60,7 +61,7 @@ void row_cache_absorb(struct txn *txn, const struct table *table, uint16_t parti
 
 /* Returns the entries of this table, or NULL if it has none that the transaction may use now. */
 struct cached_table *row_cache_table(const struct txn *txn, const struct table *table);
-/* Returns the entry of a primary key, or NULL. It is valid until the transaction's next request. */
+/* Returns the entry of a primary key, or NULL. It is valid until the next request or wait. */
 const struct cached_row *row_cache_find(struct txn *txn, const struct cached_table *cached,
                                         struct slice key);
 /* Records a row that the transaction has written, or removes the key's entry if the row cannot be
@@ -70,6 +71,8 @@ void row_cache_write(struct txn *txn, const struct table *table, const struct ca
 void row_cache_forget_keys(struct txn *txn, const struct table *table, struct slice points);
 void row_cache_forget_table(struct txn *txn, const struct table *table);
 void row_cache_clear(struct txn *txn);
+/* Empties the caches of all transactions, whose fibers must be suspended. */
+void row_cache_clear_all(struct cluster *cluster);
 
 struct split_spec;
 /* Returns whether the search is a lookup of primary keys that all have entries with at least this

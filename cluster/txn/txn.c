@@ -73,7 +73,6 @@ static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
 }
 
 void txns_close(struct cluster *cluster) {
-    LIST_EACH(link, &cluster->txns) row_cache_clear(CONTAINER_OF(link, struct txn, link));
     list_append(&cluster->free_txns, &cluster->txns);
     LIST_EACH(link, &cluster->free_txns)
     arena_close(&CONTAINER_OF(link, struct txn, link)->txn_arena);

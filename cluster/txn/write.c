@@ -728,6 +728,10 @@ static struct cache_request batch_leave_cache(struct txn *txn, const struct writ
 }
 
 static void batch_cache_rows(const struct write_batch *batch) {
+    if (batch->cache.change_count != batch->txn->row_cache.change_count) { /* ROW-CACHE-3 */
+        row_cache_forget_table(batch->txn, batch->spec->table);
+        return;
+    }
     for (uint32_t i = 0; i < batch->group_count; i++) {
         const struct write_group *group = batch->groups[i];
         if (group->target->index != 0) continue;
