@@ -75,7 +75,8 @@ static enum status write_row(struct test_cluster_fiber *fiber, struct txn *txn,
                              enum row_write_kind kind, int64_t id, int64_t stamp) {
     const struct row_write write = {kind, row_of(fiber, id, id, stamp), row_of(fiber, id, id, 99),
                                     false};
-    const struct write_spec spec = {table_of(fiber), &write, 1, WRITE_WHOLE_STATEMENT};
+    const struct write_spec spec = {
+        .table = table_of(fiber), .writes = &write, .count = 1, .extent = WRITE_WHOLE_STATEMENT};
     return txn_write(txn, &spec, &fiber->arena);
 }
 

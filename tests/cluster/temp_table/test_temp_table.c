@@ -140,7 +140,8 @@ static void fill(struct test_cluster_fiber *fiber) {
         for (uint32_t i = 0; i < ARRAY_COUNT(writes); i++, id++)
             writes[i] =
                 (struct row_write){.kind = ROW_INSERT, .row = test_cluster_row(fiber, own, id, id)};
-        const struct write_spec spec = {own, writes, ARRAY_COUNT(writes), WRITE_PART};
+        const struct write_spec spec = {
+            .table = own, .writes = writes, .count = ARRAY_COUNT(writes), .extent = WRITE_PART};
         txn_begin_statement(txn);
         status = txn_write(txn, &spec, &fiber->arena);
         if (status == STATUS_OK)

@@ -81,7 +81,8 @@ static enum status insert_many(struct test_cluster_fiber *fiber, int64_t repeate
     for (int64_t i = 0; i < 20; i++)
         writes[i] = (struct row_write){
             .row = test_cluster_row(fiber, table_of(fiber), i == 12 ? repeated : 500 + i, 100)};
-    const struct write_spec spec = {table_of(fiber), writes, 20, WRITE_WHOLE_STATEMENT};
+    const struct write_spec spec = {
+        .table = table_of(fiber), .writes = writes, .count = 20, .extent = WRITE_WHOLE_STATEMENT};
     struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
     uint64_t floor;
     txn_begin_statement(txn);
