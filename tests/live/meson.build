@@ -87,6 +87,7 @@ live_tests = {
     'schema/interrupted_changes': ['full'],
     'schema/metadata_locks': [],
     'schema/metadata_waits': [],
+    'schema/ndb': [],
     'schema/online_rebuild': [],
     'security/fuzz': ['extended'],
     'security/guests': ['extended'],

@@ -15,6 +15,7 @@ foreach script : [
     'fuzz.sh',
     'fuzzers.sh',
     'gibibyte.py',
+    'hopsfs_schema.py',
     'import_mysql.py',
     'intruders.sh',
     'isolation.sh',

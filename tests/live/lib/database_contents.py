@@ -1,4 +1,5 @@
 """Reads the whole contents of a database, so that tests can compare two servers."""
+import re
 import subprocess
 
 import pymysql
@@ -55,3 +56,10 @@ def expect_same(old, new):
         if rows != new[what]:
             lost, came = sorted(set(rows) - set(new[what])), sorted(set(new[what]) - set(rows))
             expect(False, f"{what}: {len(rows)} rows are {len(new[what])}; lost {lost[:3]}; came {came[:3]}")
+
+
+def definitions(server, name):
+    """Returns the output of SHOW CREATE TABLE for every table of a database, without the AUTO_INCREMENT counters."""
+    tables = server.sql("SHOW TABLES", name).splitlines()
+    shown = server.sql("".join(f"SHOW CREATE TABLE `{table}`;" for table in tables), name)
+    return re.sub(r" AUTO_INCREMENT=\d+", "", shown).splitlines()
