@@ -27,8 +27,8 @@ CALL provide$$
 CALL provide$$
 DELIMITER ;
 ALTER TABLESPACE ts ADD DATAFILE 'second.dat' INITIAL_SIZE = 64M ENGINE NDB;
-CREATE TABLE owners (realm INT, name VARCHAR(20), id INT AUTO_INCREMENT, kind ENUM('usér', 'group') DEFAULT 'usér',
-    PRIMARY KEY (realm, name) USING HASH, UNIQUE KEY (id) USING HASH)
+CREATE TABLE owners (site INT, name VARCHAR(20), id INT AUTO_INCREMENT, kind ENUM('usér', 'group') DEFAULT 'usér',
+    PRIMARY KEY (site, name) USING HASH, UNIQUE KEY (id) USING HASH)
     ENGINE=ndbcluster DEFAULT CHARSET=latin1 COLLATE=latin1_general_cs COMMENT='NDB_TABLE=READ_BACKUP=1'
     /*!50100 PARTITION BY KEY (name) */;
 CREATE TABLE files (id INT, owner INT, size BIGINT COLUMN_FORMAT FIXED, data VARBINARY(99) STORAGE DISK,
@@ -36,7 +36,7 @@ CREATE TABLE files (id INT, owner INT, size BIGINT COLUMN_FORMAT FIXED, data VAR
     TABLESPACE ts STORAGE DISK ENGINE NDB PARTITION BY KEY (owner) PARTITIONS 8;
 SET default_storage_engine = NDB;
 CREATE TABLE retries (client INT, serial INT, PRIMARY KEY (client, serial)) ROW_FORMAT=FIXED MAX_ROWS=1000000;
-INSERT INTO owners (realm, name, id) WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 40)
+INSERT INTO owners (site, name, id) WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 40)
     SELECT i % 3, CONCAT('é', i), i FROM n;
 INSERT INTO files SELECT a.id, b.id, a.id * b.id, MD5(a.id) FROM owners a, owners b WHERE a.id <= 5;
 INSERT INTO retries SELECT id, owner FROM files;
