@@ -3,7 +3,7 @@
  * A SPATIAL key is checked as MySQL checks it and is kept in the definition, so that schemas and
  * dumps move between the two servers unchanged. No R-tree is built, and a warning says so.
  */
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/ndb.h"
 #include "sql/expr/geometry/srs.h"
 
 enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct column_type *type) {
@@ -99,7 +99,8 @@ static enum status check_key(const struct ddl_table *table, const struct index_d
 }
 
 enum status ddl_spatial_check(const struct ddl_table *table) {
-    for (uint32_t i = 0; i < table->column_count && table->partitioning != NULL; i++)
+    const bool is_partitioned = table->partitioning != NULL && !ddl_has_shard_clause(table);
+    for (uint32_t i = 0; i < table->column_count && is_partitioned; i++)
         if (column_type_is_spatial(&table->columns[i].type))
             return diagnostics_error(table->diagnostics, ER_CHECK_NOT_IMPLEMENTED, "GEOMETRY");
     enum status status = check_key(table, &table->primary);
