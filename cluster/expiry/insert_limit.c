@@ -1,12 +1,13 @@
 /* insert_limit.c: delays the writers of a table whose purge cannot keep up (X17).
  *
- * Each batch of rows reserves the next free interval of the table's time, in proportion to its
- * size, and waits until that interval begins. This is the virtual scheduling form of a leaky
- * bucket. Writers are served in the order of their arrival, however many they are, and a load below
- * the limit never waits.
+ * The limit is a leaky bucket. Each batch of rows joins the table's queue, which drains at the
+ * limit's rate, and waits until the rows before it have left. Writers are thus served in the order
+ * of their arrival, however many they are, and a load below the limit never waits.
  *
  *   (INSERT-LIMIT-1) A limit lapses unless the purge renews it, and all waits end with it. A purge
  *       that has died or is blocked thus holds up no writer.
+ *   (INSERT-LIMIT-2) A new rate applies to the writers that already wait. One slow moment of the
+ *       purge would otherwise delay them for as long as it has work.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
@@ -33,9 +34,24 @@ static struct active_limit *limit_add(struct cluster *cluster, uint64_t table_id
     return first;
 }
 
+static void limit_drain(struct active_limit *limit, uint64_t now_us) {
+    limit->drained +=
+        MIN((now_us - limit->drained_us) * limit->rows_per_s, limit->queued - limit->drained);
+    limit->drained_us = now_us;
+}
+
+/* Returns how long the batch at `place` in the queue must still wait at the present rate. A place
+ * beyond the queue is from an earlier limit of the same table. */
+static uint64_t limit_wait_us(struct active_limit *limit, uint64_t place, uint64_t now_us) {
+    limit_drain(limit, now_us);
+    if (place <= limit->drained || place >= limit->queued) return 0;
+    return (place - limit->drained) / limit->rows_per_s;
+}
+
 void cluster_limit_inserts(struct cluster *cluster, const struct insert_limit *wanted) {
     struct active_limit *limit = limit_find(cluster, wanted->table_id);
     if (limit == NULL) limit = limit_add(cluster, wanted->table_id);
+    limit_drain(limit, cluster->now_us);
     limit->rows_per_s = MAX(wanted->rows_per_s, 1u);
     limit->until_us = cluster->now_us + (uint64_t)wanted->duration_ms * 1000;
     cluster->expiry.limits_until_us = MAX(cluster->expiry.limits_until_us, limit->until_us);
@@ -62,11 +78,15 @@ enum status insert_limit_await(struct txn *txn, const struct write_spec *spec) {
     struct active_limit *limit = limit_find(cluster, table_id);
     const uint64_t count = limit == NULL ? 0 : count_new_work(spec);
     if (count == 0) return STATUS_OK;
-    const uint64_t begin_us = MAX(limit->next_us, since_us);
-    limit->next_us = begin_us + count * US_PER_SECOND / limit->rows_per_s;
+    limit_drain(limit, since_us);
+    const uint64_t place = limit->queued;
+    limit->queued += count * US_PER_SECOND;
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && limit != NULL && cluster->now_us + BURST_US < begin_us) {
-        status = cluster_wait_change(cluster, txn->waiter, MIN(begin_us, limit->until_us));
+    while (status == STATUS_OK && limit != NULL) {
+        const uint64_t wait_us = limit_wait_us(limit, place, cluster->now_us); /* INSERT-LIMIT-2 */
+        if (wait_us <= BURST_US) break;
+        status = cluster_wait_change(cluster, txn->waiter,
+                                     MIN(cluster->now_us + wait_us, limit->until_us));
         limit = limit_find(cluster, table_id); /* INSERT-LIMIT-1 */
     }
     cluster->expiry.counts.delay_us += cluster->now_us - since_us;

@@ -12,7 +12,9 @@ struct active_limit {
     uint64_t table_id;
     uint32_t rows_per_s;
     uint64_t until_us;
-    uint64_t next_us; /* The time at which the rows admitted so far have been paid for. */
+    /* The rows that have joined the queue, and those that had left it at `drained_us`. Both count
+     * millionths of a row, of which `rows_per_s` leave in each microsecond. */
+    uint64_t queued, drained, drained_us;
 };
 
 struct expiry {

@@ -12,6 +12,7 @@ cluster_tests = [
     'dictionary/index_check',
     'dictionary/jobs',
     'dictionary/new_shard',
+    'expiry/insert_limit',
     'rpc/sql_peer',
     'temp_table/temp_table',
     'txn/low_watermark',
