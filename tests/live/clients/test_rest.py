@@ -91,6 +91,13 @@ def test_a_read_has_rondbs_form(client):
     assert client.read("d/missing", id=1)[0] == 404
 
 
+def test_an_expired_row_is_not_found(root, client):
+    with root.cursor() as cursor:
+        cursor.execute("CREATE TABLE d.expiring (id INT PRIMARY KEY, t DATETIME) COMMENT 'NDB_TABLE=TTL=0@t'")
+        cursor.execute("INSERT INTO d.expiring VALUES (1, UTC_TIMESTAMP()), (2, NULL)")
+    assert [client.read("d/expiring", id=id)[0] for id in (1, 2)] == [404, 200]
+
+
 @pytest.mark.parametrize("body, saying", [
     (b"{", "not valid JSON"), (b"[]", "filters"), (b"[" * 200, "nested"), (body_of(), "filters"), (body_of(id=None), "value"),
     (body_of(id=1.5), "1.5"), (body_of(id="1x"), "1x"), (body_of(id=2**31), "range"), (body_of(n=1), "primary key"),

@@ -156,6 +156,7 @@ def test_the_purge_deletes_exactly_the_expired_rows(sessions):
     for table, rest in shapes.items():
         run(ann, f"CREATE TABLE {table} (id INT, code INT, {rest.format(TTL)}")
         fill(ann, table, f"id, id, ELT(id % 4 + 1, {PAST}, {PAST}, {FUTURE}, NULL)", 3000)
+    run(ann, "CREATE TRIGGER never BEFORE DELETE ON p_scanned FOR EACH ROW SIGNAL SQLSTATE '45000'")
     run_all(bob, "BEGIN\nSELECT COUNT(*) FROM p_indexed")
     release_purge(ann)
     for table in shapes:
