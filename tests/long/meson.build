@@ -36,6 +36,7 @@ foreach script : [
     'stalls.py',
     'three_hosts.py',
     'updates.py',
+    'valkey.py',
     'zones.py',
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
