@@ -14,6 +14,8 @@ fuzzers = {
     'program': row_dep,
     'protocol': protocol_dep,
     'record': storage_dep,
+    'redis': declare_dependency(dependencies: [protocol_dep, sim_dep],
+        sources: files('../sql/session_world.c', '../sql/sql_pool.c')),
     'ring': io_dep,
     'row': row_dep,
 }
