@@ -117,6 +117,8 @@ static void on_work(struct connection *connection, struct task *task) {
         return;
     }
     const struct resp_batch batch = conversation->batch;
+    /* A client that never pauses keeps the task running, so its replies cannot wait for the end. */
+    if (resp_unsent(conversation->resp).size > 0) connection_flush(connection);
     connection->front->counters->threads_running++;
     if (redis_execute(conversation->client, batch.commands, batch.count) == REDIS_CLOSE)
         conversation->stage = CLOSING;
