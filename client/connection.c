@@ -19,7 +19,7 @@
 #define PAUSE_MS_MIN    20
 #define PAUSE_MS_MAX    1000
 #define RECEIVE_BYTES   ((size_t)64 * 1024)
-#define RECEIVES_MAX    16 /* One step reads no more often, so that an event loop stays responsive. */
+#define RECEIVES_MAX    16 /* For one step, so that an event loop stays responsive. */
 #define SMALL_BYTES_MAX ((size_t)64 * 1024) /* For packets other than rows. */
 
 static uint64_t now_of(const struct tessera_connection *connection) {

@@ -6,15 +6,16 @@
  * command that is only right if an earlier one succeeded must therefore wait until the pipeline has
  * drained. Everything else is sent without waiting.
  *
- *   (PIPELINE-1) A transaction runs with autocommit off, and the server has confirmed that before
- *       its first statement is sent. After a deadlock has rolled the transaction back, its later
- *       statements thus begin another one, which is rolled back too. After BEGIN they would commit.
- *   (PIPELINE-2) A transaction with writes is committed only after all its statements have
+ *   (CLIENT-PIPELINE-1) A transaction runs with autocommit off, and the server has confirmed that
+ *       before its first statement is sent. After a deadlock has rolled the transaction back, its
+ *       later statements thus begin another one, which is rolled back too. After BEGIN they would
+ *       commit.
+ *   (CLIENT-PIPELINE-2) A transaction with writes is committed only after all its statements have
  *       succeeded. Nothing follows its COMMIT or ROLLBACK until that has succeeded too.
- *   (PIPELINE-3) A transaction fails when its connection is lost, and no further command is sent
- *       for a transaction that has failed.
- *   (PIPELINE-4) After a lost connection, batches are sent again only if all that were in flight
- *       are plain reads. So no write is repeated, and no read overtakes one.
+ *   (CLIENT-PIPELINE-3) A transaction fails when its connection is lost, and no further command is
+ *       sent for a transaction that has failed.
+ *   (CLIENT-PIPELINE-4) After a lost connection, batches are sent again only if all that were in
+ *       flight are plain reads. So no write is repeated, and no read overtakes one.
  */
 #include "client/private.h"
 #include "row/mysql_error.h"
@@ -113,14 +114,14 @@ static void end_server_txn(struct tessera_connection *connection, const char *sq
                            struct tessera_batch *batch) {
     struct pipeline *pipeline = &connection->pipeline;
     send_query(connection, sql, SENT_END_OF_TXN, batch);
-    pipeline->must_drain |= pipeline->server_txn_writes; /* PIPELINE-2 */
+    pipeline->must_drain |= pipeline->server_txn_writes; /* CLIENT-PIPELINE-2 */
     pipeline->server_txn = 0;
     pipeline->server_txn_writes = false;
 }
 
 static void abort_batch(struct tessera_batch *batch, const struct tessera_error *error) {
     if (!is_aborted(batch)) batch->error = tessera_batch_keep_error(batch, error);
-    stop_sending(&batch->connection->pipeline, batch); /* PIPELINE-3 */
+    stop_sending(&batch->connection->pipeline, batch); /* CLIENT-PIPELINE-3 */
 }
 
 /* Fails the batches of a transaction, and rolls it back at once to release its locks. If there is a
@@ -258,7 +259,7 @@ static void send_preparations(struct tessera_connection *connection, struct tess
         tessera_request_send_prepare(batch, request);
         await(connection, (struct command){SENT_PREPARE, i, batch});
     }
-    pipeline->must_drain = batch->awaited_count > 0; /* PIPELINE-1 */
+    pipeline->must_drain = batch->awaited_count > 0; /* CLIENT-PIPELINE-1 */
 }
 
 static void check_parameter_count(struct tessera_batch *batch, struct request *request) {
@@ -286,7 +287,7 @@ static void send_requests(struct tessera_connection *connection, struct tessera_
         pipeline->server_txn = batch->txn;
         pipeline->server_txn_writes |= batch->writes;
     }
-    /* PIPELINE-2 */
+    /* CLIENT-PIPELINE-2 */
     pipeline->must_drain = batch->mode == TESSERA_COMMIT && pipeline->server_txn_writes;
 }
 
@@ -295,8 +296,7 @@ static void send_end(struct tessera_connection *connection, struct tessera_batch
     stop_sending(pipeline, batch);
     if (pipeline->server_txn == 0 || batch->mode == TESSERA_NO_COMMIT) return;
     if (batch->mode == TESSERA_COMMIT && pipeline->server_txn_writes) {
-        /* The transaction counts as open until the reply, because a failed COMMIT may leave it so.
-         */
+        /* The transaction counts as open until the reply, since a failed COMMIT may not end it. */
         send_query(connection, "COMMIT", SENT_COMMIT, batch);
         pipeline->must_drain = true;
         return;
@@ -446,7 +446,7 @@ bool tessera_pipeline_on_packet(struct tessera_connection *connection, struct sl
 
 /* ---- A lost connection ---- */
 
-/* PIPELINE-4 */
+/* CLIENT-PIPELINE-4 */
 static bool can_repeat_all(const struct pipeline *pipeline) {
     for (const struct tessera_batch *batch = TAILQ_FIRST(&pipeline->queue);
          batch != NULL && batch->stage >= BATCH_EXECUTING; batch = TAILQ_NEXT(batch, queue_link)) {
@@ -501,7 +501,7 @@ void tessera_pipeline_on_loss(struct tessera_connection *connection,
     pipeline->server_txn_writes = pipeline->must_drain = false;
     bool repeats = reason->status == TESSERA_UNAVAILABLE && can_repeat_all(pipeline);
     if (!repeats) fail_awaited(pipeline, reason, doubt);
-    if (txn != 0) abort_txn(connection, txn, reason, NULL); /* PIPELINE-3 */
+    if (txn != 0) abort_txn(connection, txn, reason, NULL); /* CLIENT-PIPELINE-3 */
     rewind_batches(pipeline, repeats ? BATCH_SENT : BATCH_PREPARING);
     vector_clear(&pipeline->awaited);
     pipeline->awaited_first = 0;
