@@ -194,6 +194,18 @@ def output_of(command, timeout=400, **options):
     return run.stdout
 
 
+def conda_installation(variable, program, *packages):
+    """Returns a directory that has bin/PROGRAM: the one that the environment variable names, or else one in the user's
+    cache. If necessary, micromamba installs the packages there from conda-forge. Returns None if micromamba is missing."""
+    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    directory = os.environ.get(variable) or os.path.join(cache, "tessera", program)
+    if not os.path.exists(f"{directory}/bin/{program}"):
+        if shutil.which("micromamba") is None:
+            return None
+        output_of(["micromamba", "create", "--yes", "--prefix", directory, "--channel", "conda-forge", *packages], timeout=500)
+    return directory
+
+
 NODE_PACKAGES = ("mysql2@3.27.0", "mariadb@3.4.0", "sequelize@6.37.8", "typeorm@1.1.4", "knex@3.3.0", "reflect-metadata@0.2.2")
 
 

@@ -15,19 +15,16 @@ import tempfile
 import time
 import urllib.parse
 
-from live import expect, free_port, output_of, wait_until
+from live import conda_installation, expect, free_port, wait_until
 
 PACKAGE = "minio-server=2025.01.20.14.49.07"
-CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "tessera", "minio")
 ACCESS_KEY, SECRET_KEY, BUCKET = "tessera", "a/secret+of=the-test", "bucket"
 
 
 def program():
-    directory = os.environ.get("MINIO_DIRECTORY") or CACHE
-    if not os.path.exists(f"{directory}/bin/minio"):
-        if shutil.which("micromamba") is None:
-            sys.exit("This test needs MinIO. Install micromamba, or set MINIO_DIRECTORY to a directory that has bin/minio.")
-        output_of(["micromamba", "create", "--yes", "--prefix", directory, "--channel", "conda-forge", PACKAGE], timeout=500)
+    directory = conda_installation("MINIO_DIRECTORY", "minio", PACKAGE)
+    if directory is None:
+        sys.exit("This test needs MinIO. Install micromamba, or set MINIO_DIRECTORY to a directory that has bin/minio.")
     return f"{directory}/bin/minio"
 
 
