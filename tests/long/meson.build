@@ -30,6 +30,7 @@ foreach script : [
     'package.py',
     'plans.py',
     'privileges.sh',
+    'redis_programs.py',
     'schemas.py',
     'simulator.sh',
     'slow_live.sh',
