@@ -7,6 +7,7 @@ import http.client
 import json
 import socket
 import ssl
+import urllib.request
 
 import pymysql
 import pytest
@@ -82,6 +83,13 @@ def client(cluster):
         yield connection
 
 
+def test_a_client_that_waits_for_the_challenge_can_log_in(cluster):
+    url, passwords = f"http://127.0.0.1:{cluster.http}/0.1.0/d/t/pk-read", urllib.request.HTTPPasswordMgrWithDefaultRealm()
+    passwords.add_password(None, url, "app", "se:cr.et")
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPBasicAuthHandler(passwords))
+    assert json.load(opener.open(url, json.dumps(body_of(["n"], id=1)).encode()))["data"] == {"n": 10}
+
+
 def test_a_read_has_rondbs_form(client):
     assert client.post("d/t/pk-read", {**body_of(id=3), "operationId": 'a"b'}) == \
         (200, {"code": 200, "operationId": 'a"b', "data": {"n": 30, "s": "s3"}})
@@ -120,6 +128,7 @@ TYPES = [("BIGINT", "-9223372036854775808", -2**63, True), ("INT(5) ZEROFILL", "
          ("TIME(2)", "'-100:00:01.5'", "-100:00:01.50", True), ("YEAR", "2024", 2024, True), ("YEAR", "0", 0, False),
          ("DATETIME(3)", "'2024-01-02 03:04:05.6'", "2024-01-02 03:04:05.600", True),
          ("TIMESTAMP(1)", "'2024-01-02 03:04:05.6+02:00'", "2024-01-02 01:04:05.6", True), ("ENUM('a', 'b')", "'b'", "b", True),
+         ("ENUM('é', 'ü') CHARSET latin1", "'ü'", "ü", False), ("SET('é', 'ü') CHARSET utf16", "'é,ü'", "é,ü", False),
          ("SET('a', 'b')", "'b,a'", "a,b", True), ("INT", "NULL", None, False),
          ("JSON", "JSON_OBJECT('a', DATE'2024-01-02', 'b', 1.50)", {"a": "2024-01-02", "b": D("1.50")}, False),
          ("POINT", "POINT(0, 0)", base64.b64encode(b"\0\0\0\0\1\1" + bytes(19)).decode(), False)]
