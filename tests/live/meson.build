@@ -13,6 +13,7 @@ live_tests = {
     'clients/bench': [],
     'clients/drivers': ['extended'],
     'clients/frameworks': ['extended'],
+    'clients/interfaces': [],
     'clients/libtessera': [],
     'clients/migration': ['extended'],
     'clients/mysql_tools': ['extended'],
