@@ -3,10 +3,10 @@
  * They are the rest of a text of several statements, or the commands in the connection's input.
  * sql/query/read_group.h explains how reads among them overlap.
  *
- *   (PIPELINE-1) The queue holds either statements of the running text or later commands, and never
- *       both. An error ends a text, so it discards only the former.
- *   (PIPELINE-2) A statement of a longer text is cut out of it only if it can be planned. Otherwise
- *       the parser gets the whole text, so that a syntax error names the right line.
+ *   (STATEMENT-PIPELINE-1) The queue holds either statements of the running text or later commands,
+ *       and never both. An error ends a text, so it discards only the former.
+ *   (STATEMENT-PIPELINE-2) A statement of a longer text is cut out of it only if it can be planned.
+ *       Otherwise the parser gets the whole text, so that a syntax error names the right line.
  */
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
@@ -120,7 +120,7 @@ bool pipeline_run_in_text(struct session *session, struct slice text, size_t *of
                             (*offset_io > 0 || first_statement_size(session, rest) < rest.size);
         if (!is_candidate) return false;
         group->rest = rest;
-        bool is_queued = read_group_queue_next(session); /* PIPELINE-2 */
+        bool is_queued = read_group_queue_next(session); /* STATEMENT-PIPELINE-2 */
         group->rest = SLICE_EMPTY;
         if (!is_queued) return false;
     }

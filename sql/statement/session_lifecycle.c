@@ -273,7 +273,7 @@ void session_query(struct session *session, struct slice query_text, struct resu
         enum status status = statement_admit(session);
         if (status == STATUS_OK) status = run_next(session, text, &offset);
         if (status != STATUS_OK) {
-            if (offset < text.size) read_group_clear(session); /* PIPELINE-1 */
+            if (offset < text.size) read_group_clear(session); /* STATEMENT-PIPELINE-1 */
             statement_announce_more(session, LAST_RESULT);
             offset = text.size;
         }
