@@ -245,6 +245,21 @@ void session_execute(struct session *session, struct prepared_statement *stateme
     reply_rows(sink, 1);
 }
 
+/* The fake never looks ahead, so it queues no command. */
+void session_set_pipeline(struct session *session, struct pipeline *pipeline) {
+    (void)session, (void)pipeline;
+}
+
+bool session_has_queued(const struct session *session) {
+    (void)session;
+    return false;
+}
+
+void session_run_queued(struct session *session, struct result_sink *sink) {
+    (void)session, (void)sink;
+    UNREACHABLE();
+}
+
 void session_fetch(struct session *session, struct prepared_statement *statement,
                    uint32_t row_count, struct result_sink *sink) {
     (void)session;
