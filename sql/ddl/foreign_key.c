@@ -7,11 +7,14 @@
  *
  *   (DDL-FOREIGN-KEY-1) ALTER TABLE checks the existing rows, either in sql/ddl/validation.c or
  *       while it copies them.
+ *   (DDL-FOREIGN-KEY-2) An NDB table may list the columns of the parent's unique key in any order.
+ *       Both lists are stored in the order of that key, because the lookups need it.
  */
 #include "sql/ddl/ddl.h"
 
 #include "base/grow.h"
 #include "sql/catalog/privilege.h"
+#include "sql/common/foreign_key.h"
 
 #define COMPARE_WORK 16 /* The fixed cost of comparing two names, for waiter_count. */
 
@@ -103,10 +106,66 @@ static enum status columns_make(struct ddl_table *table, const struct ast_key *k
     return STATUS_OK;
 }
 
+/* Returns whether a unique key of the parent has exactly the `count` columns, in any order. Part i
+ * of the key is then columns[places_out[i]]. */
+static bool key_has_columns(const struct index_definition *key, const uint16_t *columns,
+                            uint16_t count, uint16_t *places_out) {
+    if ((key->kind != INDEX_PRIMARY && key->kind != INDEX_UNIQUE) || key->part_count != count)
+        return false;
+    for (uint16_t i = 0; i < count; i++) {
+        uint16_t place = 0;
+        while (place < count && columns[place] != key->parts[i].column) place++;
+        if (place == count || key->parts[i].prefix_chars != 0) return false;
+        places_out[i] = place;
+    }
+    return true;
+}
+
+/* Finds a unique key of the parent that has the referenced columns, but only in another order. */
+static bool other_order_find(const struct table_definition *parent,
+                             const struct ast_identifiers *names, uint16_t *places_out) {
+    uint16_t columns[KEY_PARTS_MAX];
+    const uint16_t count = (uint16_t)names->count;
+    for (uint16_t i = 0; i < count; i++) {
+        const int32_t column = table_find_column(parent, names->items[i]);
+        if (column < 0) return false;
+        columns[i] = (uint16_t)column;
+    }
+    if (index_on_columns(parent, columns, count, INDEX_WANT_UNIQUE) >= 0) return false;
+    for (uint32_t i = 0; i < parent->index_count; i++)
+        if (key_has_columns(&parent->indexes[i], columns, count, places_out)) return true;
+    return false;
+}
+
+/* Returns the key with its columns in the order of the parent's key (DDL-FOREIGN-KEY-2). */
+static const struct ast_key *in_parent_order(struct ddl_table *table, const struct ast_key *key,
+                                             struct slice database) {
+    const struct ast_foreign_key *ast = key->foreign_key;
+    const struct table *parent = schema_table(table->session->schema, database, ast->table.object);
+    const uint32_t count = key->parts.count;
+    uint16_t places[KEY_PARTS_MAX];
+    if (parent == NULL || count != ast->columns.count || count > KEY_PARTS_MAX ||
+        !other_order_find(parent->definition, &ast->columns, places))
+        return key;
+    struct ast_key *ordered = arena_new(table->arena, struct ast_key);
+    *ordered = *key;
+    ordered->foreign_key = arena_new(table->arena, struct ast_foreign_key);
+    *ordered->foreign_key = *ast;
+    ordered->parts.items = arena_array(table->arena, struct ast_key_part, count);
+    ordered->foreign_key->columns.items = arena_array(table->arena, struct slice, count);
+    for (uint32_t i = 0; i < count; i++) {
+        ordered->parts.items[i] = key->parts.items[places[i]];
+        ordered->foreign_key->columns.items[i] = ast->columns.items[places[i]];
+    }
+    return ordered;
+}
+
 enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *key) {
     const struct ast_foreign_key *ast = key->foreign_key;
     struct foreign_key_definition made = {.table = arena_copy(table->arena, ast->table.object)};
-    struct slice database;
+    const struct slice database =
+        ast->table.schema.size > 0 ? ast->table.schema : table->definition.database;
+    if (table->definition.is_ndb) key = in_parent_order(table, key, database);
     bool has_match =
         ast->match != AST_FOREIGN_KEY_MATCH_UNSET && ast->match != AST_FOREIGN_KEY_MATCH_SIMPLE;
     if (has_match && key->parts.count > 1) /* With one column, all MATCH types mean the same. */
@@ -120,7 +179,6 @@ enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *k
     if (status == STATUS_OK) status = action_make(table, ast->on_update, &made.on_update);
     if (status == STATUS_OK) status = columns_make(table, key, &made);
     if (status != STATUS_OK) return status;
-    database = ast->table.schema.size > 0 ? ast->table.schema : table->definition.database;
     made.database = arena_copy(table->arena, database);
     const struct ast_name parent = {.schema = database, .object = made.table};
     status = privilege_check_columns(table->session, PRIVILEGE(REFERENCES), &parent,

@@ -261,6 +261,17 @@ static void drop_redundant(struct ddl_table *table) {
     table->index_count = count;
 }
 
+/* A reordered foreign key (DDL-FOREIGN-KEY-2) needs its implicit index although the table declares
+ * one for it, which often has the same name. The implicit one then gets a generated name. */
+static void yield_names(struct ddl_table *table) {
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        struct index_definition *index = &table->indexes[i];
+        for (uint32_t j = 0; j < table->index_count && index->is_implicit && index->id == 0; j++)
+            if (j != i && slice_equal_nocase(table->indexes[j].name, index->name))
+                index->name = SLICE_EMPTY;
+    }
+}
+
 /* ---- the final checks ---- */
 
 static bool name_is_taken(const struct ddl_table *table, uint32_t place, struct slice name) {
@@ -328,6 +339,7 @@ static enum status key_fit(struct ddl_table *table, struct index_definition *key
 
 enum status ddl_indexes_finish(struct ddl_table *table) {
     drop_redundant(table);
+    if (table->definition.is_ndb) yield_names(table);
     if (table->index_count > INDEXES_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEYS, INDEXES_MAX);
     enum status status = key_fit(table, &table->primary);
