@@ -12,6 +12,7 @@
  *
  * When buckets have moved, the keys or ranges that a shard has refused are split again (E3a).
  */
+#include "base/grow.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 #include "cluster/temp_table/temp_table.h"
@@ -57,7 +58,10 @@ static uint32_t router_find_buckets(struct router *router) {
         if (router->spec->index != 0)
             return shard_search_key(&router->search, key, router->places) ? 1 : 0;
         /* A primary key is whole and has the shard key's bytes, so it needs no search. */
-        router->places[0] = (uint16_t)shard_key_bucket_of_primary(router->search.shard_key, key);
+        const struct key_layout *shard_key = router->search.shard_key;
+        const bool is_shard_key = shard_key->part_count == router->search.index->part_count;
+        router->places[0] = (uint16_t)(is_shard_key ? shard_key_bucket(shard_key, key)
+                                                    : shard_key_bucket_of_primary(shard_key, key));
         return 1;
     }
     struct pack_range packed = {0};
@@ -119,23 +123,41 @@ struct split_list {
     uint32_t *ordinals;
 };
 
-/* Counts the keys or ranges of each shard, and their bytes. Returns false if all shards must get
- * the whole list. */
-static bool lists_measure(struct router *router, struct split_list *lists) {
+/* The assignment of one key or range to one shard. */
+struct assignment {
+    struct slice position;
+    uint32_t ordinal, place;
+};
+struct assignments {
+    struct assignment *items;
+    uint32_t count, capacity;
+};
+
+/* Assigns the keys or ranges to their shards, and counts those of each shard and their bytes.
+ * Returns false if all shards must get the whole list. */
+static bool lists_measure(struct router *router, struct split_list *lists,
+                          struct assignments *all) {
     size_t copies_bytes = 0;
+    *all = (struct assignments){.capacity = router->spec->position_count};
+    all->items = arena_alloc(router->arena, all->capacity * sizeof *all->items);
     for (uint32_t i = 0; i < router->spec->position_count; i++) {
         if (!router_next(router)) return false;
         copies_bytes += (router->place_count - 1) * (router->position.size + sizeof(uint32_t));
         if (copies_bytes > COPIES_BYTES_MAX) return false;
         for (uint32_t p = 0; p < router->place_count; p++) {
-            lists[router->places[p]].count++;
-            lists[router->places[p]].bytes += router->position.size;
+            const uint32_t place = router->places[p];
+            all->items = array_grow(router->arena, all->items, all->count, &all->capacity,
+                                    sizeof *all->items);
+            all->items[all->count++] = (struct assignment){router->position, i, place};
+            lists[place].count++;
+            lists[place].bytes += router->position.size;
         }
     }
     return true;
 }
 
-static void lists_fill(struct router *router, struct split_list *lists) {
+static void lists_fill(const struct router *router, const struct assignments *all,
+                       struct split_list *lists) {
     for (uint32_t i = 0; i < router->map->shard_count; i++) {
         struct split_list *list = &lists[i];
         if (list->count == 0) continue;
@@ -144,14 +166,10 @@ static void lists_fill(struct router *router, struct split_list *lists) {
         list->ordinals = arena_array(router->arena, uint32_t, list->count);
         list->count = 0;
     }
-    router->reader = reader_of(router->spec->positions);
-    for (uint32_t i = 0; i < router->spec->position_count; i++) {
-        CHECK(router_next(router));
-        for (uint32_t p = 0; p < router->place_count; p++) {
-            struct split_list *list = &lists[router->places[p]];
-            buffer_append(&list->positions, router->position);
-            list->ordinals[list->count++] = i;
-        }
+    for (uint32_t i = 0; i < all->count; i++) {
+        struct split_list *list = &lists[all->items[i].place];
+        buffer_append(&list->positions, all->items[i].position);
+        list->ordinals[list->count++] = all->items[i].ordinal;
     }
 }
 
@@ -159,8 +177,9 @@ static void lists_fill(struct router *router, struct split_list *lists) {
 static const struct scan_split *split_many(struct router *router, uint32_t *count_out) {
     const struct route_map *map = router->map;
     struct split_list *lists = arena_alloc_zeroed(router->arena, map->shard_count * sizeof *lists);
-    if (!lists_measure(router, lists)) return NULL;
-    lists_fill(router, lists);
+    struct assignments all;
+    if (!lists_measure(router, lists, &all)) return NULL;
+    lists_fill(router, &all, lists);
     uint32_t count = 0;
     for (uint32_t i = 0; i < map->shard_count; i++) count += lists[i].count > 0;
     struct scan_split *splits = arena_array(router->arena, struct scan_split, count);
