@@ -223,6 +223,13 @@ static enum status convert_part(struct session *session, const struct column_def
         return diagnostics_error(session->frame->diagnostics, ER_BAD_NULL_ERROR,
                                  shown(session, column->name));
     const struct value value = key_given_value(given, type);
+    /* The common keys need no conversion. Others may fit and yet be illegal, such as a zero date.
+     */
+    bool is_plain = column_kind_is_integer(type->kind) || type->kind == COLUMN_VARBINARY;
+    if (is_plain && value_fits(&value, type)) {
+        *out = value;
+        return STATUS_OK;
+    }
     const struct convert_options options = {.temporal_flags = session->settings->temporal_flags,
                                             .waiter = session->waiter};
     enum status status = type->kind == COLUMN_TIMESTAMP && value.kind != VALUE_TIMESTAMP
