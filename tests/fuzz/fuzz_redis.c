@@ -5,7 +5,7 @@
  * first. The table test.t serves keys such as sql:test.t:1.
  */
 #include "protocol/protocol.h"
-#include "sql/sql.h"
+#include "sql/session/session.h"
 #include "tests/base/chunks.h"
 #include "tests/sql/session_world.h"
 
@@ -100,9 +100,10 @@ static void open_world(void) {
     session_world_query(world, 0,
                         "CREATE TABLE t (id INT PRIMARY KEY, a INT UNIQUE, b VARCHAR(5), c JSON, "
                         "d ENUM('x','y') NOT NULL DEFAULT 'x', e BIT(9), f TIMESTAMP, g DOUBLE)");
-    /* A small limit keeps the inputs fast that ask for long strings. */
+    /* Small limits keep the inputs fast that ask for long strings or long replies. */
     session_world_query(world, 0, "SET GLOBAL max_allowed_packet = 65536");
     session_world_reconnect(world, 0);
+    session_world_session(world, 0)->server->statement_bytes_max = 8 * MIB;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
