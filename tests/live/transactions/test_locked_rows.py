@@ -97,7 +97,7 @@ def test_a_written_row_is_not_read_again(sessions):
     assert ann("COMMIT", "SELECT v FROM plain") == [8]
 
 
-@pytest.mark.parametrize("clause", ["KEY (a)", "KEY (a) PARTITIONS 4", "HASH (a + b) PARTITIONS 4"])
+@pytest.mark.parametrize("clause", ["KEY (a)", "KEY (a) PARTITIONS 4", "HASH (a) PARTITIONS 4"])
 def test_rows_of_partitions_are_cached(sessions, clause):
     ann, bob = sessions
     ann("DROP TABLE IF EXISTS parts", f"CREATE TABLE parts (a INT, b INT, v INT, PRIMARY KEY (a, b)) PARTITION BY {clause}",
