@@ -151,14 +151,15 @@ enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t 
     return STATUS_OK;
 }
 
-/* Returns whether a request planned with schema `version` may read the index. That includes an
- * index that was readable in the previous schema version and is now being dropped (ROWS-SCHEMA-3).
- */
-static bool index_is_readable(const struct shard_table *table, const struct index_definition *index,
-                              uint32_t version) {
-    if (index->state == INDEX_PUBLIC) return true;
-    bool is_planned_before = version != 0 && version < table->version;
-    return index->state == INDEX_WRITE_ONLY && (is_planned_before || !index_is_uncommitted(index));
+/* Returns OK if a request planned with schema `version` may read the index. That includes an index
+ * that is being dropped, as long as it has all entries (ROWS-SCHEMA-3). */
+static enum status index_check_readable(const struct shard_table *table,
+                                        const struct index_definition *index, uint32_t version) {
+    if (index->state == INDEX_PUBLIC) return STATUS_OK;
+    const bool is_planned_before = version != 0 && version < table->version;
+    const bool is_dropped = !index_is_uncommitted(index);
+    if (index->state == INDEX_WRITE_ONLY && (is_planned_before || is_dropped)) return STATUS_OK;
+    return is_planned_before && is_dropped ? STATUS_OLD_SCHEMA : STATUS_INVALID;
 }
 
 enum status table_index_ordinal(const struct shard_table *table, uint32_t version,
@@ -170,8 +171,7 @@ enum status table_index_ordinal(const struct shard_table *table, uint32_t versio
     for (uint32_t i = 1; i < definition->index_count; i++) {
         if (definition->indexes[i].id != index_id) continue;
         *ordinal_out = i;
-        bool is_readable = index_is_readable(table, &definition->indexes[i], version);
-        return is_readable ? STATUS_OK : STATUS_INVALID;
+        return index_check_readable(table, &definition->indexes[i], version);
     }
     return STATUS_INVALID;
 }
