@@ -3,9 +3,11 @@
 tests/suite/tables/expiry.test has the writes and the definitions, and binlog/test_expiry_replica.py the copies.
 """
 import concurrent.futures
+import contextlib
 import os
 import signal
 
+import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
@@ -215,7 +217,13 @@ def test_the_purge_runs_beside_moving_buckets_and_rebuilds(cluster, sessions):
     assert run(ann, "CHECK TABLE e")[-1][-1] == "OK"
 
 
-def test_another_daemon_takes_over_the_purge(cluster, sessions):
+def accepts_clients(port):
+    with contextlib.suppress(pymysql.MySQLError), connect(port):
+        return True
+    return False
+
+
+def test_another_daemon_takes_over_the_purge(cluster, sessions, ports):
     """A stopped daemon is not restarted, so the other one must purge all shards."""
     ann, _ = sessions
     run(ann, f"CREATE TABLE e (id INT PRIMARY KEY, t DATETIME) {TTL}")
@@ -227,12 +235,12 @@ def test_another_daemon_takes_over_the_purge(cluster, sessions):
         assert is_purged(ann, "e")
     finally:
         os.kill(pid, signal.SIGKILL)
-    assert wait_until(lambda: cluster.tool("status", check=False).count("healthy") > 0)
+    assert wait_until(lambda: accepts_clients(ports[1]))
 
 
 @pytest.mark.slow
 def test_the_purge_frees_a_full_cluster():
-    with Cluster("--memory", "64M", "--durability", "replicated") as full, connect(full.port) as ann:
+    with Cluster("--memory", "128M", "--durability", "replicated") as full, connect(full.port) as ann:
         run_all(ann, f"CREATE DATABASE d\nUSE d\nCREATE TABLE e (id SERIAL, t DATETIME, pad BLOB) {TTL}")
         hold_purge(ann)
         insert = "INSERT INTO e (t, pad) VALUES " + ", ".join([f"({PAST}, RANDOM_BYTES(1000))"] * 200)
