@@ -7,7 +7,7 @@ live for one second. That runs for half of the time with an index on the expiry 
 
   - No statement fails, and no reader sees a row that had expired when its statement began.
   - The table never stores more rows than were inserted in the last LAG_SECONDS_MAX seconds.
-  - The resident memory of all daemons grows by at most 20% in the second half.
+  - The resident memory of all daemons grows by at most 20% in the second half, or by BUFFERS_MIB if that is more.
   - The table is empty soon after the load has ended.
 
 The last line is "N passed, M failed".
@@ -26,6 +26,7 @@ from queries import run  # noqa: E402
 from replica import connect, run_all, value  # noqa: E402
 
 TTL_SECONDS, LAG_SECONDS_MAX, GROWTH_MAX = 1, 10, 1.2
+BUFFERS_MIB = 64  # A short or slow run is still touching the redo buffers of the storage daemons for the first time.
 WRITERS_PER_DAEMON, BATCH_ROWS = 4, 1000
 TABLE = ("CREATE TABLE e (id BIGINT AUTO_INCREMENT PRIMARY KEY, k INT, t TIMESTAMP(6) NOT NULL DEFAULT NOW(6) {}) "
          f"COMMENT 'NDB_TABLE=TTL={TTL_SECONDS}@t'")
@@ -91,7 +92,7 @@ def judge(samples, connection, load):
     expect(load.read_count > 0, "no read has found a row")
     expect(lag <= LAG_SECONDS_MAX, "the purge falls behind")
     first_half_mib = max(sample.resident_mib for sample in samples if sample.seconds <= middle.seconds)
-    expect(last.resident_mib <= first_half_mib * GROWTH_MAX, "memory grows")
+    expect(last.resident_mib <= max(first_half_mib * GROWTH_MAX, first_half_mib + BUFFERS_MIB), "memory grows")
 
 
 def stays_flat(index, seconds):
