@@ -5,7 +5,7 @@
 
 #define PAUSE_US_MAX 6000
 #define HOLD_US_MAX  150000
-#define ALTER_US_MAX 1500000
+#define ALTER_US_MAX 500000
 #define LIFE_US_MAX  400000
 #define KEY_END      150
 
