@@ -12,13 +12,19 @@
 #include "server/bench/data_set.h"
 #include "server/bench/statement.h"
 
+#define TESSERA_MARK "-tessera-"
+
+/* The versions look like "8.4.2", "10.11.19-MariaDB-0+deb12u1" and "8.4.3-tessera-0.1". */
 static void sql_identify(struct client *client) {
     struct bench *bench = client->bench;
-    const struct reply reply = bench_text(client, "SELECT @@version, @@version_comment");
-    const char *version = reply_text(&reply, 0, 0);
-    bench->is_tessera = strstr(reply_text(&reply, 0, 1), "Tessera") != NULL;
-    const bool names_product = bench->is_tessera || strstr(version, "MariaDB") != NULL;
-    bench->server_name = arena_printf(bench->arena, "%s%s", names_product ? "" : "MySQL ", version);
+    const struct reply reply = bench_text(client, "SELECT @@version");
+    const char *version = reply_text(&reply, 0, 0), *own = strstr(version, TESSERA_MARK);
+    const char *product = strstr(version, "MariaDB") != NULL ? "MariaDB" : "MySQL";
+    bench->is_tessera = own != NULL;
+    bench->server_name =
+        own != NULL
+            ? arena_printf(bench->arena, "Tessera %s", own + strlen(TESSERA_MARK))
+            : arena_printf(bench->arena, "%s %.*s", product, (int)strcspn(version, "-"), version);
 }
 
 static bool database_is_empty(struct client *client) {

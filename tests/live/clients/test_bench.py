@@ -62,7 +62,7 @@ def test_a_run_passes_its_checks(cluster, load, name, mix, api):
     load(name)
     report = report_of(cluster, name, "--run-only", "--mix", mix, "--api", api, "--operations", 66)
     run, latency = report["run"], report["run"]["latency_ms"]["all"]
-    assert report["scale"] == SCALES[name] and len(report["checks"]) >= 2
+    assert report["server"].startswith("Tessera ") and report["scale"] == SCALES[name] and len(report["checks"]) >= 2
     assert run["operations"] == latency["count"] == 66
     assert 0 < latency["min"] <= latency["p50"] <= latency["p99"] <= latency["max"] <= 1000 * run["seconds"] + 0.1
     assert {process["name"] for process in run["processes"]} == set(cluster.nodes()) and run["server_cpu_us"] > 0
