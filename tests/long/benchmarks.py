@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""benchmarks.py SECONDS: the checks of `tessera bench` pass although storage daemons are killed under the load.
+"""benchmarks.py SECONDS: the checks of `tessera bench` pass although daemons are killed under the load.
 
-Each benchmark gets a new cluster and an equal share of SECONDS, but runs until both storage daemons have been killed in
-turn and have come back. The clients must commit while each daemon is down, and again after it is back. The last line is
-"N passed, M failed".
+Each benchmark gets a new cluster and an equal share of SECONDS, but runs until both storage daemons and a SQL daemon have
+been killed in turn and have come back. The clients must commit while each daemon is down, and again after it is back. The
+last line is "N passed, M failed".
 """
 import json
 import os
@@ -21,6 +21,7 @@ BENCHMARKS = {
     "tpcc": (["--scale", "0.1"], "SELECT SUM(d_next_o_id) FROM district"),
     "keys": (["--scale", "0.1", "--mix", "mixed", "--api", "library"], "SELECT MAX(version) FROM pairs"),
 }
+VICTIMS = ["store1", "store2", "sql1"]  # Only the death of a SQL daemon leaves a client's commit in doubt.
 
 
 def wait_for_commits(cluster, name, bench):
@@ -53,8 +54,8 @@ def survives(name, seconds):
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as bench:
             end, kill_count = time.monotonic() + seconds, 0
             try:
-                while kill_count < 2 or time.monotonic() < end:
-                    kill_and_restart(cluster, name, bench, f"store{kill_count % 2 + 1}")
+                while kill_count < len(VICTIMS) or time.monotonic() < end:
+                    kill_and_restart(cluster, name, bench, VICTIMS[kill_count % len(VICTIMS)])
                     kill_count += 1
                 wait_for_commits(cluster, name, bench)
             finally:
@@ -71,7 +72,7 @@ def main():
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 60
     cases = Cases()
     for name in BENCHMARKS:
-        cases.run(f"{name} passes its checks after storage daemons were killed", survives, name, seconds / len(BENCHMARKS))
+        cases.run(f"{name} passes its checks after daemons were killed", survives, name, seconds / len(BENCHMARKS))
     cases.end()
 
 
