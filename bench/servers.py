@@ -1,4 +1,7 @@
-"""Starts and stops the servers for the benchmarks. Each has a private data directory and listens on loopback only."""
+"""Starts and stops the servers for the benchmarks. Each has a private data directory and listens on loopback only.
+
+A server's `port` is for the MySQL protocol, and its `redis_port` for the Redis protocol. Either is 0 if it has none.
+"""
 import json
 import os
 import re
@@ -49,12 +52,67 @@ def execute(server, sql):
     subprocess.run(["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{server.port}", "-uroot", "-e", sql], check=True)
 
 
-class MariaDB:
+class Processes:
+    """A server of another project, which consists of child processes."""
+
+    def __init__(self, name, directory):
+        self.name, self.directory = name, directory
+        self.processes, self.port, self.redis_port = [], 0, 0
+
+    def spawn(self, command, port):
+        with open(os.path.join(self.directory, f"{self.name}{len(self.processes)}.log"), "wb") as log:
+            # Linux divides CPU time among process sessions first (autogroup scheduling). Each Tessera
+            # daemon has its own session, so a fair comparison gives each of these processes one too.
+            self.processes.append(subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True))
+        wait_port(port, 90, self.processes[-1])
+
+    def pids(self):
+        return {f"node{i + 1}": process.pid for i, process in enumerate(self.processes)}
+
+    def stop(self):
+        """The data is not needed again, so the processes need no time to flush it."""
+        for process in self.processes:
+            process.kill()
+            process.wait()
+
+
+class Redis(Processes):
+    """One redis-server, which logs its writes and flushes that log once a second."""
+
+    def start(self):
+        self.redis_port = free_port()
+        # A rewrite of the log would run in a child process, whose CPU time is not counted.
+        self.spawn(["redis-server", "--port", str(self.redis_port), "--bind", "127.0.0.1", "--dir", self.directory,
+                    "--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0"],
+                   self.redis_port)
+        return self
+
+
+class MySQL(Processes):
+    """One mysqld of an installation. Like MariaDB by default, it has no binlog and no Performance Schema."""
+
+    def __init__(self, name, directory, installation):
+        super().__init__(name, directory)
+        self.program = os.path.join(installation, "bin", "mysqld")
+
+    def start(self):
+        data, self.port = os.path.join(self.directory, self.name), free_port()
+        command = [self.program, "--no-defaults", f"--datadir={data}", *(["--user=root"] if os.geteuid() == 0 else [])]
+        subprocess.run([*command, "--initialize-insecure"], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        # The log writer threads spin, which costs a small machine more than they save.
+        self.spawn([*command, f"--port={self.port}", "--bind-address=127.0.0.1", f"--socket={data}/s", "--mysqlx=0",
+                    "--skip-log-bin", "--performance-schema=0", "--innodb-flush-log-at-trx-commit=2",
+                    "--innodb-buffer-pool-size=1G", "--innodb-redo-log-capacity=512M", "--innodb-log-writer-threads=0"],
+                   self.port)
+        return self
+
+
+class MariaDB(Processes):
     """One mariadbd, or `nodes` of them as a Galera cluster. Clients connect to the first node."""
 
-    def __init__(self, name, directory, flush, nodes=1):
-        self.name, self.directory, self.flush, self.nodes = name, directory, flush, nodes
-        self.processes, self.port = [], 0
+    def __init__(self, name, directory, flush, nodes=1, options=()):
+        super().__init__(name, directory)
+        self.flush, self.nodes, self.options = flush, nodes, options
 
     def start(self):
         ports = [free_port() for _ in range(self.nodes)]
@@ -83,35 +141,19 @@ class MariaDB:
                             f"ist.recv_addr=127.0.0.1:{free_port()}",
                             "--wsrep-node-address=127.0.0.1", f"--wsrep-sst-receive-address=127.0.0.1:{state[i]}",
                             "--wsrep-sst-method=rsync"]
-            with open(os.path.join(self.directory, f"{self.name}{i}.log"), "wb") as log:
-                # Linux divides CPU time among process sessions first (autogroup scheduling). Each Tessera
-                # daemon has its own session, so a fair comparison gives MariaDB one too.
-                process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
-            self.processes.append(process)
-            wait_port(ports[i], 90, process)
+            self.spawn([*command, *self.options], ports[i])
         self.port = ports[0]
         return self
-
-    def pids(self):
-        return {f"node{i + 1}": process.pid for i, process in enumerate(self.processes)}
-
-    def stop(self):
-        for process in reversed(self.processes):
-            process.terminate()
-        for process in self.processes:
-            try:
-                process.wait(60)
-            except subprocess.TimeoutExpired:
-                process.kill()
 
 
 class Tessera:
     """A Tessera cluster, started by `tessera up` with the given options."""
 
-    def __init__(self, name, directory, build, options):
-        self.name, self.build, self.options = name, build, options
+    def __init__(self, name, directory, build, options, redis_port=0):
+        self.name, self.build = name, build
+        self.options = [*options, *(["--redis-port", str(redis_port)] if redis_port else [])]
         self.data = os.path.join(directory, name)
-        self.port = 0
+        self.port, self.redis_port = 0, redis_port
 
     def tool(self, *arguments, **options):
         return subprocess.run([os.path.join(self.build, "server", "tessera"), *arguments, "--data", self.data],
