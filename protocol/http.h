@@ -41,7 +41,7 @@ enum http_code {
 struct http_head {
     enum http_method method;
     struct slice path, query; /* Both are still percent-encoded. */
-    /* The values of the fields Authorization, X-API-KEY and Origin. Each is empty if it is absent. */
+    /* The values of the fields Authorization, X-API-KEY and Origin. An absent one is empty. */
     struct slice authorization, api_key, origin;
     /* The framing of the body. body_bytes is its Content-Length, and 0 if it is chunked. */
     uint64_t body_bytes;

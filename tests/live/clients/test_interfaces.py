@@ -17,9 +17,9 @@ import libtessera
 from live import Cluster, free_port
 
 DEFINITION = """(id BIGINT PRIMARY KEY, name VARCHAR(20) UNIQUE, amount DECIMAL(30,2) CHECK (amount <> 0), ratio DOUBLE,
-                 picture BLOB, seen DATETIME(6), town VARCHAR(9) CHARSET latin1, size ENUM('groß', 'süß') CHARSET latin1)"""
+                 picture BLOB, seen DATETIME(6), city VARCHAR(9) CHARSET latin1, size ENUM('groß', 'süß') CHARSET latin1)"""
 ROW = {"name": "Zoë \"😀\"\r\n", "amount": Decimal("-1234567890123456789012.50"), "ratio": 0.1 + 0.2, "picture": bytes(range(256)),
-       "seen": datetime.datetime(2031, 2, 3, 4, 5, 6, 7), "town": "Malmö", "size": "süß"}
+       "seen": datetime.datetime(2031, 2, 3, 4, 5, 6, 7), "city": "Malmö", "size": "süß"}
 PASSWORD = "secret"
 
 
