@@ -1,11 +1,12 @@
 """Tests that the binlog, replicas and backups stay exact copies of a table with a time to live (X17)."""
+import json
 import os
 import time
 
 import pytest
 
 from expiring import FUTURE, PAST, TTL, counter, fill, hold_purge, is_purged, release_purge, stored_count
-from live import TOOL, Cluster, output_of
+from live import TOOL, Cluster, output_of, wait_until
 from queries import run
 from replica import catch_up, connect, expect_equal, run_all, value
 
@@ -91,3 +92,22 @@ def test_a_restored_table_goes_on_expiring(clusters, sessions):
     assert value(source, "SELECT COUNT(*) FROM back.e") == 3 < stored_count(source, "back.e")
     release_purge(source)
     assert is_purged(source, "back.e")
+
+
+@pytest.mark.slow
+def test_a_point_in_time_restore_replays_the_deletions(clusters, sessions):
+    source, _ = sessions
+    east, store = clusters[0], os.path.join(clusters[0].directory, "scheduled")
+
+    def is_uploaded():
+        now = value(source, "SELECT NOW(6)").isoformat(" ", "microseconds")
+        return wait_until(lambda: json.loads(east.tool("status", "--json"))["backups"].get("latest", "") > now, 90)
+
+    east.tool("backup", "schedule", store, "--upload-every", "1s")
+    assert is_uploaded()
+    run_all(source, WRITES)
+    assert is_uploaded()
+    east.tool("restore", store, "--until", "latest", "--database", "d", "--as", "replayed")
+    expect_same_stored_rows(source, source, "replayed")
+    release_purge(source)
+    assert is_purged(source, "replayed.e") and stored_count(source, "replayed.e") == 3
