@@ -276,11 +276,15 @@ static bool secret_keep(struct exchange *exchange, struct slice bytes) {
 
 /* Returns whether the payload is a clear-text password and not an RSA-encrypted one. On a loopback
  * connection both are allowed, so this guesses: a clear-text password has exactly one NUL, at its
- * end, which is true of only about one ciphertext in several hundred. */
+ * end. That is also true of one ciphertext in 700, so a payload of a ciphertext's size must have no
+ * other control character either. */
 static bool is_clear(const struct protocol *protocol, struct slice payload) {
+    enum { CIPHERTEXT_BYTES = 256 };
     if (protocol->transport == TRANSPORT_SECURE) return true;
     /* A clear-text password is not accepted over an unencrypted remote connection (LOGIN-2). */
     if (protocol->transport == TRANSPORT_PLAIN) return false;
+    for (size_t i = 0; payload.size == CIPHERTEXT_BYTES && i + 1 < payload.size; i++)
+        if (payload.data[i] < ' ') return false;
     return payload.size > 0 &&
            memchr(payload.data, 0, payload.size) == payload.data + payload.size - 1;
 }

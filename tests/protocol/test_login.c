@@ -127,6 +127,12 @@ Test(login, within_the_machine_passwords_come_in_clear_or_encrypted) {
     expect_full(TRANSPORT_SECURE, password, sizeof password - 1, "ask root; close; ");
 }
 
+Test(login, a_ciphertext_that_ends_with_its_only_nul_is_decrypted) {
+    uint8_t ciphertext[256] = {0};
+    for (size_t i = 0; i + 1 < sizeof ciphertext; i++) ciphertext[i] = (uint8_t)(i + 1);
+    expect_full(TRANSPORT_LOOPBACK, ciphertext, sizeof ciphertext, "ask root; decrypt; close; ");
+}
+
 Test(login, over_tls_the_password_comes_in_clear) {
     struct peer *peer = peer_open();
     uint8_t proof[32];
