@@ -289,9 +289,12 @@ def test_an_account_gets_only_what_it_was_granted(connect, sql):
     assert batch.run() == ["DENIED"] * 6
 
 
-def test_each_way_to_send_a_password(cluster, connect, sql):
-    def first_login(plugin="caching_sha2_password", **options):
+def test_each_way_to_send_a_password(port, connect, sql, tmp_path):
+    def new_account(plugin="caching_sha2_password"):
         sql("DROP USER IF EXISTS app", f"CREATE USER app IDENTIFIED WITH {plugin} BY '{'secret' * 9}'")
+
+    def first_login(*plugin, **options):
+        new_account(*plugin)
         return connect(user="app", password="secret" * 9, database=None, **options)
 
     with pytest.raises(Failure, match="DENIED.*needs a secure connection"):
@@ -299,7 +302,10 @@ def test_each_way_to_send_a_password(cluster, connect, sql):
     first_login(tls=TLS_REQUIRED)
     connect(user="app", password="secret" * 9, database=None, tls=TLS_DISABLED)  # The server has cached the password.
     first_login(tls=TLS_DISABLED, get_server_public_key=1)
-    first_login(tls=TLS_DISABLED, server_public_key=f"{cluster.data}/tls/public_key.pem")
+    new_account()
+    with pymysql.connect(host="127.0.0.1", port=port, user="app", password="secret" * 9) as other:
+        (tmp_path / "key.pem").write_bytes(other.server_public_key)
+    first_login(tls=TLS_DISABLED, server_public_key=str(tmp_path / "key.pem"))
     first_login(hosts=sql("SELECT @@socket")[0][0])
     first_login("mysql_native_password", tls=TLS_DISABLED)
 
