@@ -102,3 +102,14 @@ def test_other_collation_weights_are_refused():
         with open(f"{cluster.data}/sql1/format-level", "w") as file:
             file.write("2 13\n")
         assert "version 13 of the collation weights" in cluster.tool("up", "--background", check=False)
+
+
+def test_ndb_definitions_wait_for_their_format_level():
+    create = "CREATE TABLE d.{} (a INT, b INT COLUMN_FORMAT FIXED, PRIMARY KEY (a, b) USING HASH) ENGINE=NDB PARTITION BY KEY (b)"
+    with Cluster("--embedded", "--format-level", "4") as cluster:
+        assert "Using storage engine InnoDB" in cluster.mysql("CREATE DATABASE d;" + create.format("early"), "--show-warnings")
+        assert "upgrade --finish" in cluster.mysql("CREATE TABLESPACE ts", check=False)
+        cluster.tool("upgrade", "--finish")
+        cluster.mysql("CREATE TABLESPACE ts;" + create.format("late"))
+        engines = "SELECT table_name, engine FROM information_schema.tables WHERE table_schema = 'd' ORDER BY 1"
+        assert cluster.mysql(engines, "-N") == "early\tInnoDB\nlate\tndbcluster\n"
