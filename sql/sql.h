@@ -185,6 +185,7 @@ struct sql_account {
     struct slice second;             /* The hash of a secondary password, which is also accepted. */
     uint64_t id; /* Distinguishes this account from a dropped account of the same name. */
     uint8_t is_locked, needs_tls, password_expired;
+    uint8_t counts_failures; /* The account has FAILED_LOGIN_ATTEMPTS. */
 };
 /* A login attempt: the user name that the client sent, and the host that it connects from. */
 struct sql_login {
@@ -208,6 +209,9 @@ void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
  * If so, `refusal` is the error to send for a wrong password. */
 bool sql_account_denies(struct sql_server *server, const struct sql_account *account,
                         const struct sql_login *login, struct sql_refusal *refusal);
+/* Returns whether failed logins have locked the account. If so, `refusal` is the error to send. */
+bool sql_account_is_locked_out(struct sql_server *server, const struct sql_account *account,
+                               const struct sql_login *login, struct sql_refusal *refusal);
 /* Records a failed login of the account. */
 void sql_account_failed(struct sql_server *server, const struct sql_account *account_handle);
 /* Returns whether a limit of the account forbids the login although the client has authenticated.

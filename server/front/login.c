@@ -7,6 +7,8 @@
  *       wildcards.
  *   (FRONT-LOGIN-3) A connection without a session is in a queue of admission.h, so a client cannot
  *       escape both limits on connections by losing its session.
+ *   (FRONT-LOGIN-4) An account that failed logins have locked gives the same error for the right
+ *       password as for a wrong one. Otherwise the guessing could go on.
  */
 #include "server/front/login.h"
 
@@ -161,7 +163,11 @@ bool login_open_session(struct connection *connection, const struct sql_account 
     names_take(&names, connection, request->user);
     enum mysql_error objection = account_objection(connection, account, request->capabilities);
     if (objection != ER_NONE) {
-        refusal_print(refusal_out, objection, &names, "YES");
+        struct sql_server *server = connection->front->server;
+        sql_account_refresh(server, &connection->waiter, account);
+        /* FRONT-LOGIN-4 */
+        if (!sql_account_is_locked_out(server, account, &names.login, refusal_out))
+            refusal_print(refusal_out, objection, &names, "YES");
     } else {
         connection_close_session(connection);
         login_keep_account(connection, account);

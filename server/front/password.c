@@ -12,6 +12,9 @@
  *   (FRONT-PASSWORD-4) Every wrong clear-text password that is not empty costs a salted hash,
  *       whether the account exists or not. So the time of a refusal does not reveal which accounts
  *       exist.
+ *   (FRONT-PASSWORD-5) If an account counts its failed logins, its right clear-text password also
+ *       waits for the worker. It could otherwise overtake any number of wrong guesses on other
+ *       connections before they are counted, and its speed would reveal it during the lock.
  */
 #include "server/front/password.h"
 
@@ -260,7 +263,9 @@ static enum status prove_salted(struct connection *connection, const struct sql_
     const struct slice digest = slice_of(memory, sizeof memory);
     const struct verification verification = {password, account->stored, account->second};
     scramble_cache_digest(password, memory);
-    if (digest_equal(digest, password_cache_find(connection->front, account))) return STATUS_OK;
+    if (!account->counts_failures && /* FRONT-PASSWORD-5 */
+        digest_equal(digest, password_cache_find(connection->front, account)))
+        return STATUS_OK;
     enum status status = password_verify(connection, &verification);
     if (status == STATUS_OK) password_cache_put(connection->front, account, digest);
     return status;
@@ -274,12 +279,12 @@ enum status password_prove(struct connection *connection, const struct sql_accou
     if (password.size == 0)
         return account != NULL && account->stored.size == 0 ? STATUS_OK : STATUS_DENIED;
     if (password.size > PROTOCOL_PASSWORD_BYTES_MAX) return STATUS_DENIED;
-    if (account != NULL && account->stored.size > 0) {
-        if (is_salted) return prove_salted(connection, account, password);
-        if (matches_native(account, password)) return STATUS_OK;
-    }
+    const bool has_password = account != NULL && account->stored.size > 0;
+    if (has_password && is_salted) return prove_salted(connection, account, password);
+    const bool is_right = has_password && matches_native(account, password);
+    if (is_right && !account->counts_failures) return STATUS_OK; /* FRONT-PASSWORD-5 */
     /* Take as long as for a wrong password of a usual account (FRONT-PASSWORD-4). */
     const struct verification decoy = {.password = password, .stored = scramble_decoy()};
-    return password_verify(connection, &decoy) == STATUS_CANCELLED ? STATUS_CANCELLED
-                                                                   : STATUS_DENIED;
+    if (password_verify(connection, &decoy) == STATUS_CANCELLED) return STATUS_CANCELLED;
+    return is_right ? STATUS_OK : STATUS_DENIED;
 }

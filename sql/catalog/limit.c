@@ -359,14 +359,21 @@ void sql_account_failed(struct sql_server *server, const struct sql_account *acc
     use->failed_us = server->wall_us;
 }
 
+bool sql_account_is_locked_out(struct sql_server *server, const struct sql_account *found,
+                               const struct sql_login *login, struct sql_refusal *refusal) {
+    const struct account *account = account_of(server, found);
+    struct account_use *use = account != NULL ? limit_use(server, account) : NULL;
+    uint64_t left = use != NULL ? days_locked(server, account, use) : 0;
+    if (left != 0) refuse_locked(refusal, account, login, left);
+    return left != 0;
+}
+
 bool sql_account_refuses(struct sql_server *server, const struct sql_account *found,
                          const struct sql_login *login, struct sql_refusal *refusal) {
     const struct account *account = account_of(server, found);
     struct account_use *use = account != NULL ? limit_use(server, account) : NULL;
     if (account == NULL) return false;
-    uint64_t left = use != NULL ? days_locked(server, account, use) : 0;
-    if (left != 0) refuse_locked(refusal, account, login, left);
-    if (left != 0) return true;
+    if (sql_account_is_locked_out(server, found, login, refusal)) return true;
     uint64_t at_once = account->numbers[ACCOUNT_USER_CONNECTIONS];
     if (at_once == 0) at_once = settings_global(server, VARIABLE_max_user_connections).u;
     uint64_t sessions =

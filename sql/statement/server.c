@@ -234,6 +234,7 @@ enum status sql_account_find(struct sql_server *server, struct waiter *waiter, s
                                         .needs_tls = account->tls != ACCOUNT_TLS_NONE,
                                         .second = account->second,
                                         .password_expired = is_expired(server, account)};
+    account_out->counts_failures = account->numbers[ACCOUNT_FAILED_LOGINS] != 0;
     return STATUS_OK;
 }
 

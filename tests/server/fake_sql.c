@@ -147,6 +147,11 @@ void sql_account_failed(struct sql_server *server, const struct sql_account *acc
     (void)account;
 }
 
+bool sql_account_is_locked_out(struct sql_server *server, const struct sql_account *account,
+                               const struct sql_login *login, struct sql_refusal *refusal) {
+    return sql_account_denies(server, account, login, refusal);
+}
+
 bool sql_account_refuses(struct sql_server *server, const struct sql_account *account,
                          const struct sql_login *login, struct sql_refusal *refusal) {
     return sql_account_denies(server, account, login, refusal);
