@@ -12,6 +12,8 @@
  *       arrives in many pieces takes linear time.
  *   (RESP-3) Many clients send a whole pipeline before they read any reply. While replies cannot be
  *       sent, the decoder therefore accepts much more input, or both sides would wait for ever.
+ *   (RESP-4) Input counts against the memory limits of its connection. Beyond them, the decoder
+ *       reads little ahead, and a long command is an error.
  */
 #include "protocol/resp.h"
 
@@ -19,6 +21,7 @@
 #include <stdio.h>
 
 #include "base/grow.h"
+#include "base/meter.h"
 #include "base/text.h"
 #include "protocol/packet.h"
 
@@ -26,6 +29,10 @@
 #define WORDS_MAX          (1024 * 1024)
 #define LINE_BYTES_MAX     (64 * KIB)
 #define READ_AHEAD_BYTES   (256 * KIB)
+/* A batch ends after this much input, so that a stalled pipeline is not decoded in one turn. */
+#define BATCH_BYTES_MAX (2 * READ_AHEAD_BYTES)
+/* This much input, or this much memory for the words of a command, is allowed at any limit. */
+#define SHORT_BYTES (16 * KIB)
 /* A stalled pipeline may hold this many commands of the largest size (RESP-3). */
 #define STALLED_COMMANDS_MAX 4
 
@@ -90,9 +97,15 @@ void resp_receive(struct resp *resp, struct slice bytes) {
     input_added(&resp->input, bytes.size);
 }
 
+static bool may_hold(const struct resp *resp, size_t size) { /* RESP-4 */
+    return size <= SHORT_BYTES || meter_has_room(resp->input.source, 0);
+}
+
 bool resp_wants_bytes(const struct resp *resp) {
     size_t size = input_size(&resp->input);
     if (!is_logged_in(resp)) return size <= PRELOGIN_INPUT_BYTES_MAX;
+    /* A starved decoder must see more bytes, either to finish its command or to refuse it. */
+    if (!resp->is_starved && !may_hold(resp, size)) return false;
     if (size < READ_AHEAD_BYTES) return true;
     if (resp_unsent(resp).size > RESP_FLUSH_BYTES) /* RESP-3 */
         return size < STALLED_COMMANDS_MAX * command_bytes_max(resp);
@@ -278,9 +291,13 @@ static enum status take_command(struct resp *resp, struct redis_command *command
     enum status status = bytes.data[0] == '*' ? take_array(resp, bytes, command_out, &size)
                                               : take_inline(resp, bytes, command_out, &size);
     if (status == STATUS_INVALID) return status;
-    if ((status == STATUS_OK ? size : bytes.size) > command_bytes_max(resp))
+    if (status != STATUS_OK) size = bytes.size;
+    if (size > command_bytes_max(resp))
         return refuse(resp, is_logged_in(resp) ? "command is larger than max_allowed_packet"
                                                : "unauthenticated command is too large");
+    const size_t word_count = status == STATUS_OK ? command_out->word_count : 0;
+    if (!may_hold(resp, size + word_count * sizeof(struct slice)))
+        return refuse(resp, "command exceeds a memory limit of the account");
     if (status == STATUS_OK) input->start += size;
     return status;
 }
@@ -298,21 +315,25 @@ enum resp_next resp_next(struct resp *resp, struct resp_batch *batch_out) {
     uint32_t count_max = is_logged_in(resp) ? BATCH_COMMANDS_MAX : 1;
     input_release(&resp->input);
     arena_reset(&resp->batch_arena);
-    while (count < count_max && resp->error[0] == '\0') {
-        struct redis_command command;
+    const size_t start = resp->input.start;
+    bool is_full = false;
+    while (!is_full && resp->error[0] == '\0') {
+        struct redis_command command = {0};
         struct arena_mark mark = arena_mark(&resp->batch_arena);
         enum status status = take_command(resp, &command);
-        if (status != STATUS_OK || command.word_count == 0) {
+        if (status == STATUS_OK && command.word_count > 0) {
+            commands = array_grow(&resp->batch_arena, commands, count, &capacity, sizeof *commands);
+            commands[count++] = command;
+        } else {
             arena_release(&resp->batch_arena, &mark);
-            if (status != STATUS_OK) break;
-            continue;
         }
-        commands = array_grow(&resp->batch_arena, commands, count, &capacity, sizeof *commands);
-        commands[count++] = command;
+        if (status != STATUS_OK) break;
+        is_full = count == count_max || resp->input.start - start >= BATCH_BYTES_MAX ||
+                  arena_over_budget(&resp->batch_arena);
     }
-    *batch_out = (struct resp_batch){commands, count};
-    resp->is_starved = count == 0;
-    if (count > 0) {
+    *batch_out = (struct resp_batch){commands, count, resp->input.start - start};
+    resp->is_starved = count == 0 && !is_full;
+    if (!resp->is_starved) {
         input_pin(&resp->input);
         return RESP_COMMANDS;
     }

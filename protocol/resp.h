@@ -25,12 +25,13 @@ bool resp_wants_bytes(const struct resp *resp);
 
 enum resp_next {
     RESP_NOTHING,  /* No complete command has arrived. */
-    RESP_COMMANDS, /* The batch holds at least one command. */
+    RESP_COMMANDS, /* The batch is due. It has no command if its input was empty lines. */
     RESP_CLOSE,    /* The input is malformed. Send the unsent bytes, which say why, and close. */
 };
 struct resp_batch {
     const struct redis_command *commands;
     uint32_t count;
+    size_t input_bytes; /* The input that was decoded, which counts as work. */
 };
 /* Decodes the commands that have arrived, up to a bound. They stay valid until the next call.
  * Before the login a batch has one command, because that command may change the limits. */

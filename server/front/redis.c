@@ -4,10 +4,16 @@
  *       client's host. If it has no password, a client is logged in to it without AUTH, as it is in
  *       Redis. That happens before the first command is decoded, because the login lifts the limits
  *       on the size of commands.
+ *   (FRONT-REDIS-2) The memory of a connection without a session is charged to no account. Such a
+ *       connection therefore holds little, and ends after connect_timeout whatever it sends.
  */
 #include <stdlib.h>
 
 #include "server/front/login.h"
+
+/* The work that opening a session counts as, so that a pipeline of logins yields (WAIT-7). */
+#define LOGIN_WORK           (WAIT_TURN_BYTES / 16)
+#define LOGGED_OUT_BYTES_MAX (2 * MIB)
 
 enum stage {
     SILENT,   /* The client has sent nothing yet. */
@@ -46,10 +52,24 @@ static struct slice default_user(struct connection *connection) {
     return exists ? name : SLICE_LITERAL("root");
 }
 
+/* Sets the limits that depend on whether the client is logged in (FRONT-REDIS-2). */
 static void follow_session(struct conversation *conversation) {
-    const struct session *session = conversation->connection->session;
+    struct connection *connection = conversation->connection;
+    const struct session *session = connection->session;
+    const struct front *front = connection->front;
     resp_set_word_bytes_max(conversation->resp,
                             session == NULL ? 0 : session_packet_bytes_max(session));
+    if (session != NULL) {
+        connection_set_limit(connection, UINT64_MAX);
+    } else if (connection->limit_us == UINT64_MAX) {
+        const uint64_t seconds = sql_server_limits(front->server).connect_timeout_s;
+        connection_set_limit(connection, front->now_us + seconds * 1000000);
+    }
+}
+
+static void close_if_uncharged(struct connection *connection) { /* FRONT-REDIS-2 */
+    if (connection->session == NULL && connection->meter.used_bytes > LOGGED_OUT_BYTES_MAX)
+        waiter_cancel(&connection->waiter, CANCEL_CONNECTION);
 }
 
 static bool on_log_in(struct redis_host *host, struct slice user, struct slice password,
@@ -60,6 +80,8 @@ static bool on_log_in(struct redis_host *host, struct slice user, struct slice p
     const struct password_login login = {user, password, conversation->arena};
     const bool is_accepted = login_by_password(connection, &login, refusal_out);
     follow_session(conversation);
+    close_if_uncharged(connection);
+    waiter_count(&connection->waiter, LOGIN_WORK);
     return is_accepted;
 }
 
@@ -86,6 +108,7 @@ static void on_log_out(struct redis_host *host) {
     login_end(conversation->connection);
     follow_session(conversation);
     log_in_by_default(conversation);
+    close_if_uncharged(conversation->connection);
 }
 
 static struct session *on_session(struct redis_host *host) {
@@ -103,6 +126,8 @@ static enum status on_send(struct redis_host *host, const struct redis_item *ite
         enum status status = connection_drain(connection);
         if (status != STATUS_OK) return status;
         waiter_count(&connection->waiter, RESP_FLUSH_BYTES);
+        /* A client that reads fast enough never makes the drain wait, or notice a KILL. */
+        if (waiter_must_stop(&connection->waiter)) return STATUS_CANCELLED;
     }
     return STATUS_OK;
 }
@@ -123,6 +148,7 @@ static void on_work(struct connection *connection, struct task *task) {
     if (redis_execute(conversation->client, batch.commands, batch.count) == REDIS_CLOSE)
         conversation->stage = CLOSING;
     connection->front->counters->threads_running--;
+    waiter_count(&connection->waiter, batch.input_bytes);
 }
 
 static enum dialect_step on_next(struct connection *connection) {
@@ -164,6 +190,7 @@ static void on_open(struct connection *connection) {
                                                               .source = source,
                                                               .port = local_port(connection)});
     connection->conversation = conversation;
+    follow_session(conversation);
 }
 
 static void on_close(struct connection *connection) {
