@@ -229,9 +229,10 @@ const struct http_head *http_head(const struct http *http) { return &http->head;
 
 /* Responds at once, and returns false, if the body cannot grow by `size` bytes. */
 static bool body_has_room(struct http *http, uint64_t size) {
-    if (size > HTTP_BODY_BYTES_MAX - output_whole(&http->body).size)
+    const size_t held = output_whole(&http->body).size;
+    if (size > HTTP_BODY_BYTES_MAX - held)
         put_refusal(http, HTTP_CONTENT_TOO_LARGE, "the body may have 4 MiB; split the batch");
-    else if (size > AHEAD_BYTES_MAX && !meter_has_room(http->source, size))
+    else if (held + size > AHEAD_BYTES_MAX && !meter_has_room(http->source, size))
         put_refusal(http, HTTP_UNAVAILABLE, "the body exceeds a memory limit; split the batch");
     else
         return true;
@@ -254,7 +255,9 @@ struct slice http_body(const struct http *http) {
 static bool read_data(struct http *http) {
     const struct slice piece = slice_part(input_rest(http), 0, http->data_bytes);
     if (piece.size == 0) return false;
-    if (http->machine.state == BODY) output_bytes(&http->body, piece); /* HTTP-2 */
+    /* Other connections of the account may have taken the room that there was at the head. */
+    if (http->machine.state == BODY && body_has_room(http, piece.size))
+        output_bytes(&http->body, piece); /* HTTP-2 */
     http->input.start += piece.size;
     http->data_bytes -= piece.size;
     if (http->data_bytes == 0)

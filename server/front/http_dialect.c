@@ -206,10 +206,13 @@ static void on_head(struct connection *connection, struct conversation *conversa
                                             .head = http_head(conversation->http)};
     conversation->route = route_find(&conversation->call);
     const struct http_response verdict = admit(conversation);
-    if (verdict.code == HTTP_OK)
-        http_read_body(conversation->http);
-    else
+    if (verdict.code != HTTP_OK) {
         respond(conversation, verdict);
+        return;
+    }
+    /* The machine refuses large bodies by itself, and those responses must not pile up. */
+    if (connection_drain(connection) != STATUS_OK) http_abort(conversation->http);
+    http_read_body(conversation->http);
 }
 
 static void on_body(struct connection *connection, struct conversation *conversation) {
