@@ -156,6 +156,7 @@ static void run_call(struct redis_group *group, const struct redis_call *call) {
 
 static void run_calls(struct redis_group *group) {
     for (uint32_t i = 0; i < group->call_count && group->error == NULL; i++) {
+        if (i > 0 && !redis_goes_on(group)) return;
         run_call(group, &group->calls[i]);
         waiter_count(group->waiter, REDIS_ITEM_WORK * (uint64_t)group->calls[i].word_count);
         if (arena_over_budget(group->arena) && (group->entry_count > 0 || group->is_exec))

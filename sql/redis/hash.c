@@ -30,6 +30,8 @@ static void index_open(struct redis_group *group, struct redis_hash *hash) {
 /* Finds a field, even if it has been deleted. */
 static struct redis_field *search(struct redis_group *group, struct redis_hash *hash,
                                   struct slice name) {
+    /* One command may search a million times, so a KILL makes the remaining searches free. */
+    if (waiter_must_stop(group->waiter) && !redis_goes_on(group)) return NULL;
     if (hash->count > UNINDEXED_FIELDS_MAX && hash->index == NULL && !hash->ignores_case &&
         hash->search_count++ >= UNINDEXED_SEARCHES_MAX)
         index_open(group, hash);
@@ -38,7 +40,7 @@ static struct redis_field *search(struct redis_group *group, struct redis_hash *
         waiter_count(group->waiter, REDIS_ITEM_WORK + name.size);
         return place == 0 ? NULL : &hash->fields[place - 1];
     }
-    waiter_count(group->waiter, hash->count + name.size);
+    waiter_count(group->waiter, hash->count * (1 + name.size / 16) + name.size);
     for (uint32_t left = hash->count; left > 0; left--) {
         if (hash->next >= hash->count) hash->next = 0;
         struct redis_field *field = &hash->fields[hash->next++];
@@ -89,7 +91,7 @@ bool redis_hash_remove(struct redis_group *group, struct redis_entry *entry, str
 
 /* ---- the packed form ---- */
 
-/* Returns NULL if the bytes are not a packed hash. */
+/* Returns NULL if the bytes are not a packed hash, or the attempt has failed for lack of memory. */
 static struct redis_hash *unpack(struct redis_group *group, struct slice packed) {
     struct reader reader = reader_of(packed);
     uint32_t count = 0;
@@ -100,6 +102,8 @@ static struct redis_hash *unpack(struct redis_group *group, struct slice packed)
         waiter_count(group->waiter, 8);
     }
     if (reader.failed) return NULL;
+    if (count > UNINDEXED_FIELDS_MAX && !redis_has_room(group, count * sizeof(struct redis_field)))
+        return NULL;
     struct redis_field *fields = arena_alloc(group->arena, count * sizeof *fields);
     reader = reader_of(packed);
     for (uint32_t i = 0; i < count; i++) {
@@ -134,6 +138,7 @@ void redis_hash_pack(struct redis_group *group, struct redis_entry *entry) {
     if (entry->type != REDIS_HASH_TYPE || hash == NULL || !hash->is_changed) return;
     const struct redis_field *const end = hash->fields + hash->count;
     size_t size = 0;
+    waiter_count(group->waiter, hash->count);
     for (const struct redis_field *field = hash->fields; field < end; field++)
         if (field->is_present)
             size += varint_size(field->name.size) + field->name.size +

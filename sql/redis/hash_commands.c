@@ -64,6 +64,7 @@ static void reply_all(struct redis_group *group, struct redis_entry *entry, enum
     redis_reply_count(group, parts == PAIRS ? REDIS_MAP : REDIS_ARRAY, hash->present_count);
     for (uint32_t i = 0; i < hash->count; i++)
         if (hash->fields[i].is_present) reply_field(group, &hash->fields[i], parts);
+    waiter_count(group->waiter, hash->count); /* Most of the fields may be deleted ones. */
 }
 
 void redis_hgetall(struct redis_group *group, const struct redis_call *call) {

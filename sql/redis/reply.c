@@ -2,9 +2,17 @@
 #include "sql/redis/private.h"
 
 #define SHOWN_BYTES_MAX 128
+/* This many items are allowed at any memory limit, so that errors can always be sent. */
+#define FEW_ITEMS_MAX 4096
 
 void redis_grow_replies(struct redis_group *group) {
     const struct redis_item *items = group->items;
+    /* The handler may go on. It overwrites its replies, which a failed attempt never sends. */
+    if (group->item_capacity > FEW_ITEMS_MAX &&
+        !redis_has_room(group, 2 * (size_t)group->item_capacity * sizeof *items)) {
+        group->item_count = 0;
+        return;
+    }
     group->item_capacity = MAX(2 * group->item_capacity, group->call_count + 8);
     group->items = arena_alloc(group->arena, group->item_capacity * sizeof *items);
     if (group->item_count > 0) memcpy(group->items, items, group->item_count * sizeof *items);
