@@ -99,6 +99,9 @@ MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_defin
 
 /* Returns whether the table has a time to live that the `wanted` definition changes or removes. */
 bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted);
+/* Requires DELETE if the `wanted` definition has a new time to live (DDL-EXPIRY-4). */
+MUST_USE enum status alter_authorize_expiry(const struct ddl_alter *alter,
+                                            const struct table_definition *wanted);
 /* Deletes the rows that have expired in the old definition, and commits that (DDL-EXPIRY-3). The
  * session may have a newer version of the dictionary afterwards. */
 MUST_USE enum status alter_purge(struct ddl_alter *alter);

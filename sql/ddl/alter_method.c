@@ -243,7 +243,8 @@ static enum status without_rebuild(struct ddl_alter *alter, const struct alter_c
 
 enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_clauses *clauses,
                                  struct table_definition *definition) {
-    enum status status = note_lowered_counter(alter);
+    enum status status = alter_authorize_expiry(alter, definition);
+    if (status == STATUS_OK) status = note_lowered_counter(alter);
     if (status != STATUS_OK) return status;
     decide_order(alter, definition);
     if (ddl_is_temporary(alter->old)) return by_temporary(alter, clauses, definition);

@@ -10,10 +10,13 @@
  *       kept the option without applying it, and no other ALTER TABLE may begin to delete rows.
  *   (DDL-EXPIRY-3) ALTER TABLE deletes the expired rows before it changes the option, checks the
  *       rows or copies them. They then neither return nor violate anything, here or on a replica.
+ *   (DDL-EXPIRY-4) Setting or changing the option of an existing table can delete all its rows, so
+ *       it needs the DELETE privilege.
  */
 #include "row/table/expiry.h"
 #include "base/format_level.h"
 #include "base/text.h"
+#include "sql/catalog/privilege.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/ndb_comment.h"
 #include "sql/query/purge.h"
@@ -93,6 +96,14 @@ bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_defi
     if (!table_expires(old) || !table_expires(wanted)) return table_expires(old);
     return old->expiry_s != wanted->expiry_s ||
            alter->sources[wanted->expiry_column] != old->expiry_column;
+}
+
+enum status alter_authorize_expiry(const struct ddl_alter *alter,
+                                   const struct table_definition *wanted) { /* DDL-EXPIRY-4 */
+    const struct table_definition *old = alter->old;
+    if (!table_expires(wanted) || (table_expires(old) && !alter_changes_expiry(alter, wanted)))
+        return STATUS_OK;
+    return privilege_check_table(alter->table.session, PRIVILEGE(DELETE), old->database, old->name);
 }
 
 enum status alter_purge(struct ddl_alter *alter) {
