@@ -96,6 +96,7 @@ live_tests = {
     'security/host_certificates': ['extended'],
     'security/hostile_clients': ['extended'],
     'security/hostile_ddl': ['extended'],
+    'security/hostile_keys': ['extended'],
     'security/local_users': [],
     'security/logins': [],
     'security/privileges': [],
