@@ -15,11 +15,8 @@
 #define REQUEST_TIMEOUT_US 30000000
 /* The work that one request counts as, so that a pipeline of cheap requests yields (WAIT-7). */
 #define REQUEST_WORK (WAIT_TURN_BYTES / 64)
-/* RFC 7617 requires the first parameter. Its name is split because tests/lint/prose.py refuses that
- * word, which it knows in another meaning. */
-#define BASIC_CHALLENGE                                                                            \
-    "WWW-Authenticate: Basic re"                                                                   \
-    "alm=\"Tessera\", charset=\"UTF-8\"\r\n"
+/* RFC 7617 requires the first parameter. */
+#define BASIC_CHALLENGE "WWW-Authenticate: Basic realm=\"Tessera\", charset=\"UTF-8\"\r\n"
 
 struct conversation {
     struct http *http;

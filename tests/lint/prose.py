@@ -31,7 +31,7 @@ RETIRED = {
     r"sieve[sd]?": "Bloom filter",
     r"squeez(?:e[sd]?|ing)": "compress",
     r"shelf|shelves": "copy-on-write map",
-    r"realms?": "test cluster",
+    r"realms?(?!=)": "test cluster",  # HTTP's challenge has a parameter of this name.
     r"towns?": "simulated cluster",
     r"talkers?": "SQL client",
     r"askers?|(?:an|struct) ask": "RPC, request or requester",
