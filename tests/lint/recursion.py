@@ -42,6 +42,7 @@ OTHERS = {
         "sql/session/spill_quota.c:charged_read sql/session/spill_quota.c:charged_close",
     "it runs a SELECT, which is no UPDATE of a setup table": "sql/query/setup_update.c:setup_update_run",
     "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
+    "only a Redis client sends EXEC, and EXEC cannot itself be queued": "sql/redis/multi.c:redis_exec",
     "it has the type of a statement's function, but only routine_steps calls it, which checks the stack":
         "sql/statement/statement.c:run_in_routine",
     "the pointer has the type of other functions, but only leads to the search for deadlocks": "cluster/dictionary/ddl.c:ddl_wait",

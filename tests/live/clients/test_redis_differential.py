@@ -52,6 +52,8 @@ def draw_commands(draw):
     words = [draw.choice(WORDS.get(word, [word])) for word in shape]
     if shape in RELATIVE:
         return [words, ["PERSIST", words[1]]]
+    if shape[0] == "SET" and {"EXAT", "PXAT"} & set(shape):
+        return [words, ["EXISTS", words[1]]]  # DBSIZE in Redis counts an expired key until a command names it.
     if len(words) > 1 and draw.random() < 0.03:
         words[-1:] = draw.choice([[], ["junk"], [words[-1], "junk"]])
     return [words]
@@ -85,8 +87,10 @@ class Side:
             if reply == "QUEUED":
                 self.queue.append(command)
             elif command[0] in ("EXEC", "DISCARD") and (not isinstance(reply, Error) or reply.startswith("EXECABORT")):
-                reply = [normal(*each) for each in zip(self.queue, reply, strict=True)] if isinstance(reply, list) else reply
-                self.queue = []
+                queue, self.queue = self.queue, []
+                if isinstance(reply, list):
+                    replies.append([(each[0], normal(*each)) for each in zip(queue, reply, strict=True)])
+                    continue
             replies.append(normal(command, reply))
         return replies
 
@@ -116,6 +120,6 @@ def test_random_pipelines_get_the_replies_of_redis(ports, protocol, request):
             commands = [each for _ in range(draw.choice([1, 3, 10, 60])) for each in draw_commands(draw)]
             found, expected = (side.run(commands) for side in sides)
             for at, command in enumerate(commands):
-                assert found[at] == expected[at], f"{command} after {sides[1].queue} {commands[:at]}"
+                assert found[at] == expected[at], f"{command} after {commands[:at]}"
             count += len(commands)
     print(f"{count} commands")
