@@ -14,6 +14,7 @@
 #include "base/yielding_copy.h"
 #include "row/program/bloom_filter.h"
 #include "row/program/private.h"
+#include "row/text/collation.h"
 #include "row/type/temporal.h"
 
 void program_warn(struct program_run *run, enum status status) {
@@ -205,6 +206,10 @@ static enum status store(struct program_run *run, const struct program_code *cod
     }
     struct value made;
     enum status status = program_value_as(run, type, a, &made);
+    /* A parameter may be ill-formed text, and yet fit the column. */
+    if (status == STATUS_OK && made.kind == VALUE_STRING &&
+        charset_check(collation_charset(type->collation)->id, value_slice(&made)) != made.size)
+        status = value_convert(a, type, &run->options, run->scratch, &made);
     if (status == STATUS_UNSUPPORTED || (status != STATUS_OK && run->strict)) return status;
     program_warn(run, status);
     *column = made;

@@ -301,12 +301,21 @@ static bool is_long_foreign_text(const struct value *given, const struct column_
            collation_charset(given->collation)->id != collation_charset(type->collation)->id;
 }
 
+/* A literal or a parameter is not checked on input, because a binary column takes any bytes. */
+static bool is_ill_formed(struct execution *execution, const struct value *given,
+                          const struct column_type *type) {
+    return column_kind_is_text(type->kind) &&
+           charset_check_yielding(collation_charset(type->collation)->id, value_slice(given),
+                                  execution->eval->waiter) != given->size;
+}
+
 enum status dml_convert(struct execution *execution, const struct column_definition *column,
                         enum dml_null on_null, const struct value *given, struct value *out) {
     if (value_is_null(given)) return convert_null(execution, column, on_null, out);
     if (column_type_is_spatial(&column->type))
         return convert_geometry(execution->eval, column, given, out);
-    if (!is_long_foreign_text(given, &column->type) && value_fits(given, &column->type)) {
+    if (!is_long_foreign_text(given, &column->type) && value_fits(given, &column->type) &&
+        !is_ill_formed(execution, given, &column->type)) {
         *out = *given;
         /* CHECK constraints and triggers must see the value in the column's collation. */
         if (out->kind == VALUE_STRING) out->collation = column->type.collation;
