@@ -132,6 +132,9 @@ static const struct family {
      "xrevrange xsetid xtrim "},
     {"bitmaps, HyperLogLog or LCS; use SQL",
      " bitcount bitfield bitfield_ro bitop bitpos getbit setbit pfadd pfcount pfmerge lcs "},
+    {"the expiry of single fields; use a key for each field, or a SQL table with a TTL",
+     " hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex "
+     "httl "},
     {"scripts; use WATCH and MULTI, or a stored procedure",
      " eval eval_ro evalsha evalsha_ro fcall fcall_ro script "},
     {"publishing and subscribing; follow the binlog to see changes",

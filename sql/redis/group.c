@@ -104,8 +104,7 @@ static void attempt_open(struct redis_group *group) {
                                   .calls = group->calls,
                                   .call_count = group->call_count,
                                   .uncounted = group->uncounted,
-                                  .is_exec = group->is_exec,
-                                  .reads_all_columns = group->reads_all_columns};
+                                  .is_exec = group->is_exec};
     group->description = describe(group);
     choose_mode(group);
     if (group->session == NULL) return;
@@ -204,7 +203,7 @@ static bool prepares_repeat(struct redis_group *group) {
     if (session_must_close(group->session)) return false;
     switch (group->remedy) {
     case REDIS_CREATE_KEYSPACE: return redis_keyspace_create(group);
-    case REDIS_READ_ALL_COLUMNS: group->reads_all_columns = true; return true;
+    case REDIS_SKIP_UNKNOWN_FIELDS: return true;
     case REDIS_NO_REMEDY: break;
     }
     return group->error->is_transient && query_wait_before_repeat(group->session) == STATUS_OK;

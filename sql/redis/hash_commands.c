@@ -1,6 +1,7 @@
 /* hash_commands.c: the commands for hashes, which also serve the rows of SQL tables. */
 #include <math.h>
 
+#include "row/type/decimal.h"
 #include "sql/redis/private.h"
 
 enum parts { NAMES = 1, VALUES = 2, PAIRS = NAMES | VALUES };
@@ -178,10 +179,41 @@ void redis_hdel(struct redis_group *group, const struct redis_call *call) {
     redis_reply_integer(group, count);
 }
 
+/* The text of an ENUM or a BIT may look like a number, but the sum would mean something else. */
+static bool may_increment(struct redis_group *group, const struct redis_call *call) {
+    const struct column_type *type = redis_row_type(call->keys[0], call->words[2]);
+    if (type == NULL || column_kind_is_numeric(type->kind) || column_kind_is_string(type->kind) ||
+        type->kind == COLUMN_YEAR || type->kind == COLUMN_JSON)
+        return true;
+    redis_reply_error(group, "ERR the column is not a number; use HSET");
+    return false;
+}
+
+/* Adds to the value of a column with a fixed number of decimals, without any rounding. `field` is
+ * NULL if the value is absent. Returns false after an error reply. */
+static bool add_exactly(struct redis_group *group, const struct redis_field *field,
+                        struct slice increment, uint8_t scale, struct slice *sum_out) {
+    struct decimal number = decimal_from_int(0, 0), given, addend, sum;
+    if ((field != NULL && decimal_from_text(field->value, &number) != STATUS_OK) ||
+        decimal_from_text(increment, &given) != STATUS_OK ||
+        decimal_round(&given, scale, DECIMAL_HALF_AWAY, &addend) != STATUS_OK ||
+        decimal_add(&number, &addend, &sum) != STATUS_OK) {
+        redis_reply_error(group, arena_printf(group->arena,
+                                              "ERR the column cannot hold the sum exactly; give an "
+                                              "increment with at most %u decimals",
+                                              scale));
+        return false;
+    }
+    uint8_t *text = arena_alloc(group->arena, DECIMAL_TEXT_BYTES_MAX);
+    *sum_out = slice_of(text, decimal_to_text(&sum, text));
+    return true;
+}
+
 void redis_hincrby(struct redis_group *group, const struct redis_call *call) {
     const struct redis_field *field;
     int64_t number = 0, increment;
-    if (!redis_take_integer(group, call->words[3], &increment) || !find_named(group, call, &field))
+    if (!redis_take_integer(group, call->words[3], &increment) ||
+        !find_named(group, call, &field) || !may_increment(group, call))
         return;
     if (field != NULL && !redis_parse_integer(field->value, &number)) {
         redis_reply_error(group, "ERR hash value is not an integer");
@@ -201,12 +233,19 @@ void redis_hincrbyfloat(struct redis_group *group, const struct redis_call *call
         redis_reply_error(group, is_number ? "ERR value is NaN or Infinity" : REDIS_FLOAT_ERROR);
         return;
     }
-    if (!find_named(group, call, &field)) return;
+    if (!find_named(group, call, &field) || !may_increment(group, call)) return;
     if (field != NULL && !redis_parse_float(field->value, &number)) {
         redis_reply_error(group, "ERR hash value is not a float");
         return;
     }
-    if (!redis_add_floats(group, number, increment, &sum)) return;
+    const struct column_type *type = redis_row_type(call->keys[0], call->words[2]);
+    const bool is_exact =
+        type != NULL && (column_kind_is_integer(type->kind) || type->kind == COLUMN_DECIMAL ||
+                         type->kind == COLUMN_YEAR);
+    if (is_exact ? !add_exactly(group, field, call->words[3],
+                                type->kind == COLUMN_DECIMAL ? type->scale : 0, &sum)
+                 : !redis_add_floats(group, number, increment, &sum))
+        return;
     redis_hash_put(group, call->keys[0], call->words[2], sum);
     redis_reply_string(group, sum);
 }

@@ -71,6 +71,7 @@ struct redis_call {
     const struct redis_definition *definition;
     const struct slice *words;
     uint32_t word_count;
+    bool has_unknown_field; /* An earlier attempt has found that it names no column of its row. */
     /* Each attempt of a group sets these. */
     uint32_t key_count;
     struct redis_entry **keys;
@@ -153,7 +154,7 @@ struct redis_operations {
 };
 
 /* What may let a failed attempt succeed, other than repeating it. */
-enum redis_remedy { REDIS_NO_REMEDY, REDIS_CREATE_KEYSPACE, REDIS_READ_ALL_COLUMNS };
+enum redis_remedy { REDIS_NO_REMEDY, REDIS_CREATE_KEYSPACE, REDIS_SKIP_UNKNOWN_FIELDS };
 
 /* One attempt to run some commands as one transaction. */
 struct redis_group {
@@ -165,7 +166,7 @@ struct redis_group {
     struct redis_call *calls;
     uint32_t call_count;
     uint32_t uncounted; /* The commands that the next batch counts as queries. */
-    bool is_exec, locks, keeps_transaction, reads_all_columns;
+    bool is_exec, locks, keeps_transaction;
     bool has_transaction; /* A batch has kept its transaction. */
     int64_t now_ms;       /* The time by which all commands of the group judge expiry. */
     struct slice description;
@@ -255,6 +256,8 @@ void redis_row_take(struct redis_group *group, struct redis_entry *entry,
                     const struct key_operation *read);
 /* Returns whether the group's writes so far may have changed the row since it was read. */
 bool redis_row_is_stale(const struct redis_group *group, const struct redis_entry *entry);
+/* Returns the type of the column that a field of the entry names, or NULL if it is none. */
+const struct column_type *redis_row_type(const struct redis_entry *entry, struct slice field);
 /* (fiber) Adds the write of a dirty entry to the group's pending writes. */
 void redis_row_write(struct redis_group *group, struct redis_entry *entry);
 

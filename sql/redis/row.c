@@ -71,8 +71,7 @@ static void choose_columns(struct redis_group *group, struct redis_row *row) { /
     const struct redis_call *call = row->call;
     const enum redis_columns columns = call == NULL ? REDIS_ALL_COLUMNS : call->definition->columns;
     struct key_target *target = &row->target;
-    if (columns == REDIS_ALL_COLUMNS || (group->reads_all_columns && columns != REDIS_NO_COLUMNS))
-        return;
+    if (columns == REDIS_ALL_COLUMNS) return;
     target->columns = call->words + 2;
     if (columns == REDIS_ONE_COLUMN) target->column_count = 1;
     if (columns == REDIS_LISTED_COLUMNS) target->column_count = call->word_count - 2;
@@ -81,6 +80,29 @@ static void choose_columns(struct redis_group *group, struct redis_row *row) { /
     struct slice *names = arena_alloc(group->arena, target->column_count * sizeof *names);
     for (uint32_t i = 0; i < target->column_count; i++) names[i] = call->words[2 + 2 * i];
     target->columns = names;
+}
+
+/* A field names a column if they differ at most in the case of ASCII letters. */
+static const struct key_column *find_column(const struct key_columns *columns, struct slice name) {
+    for (uint32_t i = 0; i < columns->count; i++)
+        if (slice_equal_nocase(columns->items[i].name, name)) return &columns->items[i];
+    return NULL;
+}
+
+static void skip_unknown_fields(struct redis_group *group, struct redis_entry *entry) {
+    struct key_target *target = &entry->row->target;
+    struct key_table table;
+    entry->error = session_describe_keys(group->session, target, group->arena, &table);
+    if (entry->error != NULL) return;
+    struct slice *names = arena_array(group->arena, struct slice, target->column_count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < target->column_count; i++) {
+        if (find_column(&table.columns, target->columns[i]) != NULL)
+            names[count++] = target->columns[i];
+        waiter_count(group->waiter, table.columns.count);
+    }
+    target->columns = names;
+    target->column_count = count;
 }
 
 struct redis_entry *redis_row_open(struct redis_group *group, const struct redis_call *call,
@@ -103,6 +125,8 @@ struct redis_entry *redis_row_open(struct redis_group *group, const struct redis
                    "each column of the primary key");
     else
         choose_columns(group, row);
+    if (entry->error == NULL && call != NULL && call->has_unknown_field)
+        skip_unknown_fields(group, entry);
     return entry;
 }
 
@@ -112,15 +136,33 @@ struct key_operation redis_row_read(const struct redis_entry *entry) {
     return (struct key_operation){.target = &entry->row->target, .key = entry->row->key};
 }
 
+/* An increment begins with the stored number. SQL's text may have leading zeros, and has only six
+ * digits of a FLOAT. */
+static struct slice field_text(struct redis_group *group, const struct redis_call *call,
+                               const struct value *value, const struct column_type *type) {
+    const bool increments = call != NULL && (call->definition->run == redis_hincrby ||
+                                             call->definition->run == redis_hincrbyfloat);
+    if (!increments || !column_kind_is_numeric(type->kind))
+        return value_text_typed(value, type, group->arena);
+    const struct value number = value->kind == VALUE_FLOAT ? value_of_double(value->d) : *value;
+    return value_text(&number, arena_alloc(group->arena, VALUE_TEXT_BYTES_MAX));
+}
+
 void redis_row_take(struct redis_group *group, struct redis_entry *entry,
                     const struct key_operation *read) {
+    const struct redis_call *call = entry->row->call;
     entry->error = read->error;
-    /* A field that is no column is absent. The next attempt finds that out by reading them all. */
-    if (read->error != NULL && read->error->number == ER_BAD_FIELD_ERROR &&
-        !group->reads_all_columns) {
+    /* A field that is no column is absent. The next attempt leaves it out of the read. */
+    if (read->error != NULL && read->error->number == ER_BAD_FIELD_ERROR && call != NULL &&
+        !call->has_unknown_field) {
+        group->calls[call - group->calls].has_unknown_field = true;
         group->error = read->error;
-        group->remedy = REDIS_READ_ALL_COLUMNS;
+        group->remedy = REDIS_SKIP_UNKNOWN_FIELDS;
     }
+    if (read->error != NULL && read->error->number == ER_WRONG_VALUE_COUNT)
+        entry->error = redis_own_error(
+            group, arena_printf(group->arena, "%s. Write a colon inside a value as \\:",
+                                redis_error_text(group, read->error)));
     if (read->error != NULL) return;
     const struct key_columns *columns = entry->row->columns = read->columns;
     struct redis_hash *hash = entry->hash = arena_new(group->arena, struct redis_hash);
@@ -136,10 +178,10 @@ void redis_row_take(struct redis_group *group, struct redis_entry *entry,
         if (value_is_null(&read->rows[i]) ||
             (group->locks && redis_hash_find(group, hash, column->name) != NULL))
             continue;
-        hash->fields[hash->count++] = (struct redis_field){
-            .name = column->name,
-            .value = value_text_typed(&read->rows[i], &column->type, group->arena),
-            .is_present = true};
+        hash->fields[hash->count++] =
+            (struct redis_field){.name = column->name,
+                                 .value = field_text(group, call, &read->rows[i], &column->type),
+                                 .is_present = true};
         hash->present_count++;
     }
     waiter_count(group->waiter, REDIS_ITEM_WORK * (uint64_t)columns->count);
@@ -154,11 +196,19 @@ bool redis_row_is_stale(const struct redis_group *group, const struct redis_entr
 
 /* ---- writing ---- */
 
-static bool is_key_column(const struct redis_row *row, struct slice name) {
-    for (uint32_t i = 0; i < row->columns->count; i++)
-        if (row->columns->items[i].is_key && slice_equal_nocase(row->columns->items[i].name, name))
-            return true;
-    return false;
+const struct column_type *redis_row_type(const struct redis_entry *entry, struct slice field) {
+    const struct key_column *column =
+        entry->row == NULL ? NULL : find_column(entry->row->columns, field);
+    return column == NULL ? NULL : &column->type;
+}
+
+static void refuse_unknown_field(struct redis_group *group, const struct redis_field *field) {
+    struct key_error *error = arena_new(group->arena, struct key_error);
+    error->number = ER_BAD_FIELD_ERROR;
+    error->message = slice_of_text(
+        arena_printf(group->arena, "Unknown column '%s'; correct the field, or add the column",
+                     redis_shown(group, field->name)));
+    group->error = error;
 }
 
 /* A client may write back all that HGETALL has returned, so a column of the primary key may be set
@@ -194,11 +244,16 @@ void redis_row_write(struct redis_group *group, struct redis_entry *entry) {
     const struct redis_hash *hash = entry->hash;
     struct slice *names = arena_array(group->arena, struct slice, hash->count);
     struct value *values = arena_array(group->arena, struct value, hash->count);
-    for (uint32_t i = 0; i < hash->count; i++) {
+    for (uint32_t i = 0; i < hash->count && group->error == NULL; i++) {
         const struct redis_field *field = &hash->fields[i];
         waiter_count(group->waiter, row->columns->count);
         if (!field->is_changed) continue;
-        if (is_key_column(row, field->name)) {
+        const struct key_column *column = find_column(row->columns, field->name);
+        if (column == NULL) {
+            refuse_unknown_field(group, field);
+            return;
+        }
+        if (column->is_key) {
             check_key_column(group, row, field);
             continue;
         }

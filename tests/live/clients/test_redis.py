@@ -112,6 +112,34 @@ def test_separators_are_escaped(redis, root):
     assert rows(root, "SELECT name, CAST(day AS CHAR), v FROM d.`a.b`") == [("x:y\\", "2024-01-02 03:04:05", 0.5)]
 
 
+def test_an_increment_begins_with_the_stored_number_and_is_not_rounded(redis, root):
+    run(root, "CREATE TABLE d.sums (id INT PRIMARY KEY, f FLOAT, d DECIMAL(30,2), z INT(5) ZEROFILL, e ENUM('1', '5', '2'))")
+    run(root, "INSERT d.sums VALUES (1, 1234567, 1234567890123456789012.10, 42, '1')")
+    assert codes(redis.pipeline([f"HINCRBYFLOAT sql:d.sums:1 {each}" for each in ("f 1", "d 0.1", "d 0.004", "z 0.4", "z 1e1")])) == [
+        b"1234568", b"1234567890123456789012.20", "ERR", "ERR", b"52"]
+    assert codes(redis.pipeline(["HINCRBY sql:d.sums:1 z 1", "HINCRBY sql:d.sums:1 e 2"])) == [53, "ERR"]
+    assert rows(root, "SELECT f + 0e0, CAST(d AS CHAR), z, e FROM d.sums") == [(1234568, "1234567890123456789012.20", 53, "1")]
+
+
+def test_an_unknown_field_hides_no_column_and_changes_none(redis, root):
+    run(root, "CREATE TABLE d.odd (id INT PRIMARY KEY, ü INT, h INT INVISIBLE DEFAULT 9)")
+    run(root, "INSERT d.odd VALUES (1, 5)")
+    assert redis.pipeline(["HMGET sql:d.odd:1 h nosuch", "HGET sql:d.odd:1 h", "HINCRBY sql:d.odd:1 h 1"]) == [[b"9", None], b"9", 10]
+    assert redis.pipeline(["MULTI", "HDEL sql:d.odd:1 nosuch", "HINCRBY sql:d.odd:1 h 1", "EXEC"])[-1] == [0, 11]
+    assert "1054" in redis.pipeline(["HINCRBY sql:d.odd:1 Ü 1"])[0]
+    assert rows(root, "SELECT ü, h FROM d.odd") == [(5, 11)]
+
+
+def test_ill_formed_text_is_not_stored(redis, root):
+    redis("HSET", "sql:d.t:1", "s", "é")
+    for key in "sql:d.t:1", "sql:d.t:2":
+        assert "1366" in redis("HSET", key, "s", b"a\xff")
+    for statement in b"INSERT d.t (id, s) VALUES (2, 'a\xff')", b"UPDATE d.t SET s = 'a\xff'":
+        with pytest.raises(pymysql.MySQLError, match="1366"):
+            root.query(statement)
+    assert rows(root, "SELECT s FROM d.t") == [("é",)]
+
+
 def test_two_spellings_of_a_key_lose_no_update(redis, root):
     assert redis.pipeline(["HINCRBY sql:d.t:1 n 1", "HINCRBY sql:d.t:01 n 1", "HINCRBY sql:d.t:1 n 1"]) == [1, 2, 3]
     assert redis.pipeline(["DEL sql:d.t:01", "HSET sql:d.t:1 n 5", "HSET sql:d.t:2 n 6", "HSET sql:d.t:02 u 7"]) == [1] * 4
@@ -121,6 +149,7 @@ def test_two_spellings_of_a_key_lose_no_update(redis, root):
 @pytest.mark.parametrize("command, text", [
     ("HSET sql:d.t:1 n abc", "1366"), ("HSET sql:d.t:1 nosuch 1", "1054"), ("HSET sql:d.t:1 id 2", "primary key"),
     ("HGET sql:d.t:1.5 n", "key column"), ("HGET sql:d.t:1:2 n", "has 1 column"), ("HGET sql:d.nosuch:1 n", "1146"),
+    ("HGET sql:d.t:1:2 n", "colon"), ("HEXPIRE sql:d.t:1 5 FIELDS 1 n", "a key for each field"),
     ("HGET sql:d n", "sql:DATABASE.TABLE"), ("SET sql:d.t:1 x", "WRONGTYPE"), ("EXPIRE sql:d.t:1 5", "WRONGTYPE")])
 def test_a_bad_command_on_a_row_says_why(redis, root, command, text):
     assert text in redis(*command.split())
