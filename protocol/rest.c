@@ -1,7 +1,8 @@
 /* rest.c: parses and validates the requests of RonDB's REST interface.
  *
- * As in RonDB, a request that is wrong by itself is refused as a whole, and unknown members are
- * skipped. Whether its tables, columns and values exist is decided later, for each read.
+ * As in RonDB, a request that is wrong by itself is refused as a whole. That includes an unknown
+ * member, because a request with a misspelt one would return something else than the client meant.
+ * Whether its tables, columns and values exist is decided later, for each read.
  */
 #include "protocol/rest.h"
 
@@ -32,6 +33,24 @@ static struct slice text_of(const struct json *json) {
     return json != NULL && json->kind == JSON_STRING ? json->text : SLICE_EMPTY;
 }
 
+/* Refuses an object that has other members than the `names`, which end with NULL. */
+static bool check_members(struct rest_request *request, const struct json *object,
+                          const char *const *names) {
+    for (uint32_t i = 0; object != NULL && object->kind == JSON_OBJECT && i < object->count; i++) {
+        const struct slice key = object->items[i].key;
+        const char *const *name = names;
+        while (*name != NULL && !slice_equal(key, slice_of_text(*name))) name++;
+        if (*name != NULL) continue;
+        struct buffer text = buffer_of(request->arena);
+        buffer_append(&text, SLICE_LITERAL("unknown member; this object may only have"));
+        for (name = names; *name != NULL; name++)
+            buffer_printf(&text, "%s \"%s\"", name == names ? "" : ",", *name);
+        request->reason = arena_text(request->arena, buffer_slice(&text));
+        return false;
+    }
+    return true;
+}
+
 /* ---- shapes ---- */
 
 static bool add_name(struct parser *parser, struct slice name) {
@@ -48,8 +67,13 @@ static bool add_name(struct parser *parser, struct slice name) {
 /* Adds the member "column" of each element of the list, which may be NULL. */
 static bool add_columns(struct parser *parser, const struct json *list) {
     if (json_array_length(list) > COLUMNS_MAX) return refuse(parser, "a list has too many columns");
-    for (uint32_t i = 0; i < json_array_length(list); i++)
-        if (!add_name(parser, text_of(json_get(&list->items[i], "column")))) return false;
+    for (uint32_t i = 0; i < json_array_length(list); i++) {
+        const struct json *name = member(&list->items[i], "column");
+        if (name == NULL)
+            return refuse(parser, "each element of filters and readColumns must be an object with "
+                                  "the member \"column\"");
+        if (!add_name(parser, text_of(name))) return false;
+    }
     buffer_append_byte(&parser->signature, 0);
     return true;
 }
@@ -108,10 +132,12 @@ static const struct rest_shape *shape_find(struct parser *parser, uint32_t key_c
 /* ---- reads ---- */
 
 static bool read_key(struct parser *parser, const struct json *filters, struct rest_read *read) {
+    static const char *const names[] = {"column", "value", NULL};
     if (json_array_length(filters) == 0)
         return refuse(parser, "filters must list each column of the primary key with its value");
     read->key = arena_array(parser->request->arena, const struct json *, filters->count);
     for (uint32_t i = 0; i < filters->count; i++) {
+        if (!check_members(parser->request, &filters->items[i], names)) return false;
         const struct json *value = member(&filters->items[i], "value");
         if (value == NULL || value->kind == JSON_ARRAY || value->kind == JSON_OBJECT)
             return refuse(parser, "each filter needs a value, which is a number or a string");
@@ -121,9 +147,11 @@ static bool read_key(struct parser *parser, const struct json *filters, struct r
 }
 
 static bool check_columns(struct parser *parser, const struct json *columns) {
+    static const char *const names[] = {"column", "dataReturnType", NULL};
     if (columns != NULL && columns->kind != JSON_ARRAY)
         return refuse(parser, "readColumns must be an array");
     for (uint32_t i = 0; i < json_array_length(columns); i++) {
+        if (!check_members(parser->request, &columns->items[i], names)) return false;
         const struct json *type = member(&columns->items[i], "dataReturnType");
         if (type != NULL && !json_is_text(type, "default"))
             return refuse(parser, "the only dataReturnType is \"default\"");
@@ -133,6 +161,8 @@ static bool check_columns(struct parser *parser, const struct json *columns) {
 
 static bool read_body(struct parser *parser, const struct slice path[2], const struct json *body,
                       struct rest_read *read) {
+    static const char *const names[] = {"filters", "readColumns", "operationId", NULL};
+    if (!check_members(parser->request, body, names)) return false;
     struct arena *arena = parser->request->arena;
     const struct json *filters = member(body, "filters"), *columns = member(body, "readColumns");
     const struct json *id = member(body, "operationId");
@@ -152,6 +182,8 @@ static bool read_body(struct parser *parser, const struct slice path[2], const s
 
 static bool read_operation(struct parser *parser, const struct json *operation,
                            struct rest_read *read) {
+    static const char *const names[] = {"method", "relative-url", "body", NULL};
+    if (!check_members(parser->request, operation, names)) return false;
     const struct slice url = text_of(json_get(operation, "relative-url"));
     struct slice path[HTTP_PARAMETERS_MAX];
     if (!json_is_text(json_get(operation, "method"), "POST"))
@@ -215,6 +247,8 @@ enum http_code rest_parse_batch(struct rest_request *request, struct slice body)
     request->is_batch = true;
     const enum http_code code = read_document(request, body, &document);
     if (code != HTTP_OK) return code;
+    static const char *const names[] = {"operations", NULL};
+    if (!check_members(request, &document, names)) return HTTP_BAD_REQUEST;
     const struct json *operations = json_get(&document, "operations");
     const uint32_t count = json_array_length(operations);
     if (count == 0 || count > REST_READS_MAX) {

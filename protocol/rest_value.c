@@ -27,19 +27,18 @@ static const char *read_binary(const struct json *given, const struct column_typ
     return NULL;
 }
 
-static const char *read_timestamp(const struct json *given, const struct column_type *type,
-                                  struct value *value_out) {
+static const char *read_timestamp(const struct json *given, struct value *value_out) {
     static const char expected[] = "a time in UTC from 1970 to 2038, as \"YYYY-MM-DD HH:MM:SS\"";
     const uint32_t flags = TEMPORAL_NO_ZERO_IN_DATE | TEMPORAL_NO_ZERO_DATE;
     struct temporal_parsed parsed;
     if (given->kind != JSON_STRING ||
-        temporal_parse_date_time(given->text, type->scale, flags, &parsed) != STATUS_OK)
+        temporal_parse_date_time(given->text, FSP_MAX, flags, &parsed) != STATUS_OK)
         return expected;
     int64_t us = temporal_to_epoch_us(parsed.packed);
     if (parsed.offset_minutes != TEMPORAL_OFFSET_NONE)
         us -= parsed.offset_minutes * (60 * US_PER_SECOND);
     if (us < TIMESTAMP_US_MIN || us > TIMESTAMP_US_MAX) return expected;
-    *value_out = value_of_temporal(VALUE_TIMESTAMP, us, type->scale);
+    *value_out = value_of_temporal(VALUE_TIMESTAMP, us, FSP_MAX);
     return NULL;
 }
 
@@ -47,7 +46,7 @@ const char *rest_read_value(const struct json *given, const struct column_type *
                             struct arena *arena, struct value *value_out) {
     if (rest_type_is_binary(type) || (type->kind == COLUMN_BIT && given->kind == JSON_STRING))
         return read_binary(given, type, arena, value_out);
-    if (type->kind == COLUMN_TIMESTAMP) return read_timestamp(given, type, value_out);
+    if (type->kind == COLUMN_TIMESTAMP) return read_timestamp(given, value_out);
     switch (given->kind) {
     case JSON_FALSE:
     case JSON_TRUE: *value_out = value_of_int(given->kind == JSON_TRUE); break;

@@ -186,7 +186,9 @@ static struct http_response admit(struct conversation *conversation) {
                                "/0.1.0/batch");
     if (route->method != (head->method == HTTP_HEAD ? HTTP_GET : head->method)) {
         struct http_response response =
-            http_route_line(arena, HTTP_METHOD_NOT_ALLOWED, "this path takes another method");
+            http_route_line(arena, HTTP_METHOD_NOT_ALLOWED,
+                            route->method == HTTP_GET ? "this path takes the method GET"
+                                                      : "this path takes the method POST");
         response.fields = route->method == HTTP_GET ? "Allow: GET, HEAD\r\n" : "Allow: POST\r\n";
         return response;
     }

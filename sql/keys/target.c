@@ -9,6 +9,7 @@
 
 #include "row/text/collation.h"
 #include "row/type/convert.h"
+#include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
@@ -68,8 +69,10 @@ static enum status find_table(struct session *session, const struct key_target *
     const struct table *table = schema_table(session->schema, given->database, given->table);
     if (catalog_is_virtual(given->database) ||
         (table == NULL && catalog_view(session, given->database, given->table, &object)))
-        return diagnostics_error(diagnostics, ER_WRONG_OBJECT, shown(session, given->database),
-                                 shown(session, given->table), "BASE TABLE");
+        return diagnostics_error_text(
+            diagnostics, ER_WRONG_OBJECT,
+            "'%s.%s' is not BASE TABLE; name the table that holds the rows, or use SQL",
+            shown(session, given->database), shown(session, given->table));
     if (table == NULL)
         return diagnostics_error(diagnostics, ER_NO_SUCH_TABLE, shown(session, given->database),
                                  shown(session, given->table));
@@ -189,6 +192,30 @@ static bool was_rounded(const struct value *given, const struct value *converted
            decimal_compare(&before, &after) != 0;
 }
 
+/* Returns whether the conversion drops a time of day, or digits of a fraction of a second. */
+static bool loses_time(const struct value *given, const struct column_type *type,
+                       const struct convert_options *options, struct arena *arena) {
+    if (!column_kind_is_temporal(type->kind) || type->kind == COLUMN_YEAR) return false;
+    struct column_type narrow = *type;
+    if (type->kind == COLUMN_TIMESTAMP) narrow.kind = COLUMN_DATETIME;
+    struct column_type wide = narrow;
+    if (type->kind == COLUMN_DATE) wide.kind = COLUMN_DATETIME;
+    wide.scale = FSP_MAX;
+    struct value whole, kept;
+    return value_convert(given, &wide, options, arena, &whole) == STATUS_OK &&
+           value_convert(&whole, &narrow, options, arena, &kept) == STATUS_OK && whole.i != kept.i;
+}
+
+/* Returns whether a VARCHAR has lost trailing spaces that count in its collation. Only collations
+ * of utf8mb4 count them. */
+static bool lost_spaces(const struct value *given, const struct column_type *type,
+                        const struct value *converted) {
+    return type->kind == COLUMN_VARCHAR && given->kind == VALUE_STRING &&
+           converted->size < given->size &&
+           collation_charset(type->collation)->id == CHARSET_UTF8MB4 &&
+           !collation_equal(type->collation, value_slice(given), value_slice(converted));
+}
+
 static enum status convert_timestamp(struct session *session, const struct value *given,
                                      const struct column_type *type, struct value *out) {
     const struct convert_options options = {.temporal_flags = session->settings->temporal_flags};
@@ -235,8 +262,10 @@ static enum status convert_part(struct session *session, const struct column_def
     enum status status = type->kind == COLUMN_TIMESTAMP && value.kind != VALUE_TIMESTAMP
                              ? convert_timestamp(session, &value, type, out)
                              : value_convert(&value, type, &options, session->frame->arena, out);
-    if (status == STATUS_OK && was_rounded(&value, out)) /* KEYS-TARGET-2 */
+    if (status == STATUS_OK && /* KEYS-TARGET-2 */
+        (was_rounded(&value, out) || loses_time(&value, type, &options, session->frame->arena)))
         status = STATUS_TRUNCATED;
+    if (status == STATUS_OK && lost_spaces(&value, type, out)) status = STATUS_TOO_LARGE;
     return status == STATUS_OK ? STATUS_OK : refuse_value(session, column, &value, status);
 }
 

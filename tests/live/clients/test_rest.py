@@ -111,6 +111,8 @@ def test_an_expired_row_is_not_found(root, client):
     (body_of(id=1.5), "1.5"), (body_of(id="1x"), "1x"), (body_of(id=2**31), "range"), (body_of(n=1), "primary key"),
     (body_of(id=1, n=1), "primary key"), (body_of(["id"], id=1), "only once"), (body_of(["x"], id=1), "Unknown column"),
     (body_of(["x" * 65], id=1), "64 characters"), ({**body_of(id=1), "operationId": 1}, "operationId"),
+    ({**body_of(id=1), "readcolumns": []}, "readColumns"), ({**body_of(id=1), "readColumns": ["n"]}, "must be an object"),
+    ({"filters": [{"column": "id", "value": 1, "op": ">"}]}, "unknown member"),
     ({**body_of(id=1), "readColumns": [{"column": "n", "dataReturnType": "hex"}]}, "dataReturnType")])
 def test_a_wrong_read_is_explained(client, body, saying):
     code, text = client.post("d/t/pk-read", body)
@@ -150,6 +152,17 @@ def test_every_type_as_a_value_and_as_a_key(cluster, root):
     assert client.post("d/by_all/pk-read", body.encode()) == (200, {"code": 200, "operationId": "", "data": {"n": 5}})
     assert "Base64" in client.post("d/by_all/pk-read", body.replace("AP8A", "AP8").encode())[1]
     run(root, "SET GLOBAL time_zone = DEFAULT")
+
+
+@pytest.mark.parametrize("column, stored, near", [
+    ("DATE", "2024-01-02", "2024-01-02 03:00:00"), ("TIME(2)", "-01:00:00.500", "-01:00:00.501"),
+    ("DATETIME", "2024-01-02 03:04:05.0", "2024-01-02 03:04:05.4"), ("VARCHAR(3)", "abc", "abc "),
+    ("TIMESTAMP(1)", "2024-01-02 03:04:05.6+00:00", "2024-01-02 03:04:05.61")])
+def test_a_key_is_not_rounded_to_that_of_another_row(root, client, column, stored, near):
+    run(root, "DROP TABLE IF EXISTS d.near")
+    run(root, f"CREATE TABLE d.near (k {column} PRIMARY KEY)")
+    run(root, f"INSERT INTO d.near VALUES ('{stored}')")
+    assert [client.read("d/near", k=key)[0] for key in (stored, near)] == [200, 400]
 
 
 def test_each_operation_of_a_batch_has_its_own_code(client):
