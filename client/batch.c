@@ -79,6 +79,9 @@ static bool normalize_integer(enum key_class key_class, struct tessera_value *va
 
 bool tessera_batch_normalize_key(enum key_class key_class, struct tessera_value *value) {
     if (key_class == KEY_OTHER) return value->type != TESSERA_NULL;
+    if (key_class == KEY_NUMBER)
+        return value->type == TESSERA_INT || value->type == TESSERA_UINT ||
+               value->type == TESSERA_DOUBLE || value->type == TESSERA_DECIMAL;
     if (key_class == KEY_SIGNED || key_class == KEY_UNSIGNED)
         return normalize_integer(key_class, value);
     if (value->type != TESSERA_TEXT && value->type != TESSERA_BYTES) return false;

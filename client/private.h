@@ -45,6 +45,7 @@ enum key_class {
     KEY_TEXT_EXACT,  /* ASCII text is equal only to the same bytes. */
     KEY_TEXT_PADDED, /* The same, but trailing spaces do not count. */
     KEY_TEXT,        /* Only the server knows the collation. */
+    KEY_NUMBER,      /* A number that is no integer. SQL would compare any text with it as 0. */
     KEY_OTHER,
 };
 
@@ -60,8 +61,8 @@ struct tessera_table {
     const char *database, *name;
     struct table_column *columns; /* The key's columns come first. */
     size_t key_count, column_count;
-    bool has_other_unique_key;
-    bool can_group_reads; /* The library can tell which key a returned row belongs to. */
+    bool has_other_unique_key; /* An index on prefixes of the key's columns counts as another. */
+    bool can_group_reads;      /* The library can tell which key a returned row belongs to. */
     /* While a batch is planned: the request that collects the table's reads of this run. */
     uint64_t run;
     uint32_t run_request;

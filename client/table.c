@@ -10,7 +10,7 @@
 
 /* The positions of the columns in the two outputs. */
 enum { COLUMN_NAME = 0, COLUMN_TYPE = 1, COLUMN_COLLATION = 2, COLUMN_EXTRA = 6 };
-enum { INDEX_IS_NOT_UNIQUE = 1, INDEX_NAME = 2, INDEX_COLUMN = 4 };
+enum { INDEX_IS_NOT_UNIQUE = 1, INDEX_NAME = 2, INDEX_COLUMN = 4, INDEX_PREFIX = 7 };
 
 /* A handle that is being made. */
 struct builder {
@@ -41,6 +41,7 @@ static bool is_one_of(const char *text, const char *words) {
 static enum key_class key_class_of(const char *type, const char *collation) {
     if (is_one_of(type, "tinyint smallint mediumint int bigint"))
         return strstr(type, "unsigned") != NULL ? KEY_UNSIGNED : KEY_SIGNED;
+    if (is_one_of(type, "decimal float double bit year")) return KEY_NUMBER;
     if (is_one_of(type, "binary varbinary tinyblob blob mediumblob longblob")) return KEY_BYTES;
     if (!is_one_of(type, "char varchar tinytext text mediumtext longtext")) return KEY_OTHER;
     if (is_one_of(collation, "ascii_bin latin1_bin utf8_bin utf8mb3_bin utf8mb4_bin"))
@@ -151,13 +152,15 @@ static enum tessera_status check_key(struct builder *builder) {
     bool is_unique = false;
     for (size_t first = 0, end = 0; first < indexes->row_count; first = end) {
         const char *index = cell(indexes, first, INDEX_NAME);
-        bool is_covered = true;
+        bool is_covered = true, has_prefix = false;
         for (; end < indexes->row_count && strcmp(cell(indexes, end, INDEX_NAME), index) == 0;
-             end++)
+             end++) {
             is_covered &= has_column(builder, cell(indexes, end, INDEX_COLUMN));
+            has_prefix |= *cell(indexes, end, INDEX_PREFIX) != '\0';
+        }
         if (strcmp(cell(indexes, first, INDEX_IS_NOT_UNIQUE), "0") != 0) continue;
         bool is_key = is_covered && end - first == builder->count;
-        builder->table->has_other_unique_key |= !is_key || is_unique;
+        builder->table->has_other_unique_key |= !is_key || is_unique || has_prefix;
         is_unique |= is_key;
     }
     if (is_unique) return TESSERA_OK;

@@ -300,8 +300,9 @@ enum tessera_lock { TESSERA_LOCK_NONE = 0, TESSERA_LOCK_SHARED = 1, TESSERA_LOCK
 
 /* Each of the following calls adds one operation. `key` has a value for each key column of the
  * handle, and `values` has one for each of its other columns. An integer key column takes
- * TESSERA_INT or TESSERA_UINT, and a string key column takes TESSERA_TEXT or TESSERA_BYTES. Keys
- * are compared as in SQL, by their column's collation.
+ * TESSERA_INT or TESSERA_UINT, and a string key column takes TESSERA_TEXT or TESSERA_BYTES. Other
+ * numeric key columns take any type of number, but no text. Keys are compared as in SQL, by their
+ * column's collation.
  *
  * The calls return TESSERA_OK, TESSERA_INVALID or TESSERA_NO_MEMORY. After a failure, the batch
  * refuses all operations and its submission until it is reset, so it is enough to check
@@ -321,7 +322,8 @@ TESSERA_API enum tessera_status tessera_update(struct tessera_batch *batch,
                                                const struct tessera_value *key,
                                                const struct tessera_value *values);
 /* Updates the row with this key, or inserts it. In a transaction, consecutive upserts of one handle
- * share a statement, and all of them report its error. */
+ * share a statement, and all of them report its error. Even if the row exists, the values must make
+ * a valid new row with the defaults of the other columns. Otherwise use tessera_update. */
 TESSERA_API enum tessera_status tessera_upsert(struct tessera_batch *batch,
                                                struct tessera_table *table,
                                                const struct tessera_value *key,

@@ -172,6 +172,19 @@ def test_an_upsert_changes_no_row_with_another_key(client, sql):
     assert sql("SELECT * FROM u ORDER BY id") == [(1, "a", 1), (3, "c", 3)]
 
 
+def test_an_upsert_changes_no_row_that_shares_only_a_prefix(client, sql):
+    sql("CREATE TABLE p (k VARCHAR(9), v INT, PRIMARY KEY (k(3)))")
+    p = client.table("p")
+    assert client.batch().upsert(p, "abcd", 1).upsert(p, "abcd", 2).upsert(p, "abce", 3).run() == ["OK", "OK", "DUPLICATE"]
+    assert sql("SELECT * FROM p") == [("abcd", 2)]
+
+
+def test_text_does_not_find_the_number_zero(client, sql):
+    sql("CREATE TABLE n (k DECIMAL(5,2) PRIMARY KEY)", "INSERT INTO n VALUES (0)")
+    with pytest.raises(Failure, match="INVALID.*not of the key column's type"):
+        client.batch().read(client.table("n"), "abc")
+
+
 def test_queries_return_any_number_of_rows(client):
     above, add = client.statement("SELECT id, v FROM t WHERE id > ? ORDER BY id"), client.statement("UPDATE t SET v = v + 1")
     results = client.batch().query(add).query(above, 1).query(above, 3).query(above).query(client.statement("SELECT FROM")).run()
