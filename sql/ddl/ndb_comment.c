@@ -11,6 +11,9 @@
  *       the option is then added to that comment.
  */
 #include "sql/ddl/ndb_comment.h"
+
+#include <ctype.h>
+
 #include "base/text.h"
 #include "sql/ddl/ndb.h"
 
@@ -190,15 +193,28 @@ static enum status parse_option(struct ddl_table *table, const struct option_lis
     return STATUS_OK;
 }
 
+/* Returns whether the text after a list begins like the rest of that list. */
+static bool continues_list(const struct option_list *list, struct slice rest) {
+    size_t at = 0;
+    while (at < rest.size && isspace(rest.data[at])) at++;
+    const size_t end = offset_of_any(rest, at, SLICE_LITERAL("=,"));
+    if (end == rest.size) return false;
+    const struct slice name = slice_part(rest, at, end - at);
+    for (uint32_t i = 0; i < list->count && rest.data[end] == '='; i++)
+        if (slice_equal_nocase(name, slice_of_text(list->rules[i].name))) return true;
+    return name.size == 0;
+}
+
 static enum status parse_list(struct ddl_table *table, const struct option_list *list,
                               struct slice comment, struct ndb_option *options) {
     const struct slice prefix = slice_of_text(list->prefix);
     size_t at = list_offset(comment, prefix);
     if (at == 0) return STATUS_OK;
     const size_t list_end = offset_of_any(comment, at, SLICE_LITERAL(" \t\r\n"));
+    const struct slice rest = slice_part(comment, list_end, comment.size - list_end);
     /* NDB reads only the first list, up to a space. Later options would have no effect. */
-    if (at == list_end || comment.data[list_end - 1] == ',' ||
-        list_offset(slice_part(comment, list_end, comment.size - list_end), prefix) != 0)
+    if (at == list_end || comment.data[list_end - 1] == ',' || list_offset(rest, prefix) != 0 ||
+        continues_list(list, rest))
         return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
                                       "A comment may have %s once, followed by its options with "
                                       "commas and without spaces between them",
@@ -219,9 +235,35 @@ static enum status parse(struct ddl_table *table, const struct option_list *list
     return parse_list(table, list, comment, options);
 }
 
+/* Returns whether the word occurs in any case, before optional spaces and one of the `signs`. */
+static bool has_word_before(struct slice text, struct slice word, struct slice signs) {
+    for (size_t at = 0; at + word.size < text.size; at++) {
+        if (!slice_equal_nocase(slice_part(text, at, word.size), word)) continue;
+        size_t end = at + word.size;
+        while (end < text.size && text.data[end] == ' ') end++;
+        if (end < text.size && offset_of_any(text, end, signs) == end) return true;
+    }
+    return false;
+}
+
+/* Returns whether a comment without a list was probably meant to have one. NDB takes it as plain
+ * text, so it must load here too. */
+static bool resembles_list(struct slice comment) {
+    return has_word_before(comment, SLICE_LITERAL("NDB_TABLE"), SLICE_LITERAL("=:")) ||
+           has_word_before(comment, SLICE_LITERAL("NDB_COLUMN"), SLICE_LITERAL("=:")) ||
+           (has_word_before(comment, SLICE_LITERAL("TTL"), SLICE_LITERAL("=")) &&
+            offset_of_any(comment, 0, SLICE_LITERAL("@")) < comment.size);
+}
+
 static enum status apply_list(struct ddl_table *table, const struct option_list *list,
                               struct slice comment) {
     struct ndb_option options[OPTION_COUNT_MAX];
+    if (list_offset(comment, slice_of_text(list->prefix)) == 0 && resembles_list(comment))
+        diagnostics_warn_text(
+            table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+            "The comment '%.64s' sets no option. Options must follow exactly " TABLE_PREFIX
+            " in a table's comment, or " COLUMN_PREFIX " in a column's",
+            ddl_text(table, comment));
     enum status status = parse(table, list, comment, options);
     for (uint32_t i = 0; i < list->count && status == STATUS_OK; i++)
         status = list->rules[i].apply(table, &options[i]);
