@@ -89,7 +89,8 @@ static bool batch_is_allowed(const struct deferred_batch *batch) {
 
 /* ---- sending ---- */
 
-/* Sends the operations for the shard and partition of ops[first] in one WRITE, and sets their `shard` to 0. */
+/* Sends the operations for the shard and partition of ops[first] in one WRITE, and sets their
+ * `shard` to 0. */
 static void batch_send_shard(struct deferred_batch *batch, uint32_t first, uint32_t statement) {
     struct txn *txn = batch->txn;
     struct cluster *cluster = txn->cluster;

@@ -35,8 +35,8 @@ struct deferred_writes {
 
 /* Defers all of the writes, or none and returns false. The table must not be temporary. */
 bool deferred_write_try(struct txn *txn, const struct write_spec *spec, struct arena *arena);
-/* Runs a pushed-down change of keys that are all cached with exclusive locks, and defers its writes.
- * Returns false, and changes nothing, if the shards must run it. */
+/* Runs a pushed-down change of keys that are all cached with exclusive locks, and defers its
+ * writes. Returns false, and changes nothing, if the shards must run it. */
 bool deferred_change_try(struct txn *txn, const struct change_spec *spec, struct arena *arena,
                          struct change_result *result_out);
 

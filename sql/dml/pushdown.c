@@ -46,8 +46,8 @@ static enum status change_spec_fill(struct execution *execution, const struct pl
     return exec_parameters(execution, plan->parameters, plan->parameter_count, &spec->parameters);
 }
 
-/* Returns whether the status means that a shard could not compute or store a value (DML-PUSHDOWN-1).
- */
+/* Returns whether the status means that a shard could not compute or store a value
+ * (DML-PUSHDOWN-1). */
 static bool is_value_error(enum status status) {
     return status == STATUS_OUT_OF_RANGE || status == STATUS_TOO_LARGE ||
            status == STATUS_INVALID || status == STATUS_TRUNCATED ||
@@ -56,8 +56,8 @@ static bool is_value_error(enum status status) {
 
 /* Handles a pushed-down UPDATE in which a shard could not compute or store a value. Normally it
  * returns UNSUPPORTED, so that the statement runs again in the SQL daemon, which can name the row
- * and the value (DML-PUSHDOWN-1). If the failure has ended the transaction, it reports an error that
- * names only the column. */
+ * and the value (DML-PUSHDOWN-1). If the failure has ended the transaction, it reports an error
+ * that names only the column. */
 static enum status value_refused(struct execution *execution, enum status status) {
     struct txn *txn = execution->context->txn;
     if (!txn_is_over(txn)) return STATUS_UNSUPPORTED;
