@@ -5,6 +5,8 @@
  *
  *   (CREDENTIAL-1) An unknown account also gets a credential, with `found` false. The exchange then
  *       looks the same and fails only at its end, so it does not reveal which accounts exist.
+ *   (CREDENTIAL-2) An account that counts its failed logins has no fast path. That path tells the
+ *       client whether a guess is right, and the client could then leave before a failure counts.
  */
 #include "server/front/login.h"
 #include "server/front/password.h"
@@ -46,7 +48,7 @@ void credential_give(struct connection *connection, const struct login *login) {
         credential.denial = (enum mysql_error)refusal.error;
         credential.denial_text = slice_of_text(refusal.text);
     }
-    if (credential.found)
+    if (credential.found && !connection->account.counts_failures) /* CREDENTIAL-2 */
         credential.cache_digest = password_cache_find(connection->front, &connection->account);
     entropy_fill(credential.nonce_random, sizeof credential.nonce_random);
     protocol_give_credential(connection->protocol, &credential);
