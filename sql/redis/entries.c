@@ -8,6 +8,7 @@
  */
 #include "base/grow.h"
 #include "sql/redis/private.h"
+#include "sql/statement/statement.h"
 
 /* ---- finding entries ---- */
 
@@ -105,6 +106,7 @@ static bool submit(struct redis_group *group, struct key_batch *batch) {
     batch->query_count = group->uncounted;
     batch->is_counted = group->uncounted == 0;
     const bool is_done = session_run_keys(group->session, batch);
+    statement_show(group->session, COMMAND_QUERY, group->description); /* REDIS-GROUP-5 */
     /* A batch over the quota has not been admitted, so no later part of the group is either. */
     if (is_done || batch->error->number != ER_USER_LIMIT_REACHED) group->uncounted = 0;
     group->has_transaction = is_done && batch->keeps_transaction;

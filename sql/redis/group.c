@@ -11,13 +11,21 @@
  *       failure, the group is halved until that command runs alone. EXEC is never divided.
  *   (REDIS-GROUP-4) An error reply means that the command had no effect. If the outcome of a commit
  *       is unknown, the connection closes without a reply (X7).
+ *   (REDIS-GROUP-5) The session does not sleep between the batches of a group. The process list
+ *       thus shows a long command that runs in memory, and KILL QUERY ends it.
  */
 #include "sql/query/query.h"
 #include "sql/redis/private.h"
+#include "sql/statement/statement.h"
 
 #define ATTEMPTS_MAX 20
 /* More keys than this take several statements to write, which could lock them in any order. */
 #define UNLOCKED_KEYS_MAX 128
+
+#define NO_ROOM_ERROR                                                                              \
+    "ERR the command needs more memory than one statement or the account may use; ask for less "   \
+    "at "                                                                                          \
+    "a time"
 
 /* ---- failures ---- */
 
@@ -29,10 +37,7 @@ const struct key_error *redis_own_error(struct redis_group *group, const char *t
 
 bool redis_has_room(struct redis_group *group, size_t bytes) {
     if (!arena_over_budget(group->arena) && arena_has_room(group->arena, bytes)) return true;
-    if (group->error == NULL)
-        group->error = redis_own_error(
-            group, "ERR the command needs more memory than one statement may use; ask for less "
-                   "at a time");
+    if (group->error == NULL) group->error = redis_own_error(group, NO_ROOM_ERROR);
     return false;
 }
 
@@ -40,8 +45,12 @@ bool redis_goes_on(struct redis_group *group) {
     static const struct key_error killed = {
         .number = ER_QUERY_INTERRUPTED,
         .message = {(const uint8_t *)"Query execution was interrupted", 31}};
-    if (group->error == NULL && waiter_must_stop(group->waiter)) group->error = &killed;
-    return group->error == NULL;
+    if (group->error != NULL || !waiter_must_stop(group->waiter)) return group->error == NULL;
+    /* A memory limit stops the work in the same way as a KILL (MEMORY-2). */
+    const bool lacks_memory =
+        group->waiter->cancel == CANCEL_QUERY && meter_is_exhausted(group->client->options.source);
+    group->error = lacks_memory ? redis_own_error(group, NO_ROOM_ERROR) : &killed;
+    return false;
 }
 
 /* Returns whether each part of the group would fail in the same way, perhaps after a long wait. */
@@ -108,6 +117,9 @@ static void attempt_open(struct redis_group *group) {
     group->description = describe(group);
     choose_mode(group);
     if (group->session == NULL) return;
+    /* A login replaces the session, and only waits for its password to be checked. */
+    if (group->is_exec || (group->calls[0].definition->flags & REDIS_BEFORE_LOGIN) == 0)
+        statement_show(group->session, COMMAND_QUERY, group->description); /* REDIS-GROUP-5 */
     group->arena->budget_bytes = frame_budget_bytes(group->session);
     if (group->locks)
         slice_map_open(&group->by_name, &group->source, random_u64(&group->session->random));
@@ -230,8 +242,9 @@ static void run_attempts(struct redis_group *group) {
 static void send_replies(struct redis_group *group) {
     struct redis_client *client = group->client;
     struct redis_host *host = client->options.host;
-    const struct session *session = host->session(host);
+    struct session *session = host->session(host);
     struct waiter *waiter = group->waiter;
+    if (session != NULL) statement_show(session, COMMAND_SLEEPS, SLICE_EMPTY);
     /* KILL QUERY ends the running group, and not the rest of the pipeline. */
     if (waiter->cancel == CANCEL_QUERY || waiter->cancel == CANCEL_TIMEOUT)
         waiter_clear_cancel(waiter);

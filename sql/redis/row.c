@@ -14,6 +14,7 @@
  *       changed, its INSERT fails or its UPDATE matches nothing, and the group is divided.
  */
 #include "sql/redis/private.h"
+#include "sql/statement/statement.h"
 
 struct redis_row {
     const struct redis_call *call; /* NULL for a watched key. */
@@ -22,6 +23,17 @@ struct redis_row {
     const struct key_columns *columns; /* The columns that were read. */
     bool is_repeated;                  /* An earlier command of the group has the same key. */
 };
+
+static const struct key_error *describe_table(struct redis_group *group,
+                                              const struct key_target *target,
+                                              struct key_table *table_out) {
+    /* The statement would clear a KILL QUERY that has arrived before it. */
+    if (!redis_goes_on(group)) return group->error;
+    const struct key_error *error =
+        session_describe_keys(group->session, target, group->arena, table_out);
+    statement_show(group->session, COMMAND_QUERY, group->description); /* REDIS-GROUP-5 */
+    return error;
+}
 
 /* ---- names ---- */
 
@@ -91,8 +103,8 @@ static const struct key_column *find_column(const struct key_columns *columns, s
 
 static void skip_unknown_fields(struct redis_group *group, struct redis_entry *entry) {
     struct key_target *target = &entry->row->target;
-    struct key_table table;
-    entry->error = session_describe_keys(group->session, target, group->arena, &table);
+    struct key_table table = {0};
+    entry->error = describe_table(group, target, &table);
     if (entry->error != NULL) return;
     struct slice *names = arena_array(group->arena, struct slice, target->column_count);
     uint32_t count = 0;
@@ -215,9 +227,8 @@ static void refuse_unknown_field(struct redis_group *group, const struct redis_f
  * to the value that it has in the key. */
 static void check_key_column(struct redis_group *group, const struct redis_row *row,
                              const struct redis_field *field) {
-    struct key_table table;
-    if (!redis_goes_on(group)) return;
-    group->error = session_describe_keys(group->session, &row->target, group->arena, &table);
+    struct key_table table = {0};
+    group->error = describe_table(group, &row->target, &table);
     if (group->error != NULL) return;
     for (uint32_t i = 0; i < MIN(table.key.count, row->target.key_count); i++)
         if (field->is_present && slice_equal_nocase(table.key.items[i].name, field->name) &&

@@ -298,6 +298,11 @@ void statement_begin(struct session *session, struct result_sink *client, struct
     session->frame->sink = charset_sink_for(session, client);
 }
 
+void statement_show(struct session *session, enum command_kind kind, struct slice text) {
+    own_of(session)->command =
+        (struct command){.kind = kind, .text = text, .since_wall_us = session->server->wall_us};
+}
+
 enum status statement_check_password(struct session *session, enum ast_kind kind) {
     bool may = !session->must_change_password || kind == AST_ALTER_USER || kind == AST_SET_PASSWORD;
     return may ? STATUS_OK
@@ -326,7 +331,7 @@ void statement_end_keeping(struct session *session) {
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
     session->schema = NULL;
     session->frame->sink = NULL;
-    own_of(session)->command = (struct command){.since_wall_us = session->server->wall_us};
+    statement_show(session, COMMAND_SLEEPS, SLICE_EMPTY);
 }
 
 void statement_end(struct session *session) {

@@ -123,6 +123,17 @@ def test_kill_ends_a_long_transaction_that_never_waits(cluster, root, eve):
     assert run(root, "SELECT value FROM redis.keyspace WHERE db = 0 AND name = 'a' FOR UPDATE")[0] == (b"1",)
 
 
+def test_a_command_that_runs_in_memory_is_listed_and_can_be_killed(cluster, root, eve):
+    number, pid = eve.pipeline([("HSET", "long", "a" * 1000000, 1), "CLIENT ID"])[1], cluster.pid(cluster.nodes()[0])
+    before = cpu_seconds(pid)
+    eve.send([("HSCAN", "long", 0, "MATCH", "*" + "a" * 500000 + "b")])
+    wait_until(lambda: cpu_seconds(pid) > before + 0.3)
+    assert run(root, f"SELECT info FROM information_schema.PROCESSLIST WHERE id = {number}")[0] == ("hscan",)
+    run(root, f"KILL QUERY {number}")
+    assert "1317" in eve.read()
+    assert run(root, f"SELECT command FROM information_schema.PROCESSLIST WHERE id = {number}")[0] == ("Sleep",)
+
+
 def test_sending_does_not_postpone_the_timeout_of_the_login(cluster, root):
     run(root, "SET GLOBAL connect_timeout = 2")
     with Client(cluster.redis) as stranger, pytest.raises(ConnectionError):
@@ -151,6 +162,22 @@ def test_a_right_guess_does_not_overtake_the_wrong_ones(cluster, root, plugin):
         for guesser in wrong:
             guesser.send([f"AUTH {plugin} x"])
         assert "3955" in right("AUTH", plugin, "pw")
+
+
+def test_the_fast_path_of_the_mysql_port_does_not_judge_a_guess(cluster, root, monkeypatch):
+    def guess(user):
+        pymysql.connect(host="127.0.0.1", port=cluster.port, user=user, password="pw", ssl_disabled=True).close()
+
+    def leave(*_):
+        raise ConnectionAbortedError
+
+    run(root, "CREATE USER fast IDENTIFIED BY 'pw' FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1")
+    guess("fast")
+    guess("eve")
+    monkeypatch.setattr(pymysql._auth, "sha2_rsa_encrypt", leave)  # Only the full path encrypts the password.
+    guess("eve")
+    with pytest.raises(pymysql.OperationalError):
+        guess("fast")
 
 
 # ---- expiry ----
