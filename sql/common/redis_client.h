@@ -33,7 +33,8 @@ struct redis_host {
 /* Deliberate bugs that the simulator must detect. */
 enum redis_fault {
     REDIS_SOUND,
-    REDIS_SKIPS_LOCKS, /* A command that writes reads its keys without locking them. */
+    REDIS_SKIPS_LOCKS,   /* A command that writes reads its keys without locking them. */
+    REDIS_ANSWERS_EARLY, /* The writers that share a commit get their replies before it. */
 };
 
 struct redis_options {

@@ -120,6 +120,10 @@ static bool submit(struct redis_group *group, struct key_batch *batch) {
     return group->error == NULL;
 }
 
+bool redis_admit(struct redis_group *group) {
+    return submit(group, &(struct key_batch){.arena = group->arena});
+}
+
 enum transaction_fate { TRANSACTION_STAYS, TRANSACTION_COMMITS };
 
 static bool send_writes(struct redis_group *group, enum transaction_fate fate) {

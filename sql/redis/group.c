@@ -165,7 +165,7 @@ static void run_call(struct redis_group *group, const struct redis_call *call) {
             redis_row_write(group, call->keys[i]);
 }
 
-static void run_calls(struct redis_group *group) {
+void redis_run_calls(struct redis_group *group) {
     for (uint32_t i = 0; i < group->call_count && group->error == NULL; i++) {
         if (i > 0 && !redis_goes_on(group)) return;
         run_call(group, &group->calls[i]);
@@ -177,11 +177,13 @@ static void run_calls(struct redis_group *group) {
 
 static void attempt_pipeline(struct redis_group *group) {
     redis_find_keys(group);
-    redis_load(group, group->entries, only_overwrites(group) ? 0 : group->entry_count);
+    const bool reads = redis_has_followers(group) || !only_overwrites(group);
+    redis_load(group, group->entries, reads ? group->entry_count : 0);
     /* Only the lock may have been refused, which a command that reads does not need alone. */
     if (group->error == NULL && group->locks && group->call_count > 1)
         group->error = first_error(group->entries, group->entry_count);
-    run_calls(group);
+    redis_run_calls(group);
+    if (reads) redis_run_followers(group);
     redis_commit(group);
 }
 
@@ -203,7 +205,8 @@ static void attempt_exec(struct redis_group *group) {
         waiter_count(group->waiter, REDIS_ITEM_WORK + watched[i]->value.size);
     }
     redis_reply_count(group, is_touched ? REDIS_NULL_ARRAY : REDIS_ARRAY, group->call_count);
-    if (!is_touched) run_calls(group);
+    if (!is_touched) redis_run_calls(group);
+    redis_run_followers(group);
     redis_commit(group);
 }
 
@@ -215,7 +218,8 @@ static bool prepares_repeat(struct redis_group *group) {
     if (session_must_close(group->session)) return false;
     switch (group->remedy) {
     case REDIS_CREATE_KEYSPACE: return redis_keyspace_create(group);
-    case REDIS_SKIP_UNKNOWN_FIELDS: return true;
+    case REDIS_SKIP_UNKNOWN_FIELDS:
+    case REDIS_RUN_ALONE: return true;
     case REDIS_NO_REMEDY: break;
     }
     return group->error->is_transient && query_wait_before_repeat(group->session) == STATUS_OK;
@@ -228,7 +232,10 @@ static void run_attempts(struct redis_group *group) {
     const uint8_t database = client->database;
     for (uint32_t attempt = 1;; attempt++) {
         attempt_open(group);
+        if (attempt == 1 && !redis_await_turn(group)) return;
         (group->is_exec ? attempt_exec : attempt_pipeline)(group);
+        if (redis_end_turn(group) && group->error != NULL && !concerns_all(group->error))
+            group->remedy = REDIS_RUN_ALONE; /* REDIS-QUEUE-4 */
         if (group->error == NULL) return;
         client->database = database;
         group->item_count = 0;

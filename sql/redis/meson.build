@@ -5,6 +5,7 @@ sources = files(
     'entries.c',
     'expiry_commands.c',
     'group.c',
+    'group_commit.c',
     'hash.c',
     'hash_commands.c',
     'key_commands.c',

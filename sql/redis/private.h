@@ -138,11 +138,26 @@ struct redis_label {
     char text[256];
 };
 
+/* A client's place in the queue of a key (group_commit.c). */
+struct redis_ticket {
+    uint8_t state;
+    struct redis_group *group;
+    struct slice_map *leaders; /* Maps the name of each queue to the ticket of its leader. */
+    struct slice name;
+    int64_t joined_ms;
+    struct list queued, taken; /* The followers of a leader. */
+    struct list_link link;     /* A follower's link in one of these lists. */
+    /* A follower's replies among the items of the leader's group. In the leader's own ticket,
+     * first_item is that of its first follower, or 0 if it has taken none. */
+    uint32_t first_item, end_item;
+};
+
 struct redis_client {
     struct redis_options options;
     struct arena arena;   /* Holds the running pipeline, and above it the running attempt. */
     struct arena scratch; /* Holds one page of a scan. */
     struct redis_multi multi;
+    struct redis_ticket ticket;
     uint8_t database, protocol;
     bool must_close;
     struct redis_label name, library, library_version;
@@ -154,7 +169,12 @@ struct redis_operations {
 };
 
 /* What may let a failed attempt succeed, other than repeating it. */
-enum redis_remedy { REDIS_NO_REMEDY, REDIS_CREATE_KEYSPACE, REDIS_SKIP_UNKNOWN_FIELDS };
+enum redis_remedy {
+    REDIS_NO_REMEDY,
+    REDIS_CREATE_KEYSPACE,
+    REDIS_SKIP_UNKNOWN_FIELDS,
+    REDIS_RUN_ALONE
+};
 
 /* One attempt to run some commands as one transaction. */
 struct redis_group {
@@ -199,6 +219,8 @@ redis_handler redis_command;
 void redis_run_pipeline(struct redis_client *client, struct redis_call *calls, uint32_t count);
 /* (fiber) Runs the client's queued calls as one transaction, and sends the reply of EXEC. */
 void redis_run_queue(struct redis_client *client);
+/* (fiber) Runs the group's calls on their entries. */
+void redis_run_calls(struct redis_group *group);
 /* Returns an error that the SQL layer has not raised. `text` begins with its code. */
 const struct key_error *redis_own_error(struct redis_group *group, const char *text);
 /* Returns whether the group has memory for `bytes` more. If not, its attempt has failed. */
@@ -206,8 +228,24 @@ bool redis_has_room(struct redis_group *group, size_t bytes);
 /* Returns false, with the attempt failed, if it has failed before or the client was killed. */
 bool redis_goes_on(struct redis_group *group);
 
+/* ---- group_commit.c ---- */
+
+/* (fiber) Waits for the other writers if the group writes a single key. Returns true if the group
+ * must now run. Otherwise it has its replies or an error, or its session is in doubt. */
+bool redis_await_turn(struct redis_group *group);
+bool redis_has_followers(const struct redis_group *group);
+/* (fiber) Runs the commands that are queued for the group's key, which it must have locked. */
+void redis_run_followers(struct redis_group *group);
+/* Tells the followers the outcome of the attempt, and leaves the queue. Returns whether the attempt
+ * has run commands of other clients. */
+bool redis_end_turn(struct redis_group *group);
+/* Leaves the queue in any state, also after the client's fiber was destroyed. */
+void redis_leave_queue(struct redis_ticket *ticket);
+
 /* ---- entries.c ---- */
 
+/* (fiber) Counts the group's commands as queries. Returns false if the session refuses them. */
+bool redis_admit(struct redis_group *group);
 /* Returns the entry of a key that `call` names. It is empty until redis_load. */
 struct redis_entry *redis_entry_for(struct redis_group *group, const struct redis_call *call,
                                     uint8_t database, struct slice name);

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "base/random.h"
+#include "base/slice_map.h"
 #include "sql/exec/exec.h"
 #include "sql/session/quota.h"
 #include "sql/session/tally.h"
@@ -79,6 +80,7 @@ struct sql_server {
     /* The earliest time at which a session may search for deadlocks through metadata locks again
      * (sql/catalog/metadata_deadlock.c). */
     uint64_t deadlock_search_us;
+    struct slice_map redis_leaders; /* The queues of writers (sql/redis/group_commit.c). */
     struct info_schema *info;
     /* Calls a stored function from an expression (sql/routine/function.c). */
     enum status (*call_routine)(void *session, const struct routine_call *call, struct value *out);

@@ -78,6 +78,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     list_open(&server->sessions);
     list_open(&server->channel_runs);
     map_open(&server->sessions_by_id, options->source);
+    slice_map_open(&server->redis_leaders, options->source, options->seed);
     variable_store_open(&server->globals, &server->arena);
     server->persisted = persisted_list_open(&server->arena);
     server->table_locks = table_lock_list_open(&server->arena, options->source, options->seed);
@@ -115,6 +116,7 @@ void sql_server_close(struct sql_server *server) {
     limit_list_close(server->limits);
     account_list_close(server->accounts);
     map_close(&server->sessions_by_id);
+    slice_map_close(&server->redis_leaders);
     struct arena arena = server->arena; /* A copy, because the server lives in its own arena. */
     arena_close(&arena);
 }

@@ -1,0 +1,286 @@
+/* group_commit.c: lets the connections that write one key share a commit.
+ *
+ * A write holds its key's lock until it is durable, so separate transactions on one key take turns
+ * at the speed of the disk. A group that names only one key therefore joins a queue in the SQL
+ * daemon. The leader of the queue locks the key, runs its own commands and then those of the
+ * followers, commits once, and hands out the replies. This is flat combining (Hendler et al., SPAA
+ * 2010). A group that finds no queue leads a new one at once, so it never waits for company.
+ *
+ *     OUTSIDE --> QUEUED --> TAKEN --> ANSWERED, IN_DOUBT, or OUTSIDE if the attempt has failed
+ *        |          |------> OUTSIDE after KILL or a timeout
+ *        |          v
+ *        +------> LEADING --> OUTSIDE, and the first QUEUED follower leads
+ *
+ *   (REDIS-QUEUE-1) A follower gets its replies only after the commit. If the outcome is unknown,
+ *       every connection with a command in the transaction closes (REDIS-GROUP-4).
+ *   (REDIS-QUEUE-2) The members of a queue have the same account and roles, and the same version of
+ *       their privileges. Each follower is admitted, and counted as queries, in its own session.
+ *   (REDIS-QUEUE-3) The leader takes followers only while it holds the lock. Until then, KILL or a
+ *       lock timeout ends a follower alone. Afterwards the follower waits for the outcome.
+ *   (REDIS-QUEUE-4) Only the first attempt of a group uses the queue. If a shared attempt fails,
+ *       each group in it runs again alone, so no client gets the error of another.
+ *   (REDIS-QUEUE-5) A connection has one ticket, so max_connections bounds the queues. The leader
+ *       copies commands and replies, so either side may disappear while the other is suspended.
+ */
+#include "sql/redis/private.h"
+#include "sql/statement/statement.h"
+
+/* A group with more bytes of commands runs alone. */
+#define GROUP_BYTES_MAX (32 * KIB)
+/* A leader takes no further follower once it has used this much for commands and replies. */
+#define SHARED_BYTES_MAX MIB
+
+enum { OUTSIDE, LEADING, QUEUED, TAKEN, ANSWERED, IN_DOUBT };
+
+static struct redis_ticket *ticket_of(struct list_link *link) {
+    return link == NULL ? NULL : CONTAINER_OF(link, struct redis_ticket, link);
+}
+
+static void wake_as(struct redis_ticket *ticket, uint8_t state) {
+    ticket->state = state;
+    waiter_wake(CONTAINER_OF(ticket, struct redis_client, ticket)->options.waiter);
+}
+
+/* ---- joining a queue ---- */
+
+static bool names_one_key(const struct redis_call *call) {
+    const struct redis_definition *definition = call->definition;
+    if (definition->keys.first != 1 || definition->run == redis_move) return false;
+    return definition->keys.last == 1 ||
+           (definition->keys.last < 0 && call->word_count <= 1u + (uint32_t)definition->keys.step);
+}
+
+/* The writes of a row run triggers, which may ask for the user or the connection. */
+static bool may_share(const struct redis_group *group) {
+    if (!group->locks || (group->is_exec && group->client->multi.watch_count > 0)) return false;
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < group->call_count; i++) {
+        const struct redis_call *call = &group->calls[i];
+        if (!names_one_key(call) || call->word_count > GROUP_BYTES_MAX) return false;
+        for (uint32_t k = 0; k < call->word_count; k++)
+            bytes += sizeof *call->words + call->words[k].size;
+        if (bytes > GROUP_BYTES_MAX || !slice_equal(call->words[1], group->calls[0].words[1]))
+            return false;
+    }
+    return !redis_names_row(group->calls[0].words[1]);
+}
+
+/* Returns the key, with everything else that the effect of a command depends on (REDIS-QUEUE-2). */
+static struct slice queue_name(const struct redis_group *group) {
+    const struct session *session = group->session;
+    const struct slice roles = value_slice(&session->client.roles.value);
+    const uint64_t numbers[] = {session->client.account_id,
+                                session->accounts_version,
+                                session->origin_server_id,
+                                session_packet_bytes_max(session),
+                                group->client->database,
+                                group->client->protocol,
+                                roles.size};
+    struct buffer name = buffer_of(group->arena);
+    buffer_append(&name, slice_of(numbers, sizeof numbers));
+    buffer_append(&name, roles);
+    buffer_append(&name, group->calls[0].words[1]);
+    return buffer_slice(&name);
+}
+
+static void lead(struct redis_ticket *ticket) {
+    ticket->state = LEADING;
+    list_open(&ticket->queued);
+    list_open(&ticket->taken);
+    slice_map_put(ticket->leaders, ticket->name, ticket);
+}
+
+/* Returns the leader of the group's queue, or NULL after it has made the group the leader. */
+static struct redis_ticket *find_leader(struct redis_group *group) {
+    struct redis_ticket *ticket = &group->client->ticket;
+    struct sql_server *server = group->session->server;
+    *ticket = (struct redis_ticket){.group = group,
+                                    .leaders = &server->redis_leaders,
+                                    .name = queue_name(group),
+                                    .joined_ms = (int64_t)(server->wall_us / 1000)};
+    struct redis_ticket *leader = slice_map_find(ticket->leaders, ticket->name);
+    if (leader == NULL) lead(ticket);
+    return leader;
+}
+
+/* ---- following ---- */
+
+static void wait_while_queued(struct redis_group *group) {
+    static const struct key_error timeout = {
+        .number = ER_LOCK_WAIT_TIMEOUT,
+        .message = {(const uint8_t *)"Lock wait timeout exceeded; try restarting transaction", 54}};
+    struct redis_ticket *ticket = &group->client->ticket;
+    struct waiter *waiter = group->waiter;
+    const uint64_t until_us =
+        waiter->now_us + (uint64_t)group->session->settings->lock_wait_ms * 1000;
+    while (ticket->state == QUEUED && waiter->now_us < until_us) {
+        waiter->deadline_us = until_us;
+        if (waiter_wait(waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
+    }
+    waiter->deadline_us = UINT64_MAX;
+    if (ticket->state != QUEUED) return;
+    redis_leave_queue(ticket);
+    if (redis_goes_on(group)) group->error = &timeout;
+}
+
+/* Puts off a KILL until the outcome is known (REDIS-QUEUE-3). Only a shutdown does not wait. */
+static void wait_while_taken(struct redis_ticket *ticket, struct waiter *waiter) {
+    enum cancel_cause cause = CANCEL_NOT;
+    while (ticket->state == TAKEN && waiter->cancel != CANCEL_SHUTDOWN) {
+        cause = MAX(cause, waiter->cancel);
+        waiter_clear_cancel(waiter);
+        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_CANCELLED) continue;
+    }
+    waiter->cancel = MAX(cause, waiter->cancel);
+}
+
+/* The wait is a statement, so that the process list shows it. It holds no version of the
+ * dictionary, because the leader may be waiting for a schema change. */
+static void follow(struct redis_group *group) {
+    struct session *session = group->session;
+    struct result_sink unused = {0};
+    statement_begin(session, &unused, group->description, COMMAND_QUERY);
+    schema_release(session_cluster(session), session->schema);
+    session->schema = NULL;
+    session->wait_state = "Waiting for another write of the key";
+    wait_while_queued(group);
+    wait_while_taken(&group->client->ticket, group->waiter);
+    session->wait_state = NULL;
+    statement_end(session);
+}
+
+bool redis_await_turn(struct redis_group *group) {
+    struct redis_ticket *ticket = &group->client->ticket;
+    if (!may_share(group) || find_leader(group) == NULL) return true;
+    if (!redis_admit(group) || !redis_goes_on(group)) return false;
+    /* The admission may have waited, and may have found newer privileges. */
+    struct redis_ticket *leader = find_leader(group);
+    if (leader == NULL) return true;
+    ticket->state = QUEUED;
+    list_push_last(&leader->queued, &ticket->link);
+    follow(group);
+    if (ticket->state == LEADING || ticket->state == OUTSIDE) return group->error == NULL;
+    if (ticket->state != ANSWERED) session_doubt(group->session); /* REDIS-QUEUE-1 */
+    redis_leave_queue(ticket);
+    return false;
+}
+
+/* ---- leading ---- */
+
+bool redis_has_followers(const struct redis_group *group) {
+    const struct redis_ticket *ticket = &group->client->ticket;
+    return ticket->state == LEADING && !list_is_empty(&ticket->queued);
+}
+
+static bool has_text(const struct redis_item *item) {
+    return item->kind == REDIS_STATUS || item->kind == REDIS_ERROR || item->kind == REDIS_STRING ||
+           item->kind == REDIS_VERBATIM;
+}
+
+static struct redis_call *copy_calls(const struct redis_group *from, struct arena *arena) {
+    struct redis_call *calls = arena_alloc(arena, from->call_count * sizeof *calls);
+    for (uint32_t i = 0; i < from->call_count; i++) {
+        const struct redis_call *call = &from->calls[i];
+        struct slice *words = arena_alloc(arena, call->word_count * sizeof *words);
+        for (uint32_t k = 0; k < call->word_count; k++)
+            words[k] = arena_copy(arena, call->words[k]);
+        calls[i] = (struct redis_call){
+            .definition = call->definition, .words = words, .word_count = call->word_count};
+    }
+    return calls;
+}
+
+/* Runs the commands of the first follower in the leader's group, and returns the size of their
+ * replies. */
+static size_t take_follower(struct redis_group *group, struct redis_ticket *follower) {
+    struct redis_call *const own_calls = group->calls;
+    const uint32_t own_count = group->call_count, first = group->item_count;
+    list_remove(&follower->link);
+    list_push_last(&group->client->ticket.taken, &follower->link);
+    follower->state = TAKEN;
+    follower->first_item = first;
+    group->calls = copy_calls(follower->group, group->arena);
+    group->call_count = follower->group->call_count;
+    if (follower->group->is_exec) redis_reply_count(group, REDIS_ARRAY, group->call_count);
+    redis_find_keys(group);
+    redis_run_calls(group);
+    group->calls = own_calls;
+    group->call_count = own_count;
+    /* The commands may have yielded, so the follower is looked up again (REDIS-QUEUE-5). */
+    follower = ticket_of(list_last(&group->client->ticket.taken));
+    if (follower != NULL && follower->first_item == first) follower->end_item = group->item_count;
+    size_t bytes = 0;
+    for (uint32_t i = first; i < group->item_count && bytes <= SHARED_BYTES_MAX; i++)
+        bytes +=
+            sizeof *group->items + (has_text(&group->items[i]) ? group->items[i].text.size : 0);
+    return bytes;
+}
+
+static void answer_followers(const struct redis_group *group) {
+    struct list *taken = &group->client->ticket.taken;
+    for (struct redis_ticket *follower; (follower = ticket_of(list_pop_first(taken))) != NULL;) {
+        struct redis_group *own = follower->group;
+        own->item_count = own->item_capacity = follower->end_item - follower->first_item;
+        own->items = arena_alloc(own->arena, own->item_count * sizeof *own->items);
+        for (uint32_t i = 0; i < own->item_count; i++) {
+            struct redis_item *item = &own->items[i];
+            *item = group->items[follower->first_item + i];
+            if (has_text(item)) item->text = arena_copy(own->arena, item->text);
+        }
+        wake_as(follower, ANSWERED);
+    }
+}
+
+void redis_run_followers(struct redis_group *group) {
+    struct redis_ticket *ticket = &group->client->ticket;
+    const size_t bytes_max = group->arena->used_bytes + SHARED_BYTES_MAX;
+    size_t reply_bytes = 0;
+    while (redis_has_followers(group) && group->arena->used_bytes + reply_bytes < bytes_max &&
+           redis_goes_on(group) && group->entries[0]->error == NULL) {
+        struct redis_ticket *follower = ticket_of(list_first(&ticket->queued));
+        /* The key may have expired between the leader's read and the arrival of a later command. */
+        if (follower->joined_ms > group->now_ms || waiter_must_stop(follower->group->waiter)) break;
+        if (ticket->first_item == 0) ticket->first_item = group->item_count;
+        const size_t bytes = take_follower(group, follower);
+        if (bytes > SHARED_BYTES_MAX && group->error == NULL)
+            group->error = redis_own_error(group, "ERR the replies are too large to be copied");
+        reply_bytes += bytes;
+    }
+    if (group->client->options.fault == REDIS_ANSWERS_EARLY && ticket->state == LEADING &&
+        group->error == NULL)
+        answer_followers(group);
+}
+
+/* ---- leaving ---- */
+
+static void dismiss_followers(struct redis_ticket *leader, uint8_t state) {
+    for (struct list_link *link; (link = list_pop_first(&leader->taken)) != NULL;)
+        wake_as(ticket_of(link), state);
+}
+
+bool redis_end_turn(struct redis_group *group) {
+    struct redis_ticket *ticket = &group->client->ticket;
+    if (ticket->state != LEADING) return false;
+    const bool was_shared = ticket->first_item > 0;
+    if (group->error == NULL) answer_followers(group); /* REDIS-QUEUE-1 */
+    if (!session_is_in_doubt(group->session)) dismiss_followers(ticket, OUTSIDE);
+    if (was_shared) group->item_count = ticket->first_item;
+    redis_leave_queue(ticket);
+    return was_shared;
+}
+
+void redis_leave_queue(struct redis_ticket *ticket) {
+    const bool leads = ticket->state == LEADING;
+    ticket->state = OUTSIDE;
+    if (list_holds(&ticket->link)) list_remove(&ticket->link);
+    if (!leads) return;
+    dismiss_followers(ticket, IN_DOUBT);
+    struct redis_ticket *next = ticket_of(list_pop_first(&ticket->queued));
+    if (next == NULL) {
+        slice_map_remove(ticket->leaders, ticket->name);
+        return;
+    }
+    lead(next);
+    list_append(&next->queued, &ticket->queued);
+    wake_as(next, LEADING);
+}
