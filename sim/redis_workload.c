@@ -109,26 +109,51 @@ static void count_up(struct exchange *exchange) {
     exchange->check = check_counts;
 }
 
+static void check_counter(struct exchange *exchange, const struct redis_item *items, size_t count) {
+    int64_t number = 0;
+    (void)count;
+    if (items[0].kind == REDIS_ERROR) return;
+    if (items[0].kind == REDIS_STRING) CHECK(redis_parse_integer(items[0].text, &number));
+    if (number < exchange->floor) /* REDIS-WORKLOAD-4 */
+        history_loss(history_of(exchange), FOUND_LOST, "GET returns %" PRId64 " after %" PRId64,
+                     number, exchange->floor);
+}
+
+static void read_counter(struct redis_workload *client) {
+    struct exchange exchange = {
+        .client = client, .check = check_counter, .floor = client->history->acknowledged};
+    if (session_must_close(client->sql_client.session)) return;
+    add(&exchange, "GET counter");
+    run(&exchange);
+}
+
 /* ---- The client ---- */
 
 static void redis_turn(struct sql_client *client) {
     struct exchange exchange = {.client = CONTAINER_OF(client, struct redis_workload, sql_client)};
     struct sql_client_answer answer = sql_answer_new(client);
-    const uint64_t choice = random_below(&client->random, 3);
+    const uint64_t choice = random_below(&client->random, 16);
     if (*client->options.common.phase == WORKLOAD_AUDIT) return;
     if (!client->has_tables) {
         client->has_tables = sql_run(&answer, "SET innodb_lock_wait_timeout = 1");
         return;
     }
     if (choice == 0) {
+        const uint64_t id =
+            exchange.client->first_id + random_below(&client->random, REDIS_WORKLOAD_COUNT);
+        (void)sql_run(&answer, "KILL QUERY %" PRIu64, id);
+        return;
+    }
+    if (choice < 4) {
         transfer(&exchange);
-    } else if (choice == 1) {
+    } else if (choice < 13) {
         count_up(&exchange);
     } else {
         add(&exchange, "MGET a0 a1 a2 a3");
         exchange.check = check_sum;
     }
     run(&exchange);
+    if (exchange.check == check_counts) read_counter(exchange.client);
 }
 
 void redis_workload_open(struct redis_workload *client, const struct sql_client_options *options) {

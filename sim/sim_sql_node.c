@@ -163,13 +163,16 @@ static void sql_node_open_key_clients(struct sql_node_machine *sql_node,
 
 static void sql_node_open_redis_clients(struct sql_node_machine *sql_node,
                                         const struct workload_options *common) {
+    static const enum redis_fault faults[FAULT_COUNT] = {[FAULT_UNLOCKED_REDIS] = REDIS_SKIPS_LOCKS,
+                                                         [FAULT_EARLY_REDIS_REPLY] =
+                                                             REDIS_ANSWERS_EARLY};
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     for (uint32_t i = 0; i < REDIS_WORKLOAD_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         struct redis_workload *client = &sql_node->redis_clients[i];
         client->history = &sim_cluster->redis_history;
-        client->fault =
-            sim_cluster->options.fault == FAULT_UNLOCKED_REDIS ? REDIS_SKIPS_LOCKS : REDIS_SOUND;
+        client->fault = faults[sim_cluster->options.fault];
+        client->first_id = sql_client.connection_id - i;
         redis_workload_open(client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }

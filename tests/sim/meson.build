@@ -144,6 +144,7 @@ foreach fault : [
     'split-key-reads',
     'split-read-group',
     'unlocked-redis',
+    'early-redis-reply',
     'skip-definitions',
     'early-statement',
     'progress-apart',
