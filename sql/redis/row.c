@@ -108,7 +108,7 @@ static void skip_unknown_fields(struct redis_group *group, struct redis_entry *e
     if (entry->error != NULL) return;
     struct slice *names = arena_array(group->arena, struct slice, target->column_count);
     uint32_t count = 0;
-    for (uint32_t i = 0; i < target->column_count; i++) {
+    for (uint32_t i = 0; i < target->column_count && redis_goes_on(group); i++) {
         if (find_column(&table.columns, target->columns[i]) != NULL)
             names[count++] = target->columns[i];
         waiter_count(group->waiter, table.columns.count);

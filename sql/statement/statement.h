@@ -42,7 +42,7 @@ void statement_end(struct session *session);
  */
 MUST_USE enum status statement_admit(struct session *session);
 /* Sets what the process list shows between statements. KILL QUERY and the memory limits cancel a
- * session only while it does not sleep. The text must stay valid until the next call or statement. */
+ * session only while it does not sleep. The text must stay valid as long as it is shown. */
 void statement_show(struct session *session, enum command_kind kind, struct slice text);
 /* Fails with ER_MUST_CHANGE_PASSWORD (1820) if the password has expired, unless the statement can
  * set a new one. */
