@@ -243,17 +243,19 @@ void deployment_client_socket(const struct deployment *deployment,
         deployment_socket(deployment, node, "mysql.sock", path_out);
 }
 
-/* Daemons that share the MySQL port also share the given ports. Each then gets one of the following
- * HTTP ports too, so that it can be checked by itself. Other daemons get consecutive ports. */
+/* Daemons that share the MySQL port also share the Redis port. They share the HTTP port only on
+ * request, because the programs of format level 4 give each daemon its own, and a rolling upgrade
+ * cannot move a port that another daemon holds (E7). Each daemon always has an HTTP port of its
+ * own, so that it can be checked by itself. */
 struct optional_ports deployment_optional_ports(const struct deployment *deployment,
                                                 const struct deployment_node *node) {
-    const struct optional_ports given = {deployment->clients.redis_port,
-                                         deployment->clients.http_port};
-    const bool is_shared = deployment->port != 0;
-    if (node == NULL) return is_shared ? given : (struct optional_ports){0};
-    return (struct optional_ports){
-        .redis = given.redis == 0 || is_shared ? 0 : given.redis + node->index,
-        .http = given.http == 0 ? 0 : given.http + is_shared + node->index};
+    const uint64_t redis = deployment->clients.redis_port, http = deployment->clients.http_port;
+    const bool shares_redis = deployment->port != 0;
+    const bool shares_http = deployment->port != 0 && deployment->clients.shares_http_port;
+    if (node == NULL)
+        return (struct optional_ports){shares_redis ? redis : 0, shares_http ? http : 0};
+    return (struct optional_ports){.redis = redis == 0 || shares_redis ? 0 : redis + node->index,
+                                   .http = http == 0 ? 0 : http + shares_http + node->index};
 }
 
 void deployment_listen_address(const struct deployment *deployment, uint64_t port,
@@ -458,9 +460,13 @@ void deployment_client_settings(struct client_options *clients,
          .value = &clients->http_port,
          .greatest = UINT16_MAX - DEPLOYMENT_SQL_MAX,
          .what = "N",
-         .help = "Serve the REST interface and GET /ready on this port. Several SQL daemons share "
-                 "it, and each also gets one of the following ports. Default: 0, which opens no "
-                 "port."},
+         .help = "Serve the REST interface and GET /ready on this port. Further SQL daemons get "
+                 "the following ports. Default: 0, which opens no port."},
+        {.name = "share-http-port",
+         .kind = SETTING_FLAG,
+         .value = &clients->shares_http_port,
+         .help = "Let the SQL daemons share --http-port, as they share --port. Each then also gets "
+                 "one of the following ports."},
         {.name = "max-connections",
          .kind = SETTING_NUMBER,
          .value = &clients->connections_max,
@@ -477,7 +483,9 @@ void deployment_client_settings(struct client_options *clients,
          .help = "The time that a client has to log in. Default: 10."},
     };
     memcpy(rows_out, rows, sizeof rows);
-    for (size_t i = 0; i < CLIENT_SETTING_COUNT; i++) rows_out[i].daemon_group = "sqld";
+    /* The flag is the only one that tessera-sqld does not know. */
+    for (size_t i = 0; i < CLIENT_SETTING_COUNT; i++)
+        if (rows[i].kind != SETTING_FLAG) rows_out[i].daemon_group = "sqld";
 }
 
 /* Appends a line for each optional setting that does not have its default. */

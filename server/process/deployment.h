@@ -27,6 +27,7 @@ struct client_options {
     char socket[93]; /* The Unix socket for clients, if it is not in the cluster's directory. */
     uint64_t redis_port, http_port; /* deployment_optional_ports derives those of each daemon. */
     uint64_t connections_max, connect_timeout_s;
+    bool shares_http_port;
 };
 
 /* This directory as one host of a cluster that may have several (wire/host.h). */
@@ -79,7 +80,7 @@ struct deployment {
     uint64_t start_timeout_s;
 };
 
-enum { CLIENT_SETTING_COUNT = 6 };
+enum { CLIENT_SETTING_COUNT = 7 };
 /* Writes the definitions of the options in struct client_options, in the order of its fields. */
 void deployment_client_settings(struct client_options *clients,
                                 struct setting rows_out[CLIENT_SETTING_COUNT]);

@@ -300,9 +300,9 @@ static void ports_print(const struct status_report *report) {
         up_clients_print_optional(deployment, NULL);
     } else if (deployment->clients.redis_port != 0 || deployment->clients.http_port != 0) {
         printf("\n");
-        for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++)
-            if (nodes[i].role == ROLE_SQL) up_clients_print_optional(deployment, &nodes[i]);
     }
+    for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++)
+        if (nodes[i].role == ROLE_SQL) up_clients_print_optional(deployment, &nodes[i]);
 }
 
 void report_print(struct status_report *report, const struct verdict *verdict) {

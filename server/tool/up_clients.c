@@ -38,12 +38,17 @@ static bool is_any_sql_running(const struct deployment *deployment) {
     return false;
 }
 
+static size_t value_size(const struct setting *setting) {
+    if (setting->kind == SETTING_WORD) return strlen(setting->value) + 1;
+    return setting->kind == SETTING_FLAG ? sizeof(bool) : sizeof(uint64_t);
+}
+
 bool up_clients_apply(struct up_clients *clients, struct deployment *deployment) {
     struct setting given[CLIENT_SETTING_COUNT], kept[CLIENT_SETTING_COUNT];
     deployment_client_settings(&clients->options, given);
     deployment_client_settings(&deployment->clients, kept);
     for (size_t i = 0; i < CLIENT_SETTING_COUNT; i++) {
-        size_t size = given[i].kind == SETTING_WORD ? strlen(given[i].value) + 1 : sizeof(uint64_t);
+        const size_t size = value_size(&given[i]);
         if (!clients->was_given[i] && !clients->is_complete) continue;
         if (memcmp(kept[i].value, given[i].value, size) == 0) continue;
         if (is_any_sql_running(deployment)) {

@@ -26,7 +26,7 @@ APP = basic("app", "se:cr.et")
 @pytest.fixture(scope="module")
 def cluster():
     port = free_port()
-    with Cluster("--sql", "2", "--shards", "4", "--memory", "512M", "--http-port", str(port)) as running:
+    with Cluster("--sql", "2", "--shards", "4", "--memory", "512M", "--http-port", str(port), "--share-http-port") as running:
         running.http = port
         running.mysql("CREATE DATABASE d; CREATE USER app IDENTIFIED BY 'se:cr.et'; GRANT SELECT ON d.* TO app;"
                       "CREATE TABLE d.t (id INT PRIMARY KEY, n INT, s VARCHAR(20));"

@@ -25,7 +25,7 @@ def test_haproxy_sends_clients_only_to_ready_daemons(tmp_path_factory):
         text = re.search(r"```haproxy\n(.*?)```", page, re.DOTALL)[1].replace("10.0.0.100:3306", f"127.0.0.1:{port}")
         for i, sql_port in enumerate(cluster.sql_ports(), 1):
             sql(sql_port, "DO 1")  # A login waits until the daemons have generated their keys.
-            text = text.replace(f"10.0.0.{i}:3306 check port 8306", f"127.0.0.1:{sql_port} check port {port + 1 + i}")
+            text = text.replace(f"10.0.0.{i}:3306 check port 8306", f"127.0.0.1:{sql_port} check port {port + i}")
         (home / "haproxy.cfg").write_text(f"global\n    maxconn 50\n    stats socket {home}/socket\n{text}")
         with subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", home / "haproxy.cfg"]) as haproxy:
             try:

@@ -110,7 +110,7 @@ def create_tables(cluster):
 def cluster():
     port = free_port()
     with Cluster("--sql", "2", "--shards", "4", "--memory", "512M", "--http-port", str(port)) as running:
-        running.http = port + 1  # That of sql1. Both daemons share the given one.
+        running.http = port
         create_tables(running)
         yield running
 

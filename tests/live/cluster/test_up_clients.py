@@ -157,3 +157,21 @@ def test_the_shell_completes_commands_options_and_nodes(cluster, line, offered):
     script = f""". {ROOT}/etc/tessera.bash; COMP_WORDS=({TOOL} {line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
                  _tessera {TOOL} "${{COMP_WORDS[-1]}}" "${{COMP_WORDS[-2]}}"; echo "${{COMPREPLY[@]}}" """
     assert sorted(succeeds("bash", "-c", script, env={**os.environ, "TESSERA_DATA": cluster.data}).split()) == offered.split()
+
+
+def test_each_sql_daemon_keeps_its_http_port_unless_they_are_told_to_share():
+    """A rolling upgrade from format level 4 needs the ports to stay where they are."""
+    port = free_port()
+
+    def open_ports():
+        return [i for i in range(4) if accepts("127.0.0.1", port + i)]
+
+    with Cluster("--sql", "2", "--memory", "512M", "--http-port", str(port)) as cluster:
+        cluster.tool("kill", "sql1")
+        assert open_ports() == [1]
+        assert "tessera down" in cluster.tool("up", "--background", "--share-http-port", check=False)
+        cluster.tool("down")
+        cluster.tool("up", "--background", "--share-http-port")
+        cluster.tool("kill", "sql1")
+        assert open_ports() == [0, 2]
+        assert f"sql2 serves REST and /ready at http://127.0.0.1:{port + 2}" in cluster.tool("status")
