@@ -32,6 +32,9 @@ struct cluster_fault {
     uint16_t shard;
     uint32_t term;
 };
+/* Returns whether the shard that has ended a transaction has been unavailable for as long as a
+ * request waits. A transaction that blames no shard still needs the system shard. */
+bool cluster_fault_has_lasted(const struct cluster *cluster, const struct cluster_fault *fault);
 /* Puts the cause of `status`, which is ABORTED or UNAVAILABLE, into words. Returns false if neither
  * `fault` nor the present state of the cluster explains it. */
 bool cluster_explain(const struct cluster *cluster, enum status status,

@@ -112,11 +112,26 @@ bool cluster_reaches_all_data(const struct cluster *cluster, struct cluster_reas
     return false;
 }
 
+static uint16_t fault_shard(const struct cluster_fault *fault) {
+    return fault->kind == CLUSTER_FAULT_SHARD ? fault->shard : SHARD_SYSTEM;
+}
+
+static bool shard_has_timed_out(const struct cluster *cluster, uint16_t shard) {
+    return shard <= SHARDS_TOTAL_MAX && cluster->reach.blocked_ticks[shard] == TIMEOUT_TICKS &&
+           reach_is_blocked(cluster, shard);
+}
+
+bool cluster_fault_has_lasted(const struct cluster *cluster, const struct cluster_fault *fault) {
+    return shard_has_timed_out(cluster, fault_shard(fault));
+}
+
 bool cluster_explain(const struct cluster *cluster, enum status status,
                      const struct cluster_fault *fault, struct cluster_reason *reason_out) {
     if (cluster_is_cut_off(cluster, reason_out)) return true;
+    const bool has_shard = fault->kind == CLUSTER_FAULT_SHARD ||
+                           (status == STATUS_ABORTED && cluster_fault_has_lasted(cluster, fault));
     const struct route_shard *shard =
-        fault->kind == CLUSTER_FAULT_SHARD ? route_shard_find(&cluster->route, fault->shard) : NULL;
+        has_shard ? route_shard_find(&cluster->route, fault_shard(fault)) : NULL;
     if (shard_is_blocked(cluster, shard)) {
         reason_add_blocked(reason_out, cluster, shard);
         return true;
@@ -187,8 +202,7 @@ bool reach_is_controller_mute(const struct reach *reach) {
 }
 
 bool reach_withholds(const struct cluster *cluster, enum message_kind kind, uint16_t shard) {
-    return (kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE) && shard <= SHARDS_TOTAL_MAX &&
-           cluster->reach.blocked_ticks[shard] == TIMEOUT_TICKS && reach_is_blocked(cluster, shard);
+    return (kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE) && shard_has_timed_out(cluster, shard);
 }
 
 /* Returns whether any shard is blocked. */

@@ -50,10 +50,11 @@ enum status key_take_error(struct key_run *run, enum status status) {
     if (run->batch->error != NULL) return status; /* The batch's error has been taken before. */
     enum status cause =
         status == STATUS_INVALID && diagnostics->cause != STATUS_OK ? diagnostics->cause : status;
+    const bool is_outage = cause == STATUS_ABORTED && transaction_has_met_outage(session);
     session->frame->sink = &run->sink;
     answer_send(session, status);
     diagnostics_clear(diagnostics);
-    run->error->is_transient = is_transient(cause) && !session_must_close(session);
+    run->error->is_transient = is_transient(cause) && !is_outage && !session_must_close(session);
     /* A wait for a table lock that times out leaves only its error, and no cause. */
     bool is_over = fails_batch(cause) || run->error->number == ER_LOCK_WAIT_TIMEOUT ||
                    session_must_close(session) || waiter_must_stop(session->waiter) ||

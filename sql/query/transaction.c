@@ -373,12 +373,17 @@ void transaction_explain_failure(struct session *session) {
     diagnostics->cause = cause;
 }
 
+bool transaction_has_met_outage(const struct session *session) {
+    return cluster_fault_has_lasted(session_cluster(session), &session->transaction->fault);
+}
+
 bool transaction_may_repeat(const struct session *session, enum status status) {
     if (session->frame->answer->has_rows) return false;
     if (status == STATUS_OLD_SCHEMA) return true;
     /* After an abort, only the first statement of a transaction is retried, because the client may
      * have acted on the results of earlier ones (TRANSACTION-3). */
-    return status == STATUS_ABORTED && session->transaction->retry.is_possible;
+    return status == STATUS_ABORTED && session->transaction->retry.is_possible &&
+           !transaction_has_met_outage(session);
 }
 
 void transaction_repeat(struct session *session) {

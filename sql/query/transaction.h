@@ -92,6 +92,9 @@ MUST_USE enum status transaction_enter_statement(struct session *session, enum t
                                                  struct txn_outer *outer_out);
 MUST_USE enum status transaction_leave_statement(struct session *session,
                                                  const struct txn_outer *outer, enum status status);
+/* Returns whether the transaction has aborted because of an outage that has outlasted the wait of a
+ * request. Each retry would then wait as long again, and hold locks in other shards (X8). */
+bool transaction_has_met_outage(const struct session *session);
 /* Returns whether a statement that failed with `status` can be retried without the client noticing.
  */
 bool transaction_may_repeat(const struct session *session, enum status status);

@@ -59,6 +59,7 @@ static bool concerns_all(const struct key_error *error) {
     case ER_QUERY_INTERRUPTED:
     case ER_QUERY_TIMEOUT:
     case ER_LOCK_WAIT_TIMEOUT:
+    case ER_LOCK_DEADLOCK:
     case ER_USER_LIMIT_REACHED:
     case ER_SERVER_SHUTDOWN:
     case ER_UNKNOWN_ERROR: return true; /* A shard is unavailable. */

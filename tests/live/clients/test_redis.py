@@ -281,6 +281,19 @@ def test_the_body_of_an_http_request_is_not_run(cluster, redis):
     assert redis("GET", "a") is None
 
 
+@pytest.mark.slow
+def test_a_write_to_several_shards_fails_while_one_is_down():
+    port = free_port()
+    with Cluster("--replicas", "1", "--memory", "512M", "--redis-port", str(port)) as lossy, Client(port) as client:
+        keys = [f"k{i}" for i in range(20)]
+        assert client.pipeline([["INCR", key] for key in keys]) == [1] * 20
+        lossy.tool("kill", "store2")
+        for commands in ([["MSET", *(word for key in keys for word in (key, 7))]], [["INCR", key] for key in keys]):
+            assert all("store2" in reply and "is down" in reply for reply in client.pipeline(commands))
+        lossy.tool("start", "store2")
+        assert wait_until(lambda: client("MGET", *keys) == [b"1"] * 20)
+
+
 def test_acknowledged_writes_survive_a_crash(cluster, redis):
     redis.pipeline([f"SET k{i} {i}" for i in range(50)])
     cluster.restart()
