@@ -115,7 +115,7 @@ static bool submit(struct redis_group *group, struct key_batch *batch) {
         const struct key_operation *operation = &batch->operations[i];
         if (operation->error == NULL || !redis_keyspace_is_missing(operation)) continue;
         group->error = is_done ? operation->error : batch->error;
-        group->remedy = REDIS_CREATE_KEYSPACE;
+        group->remedy = REDIS_SUPPLY_KEYSPACE;
     }
     return group->error == NULL;
 }
@@ -153,11 +153,15 @@ static void collect_writes(struct redis_group *group) {
         }
 }
 
+static bool needs_read(const struct redis_group *group, const struct redis_entry *entry) {
+    return entry->error == NULL && (entry->row != NULL || !group->lacks_keyspace);
+}
+
 static void take_reads(struct redis_group *group, struct redis_entry *const *entries,
                        uint32_t count, const struct key_operation *read) {
     for (uint32_t i = 0; i < count; i++) {
         struct redis_entry *entry = entries[i];
-        if (entry->error != NULL) continue;
+        if (!needs_read(group, entry)) continue;
         (entry->row != NULL ? redis_row_take : redis_keyspace_take)(group, entry, read++);
         waiter_count(group->waiter, REDIS_ITEM_WORK);
     }
@@ -171,7 +175,7 @@ void redis_load(struct redis_group *group, struct redis_entry *const *entries, u
         .operations = reads, .arena = group->arena, .keeps_transaction = group->keeps_transaction};
     for (uint32_t i = 0; i < count; i++) {
         const struct redis_entry *entry = entries[i];
-        if (entry->error != NULL) continue;
+        if (!needs_read(group, entry)) continue;
         reads[batch.count] =
             entry->row != NULL ? redis_row_read(entry) : redis_keyspace_read(group, entry);
         reads[batch.count++].kind = locks ? KEY_READ_FOR_UPDATE : KEY_READ;
@@ -195,6 +199,7 @@ const struct key_operation *redis_query(struct redis_group *group, struct key_st
     collect_writes(group);
     if (!send_writes(group, TRANSACTION_STAYS)) return NULL;
     struct key_operation *operation = arena_new(arena, struct key_operation);
+    if (group->lacks_keyspace) return operation;
     *operation =
         (struct key_operation){.kind = KEY_STATEMENT, .statement = &statement, .values = values};
     struct key_batch batch = {.operations = operation,

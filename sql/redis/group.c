@@ -13,6 +13,8 @@
  *       is unknown, the connection closes without a reply (X7).
  *   (REDIS-GROUP-5) The session does not sleep between the batches of a group. The process list
  *       thus shows a long command that runs in memory, and KILL QUERY ends it.
+ *   (REDIS-GROUP-6) Only a group that may write creates the keyspace. To any other, a missing table
+ *       is an empty one. A read thus works on a standby, and puts no table in the way of a restore.
  */
 #include "sql/query/query.h"
 #include "sql/redis/private.h"
@@ -84,6 +86,7 @@ static void choose_mode(struct redis_group *group) {
         const enum redis_access access = group->calls[i].definition->access;
         /* Outside MULTI, a flush commits piece by piece, so that it works at any size. */
         group->locks |= access == REDIS_WRITES || (access == REDIS_FLUSHES && group->is_exec);
+        group->may_write |= access == REDIS_WRITES || access == REDIS_FLUSHES;
         scans |= access == REDIS_SCANS;
     }
     group->keeps_transaction = group->locks || scans;
@@ -114,7 +117,8 @@ static void attempt_open(struct redis_group *group) {
                                   .calls = group->calls,
                                   .call_count = group->call_count,
                                   .uncounted = group->uncounted,
-                                  .is_exec = group->is_exec};
+                                  .is_exec = group->is_exec,
+                                  .lacks_keyspace = group->lacks_keyspace};
     group->description = describe(group);
     choose_mode(group);
     if (group->session == NULL) return;
@@ -218,7 +222,9 @@ static void attempt_exec(struct redis_group *group) {
 static bool prepares_repeat(struct redis_group *group) {
     if (session_must_close(group->session)) return false;
     switch (group->remedy) {
-    case REDIS_CREATE_KEYSPACE: return redis_keyspace_create(group);
+    case REDIS_SUPPLY_KEYSPACE: /* REDIS-GROUP-6 */
+        group->lacks_keyspace = !group->may_write;
+        return group->lacks_keyspace || redis_keyspace_create(group);
     case REDIS_SKIP_UNKNOWN_FIELDS:
     case REDIS_RUN_ALONE: return true;
     case REDIS_NO_REMEDY: break;
@@ -231,6 +237,7 @@ static void run_attempts(struct redis_group *group) {
     struct redis_client *client = group->client;
     const struct arena_mark mark = arena_mark(&client->arena);
     const uint8_t database = client->database;
+    group->lacks_keyspace = false;
     for (uint32_t attempt = 1;; attempt++) {
         attempt_open(group);
         if (attempt == 1 && !redis_await_turn(group)) return;

@@ -128,7 +128,7 @@ static void on_error(struct result_sink *sink, uint16_t number, const char *sqls
     creation->error->message = slice_of_text(
         arena_printf(arena,
                      "the table " REDIS_KEYSPACE " is missing, and cannot be created: %s. The "
-                     "first command of an account with the CREATE privilege creates it",
+                     "first write of an account with the CREATE privilege creates it",
                      arena_text(arena, message)));
 }
 

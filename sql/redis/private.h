@@ -171,7 +171,7 @@ struct redis_operations {
 /* What may let a failed attempt succeed, other than repeating it. */
 enum redis_remedy {
     REDIS_NO_REMEDY,
-    REDIS_CREATE_KEYSPACE,
+    REDIS_SUPPLY_KEYSPACE,
     REDIS_SKIP_UNKNOWN_FIELDS,
     REDIS_RUN_ALONE
 };
@@ -187,6 +187,8 @@ struct redis_group {
     uint32_t call_count;
     uint32_t uncounted; /* The commands that the next batch counts as queries. */
     bool is_exec, locks, keeps_transaction;
+    bool may_write;
+    bool lacks_keyspace;  /* An earlier attempt has found no table, so all keys are absent. */
     bool has_transaction; /* A batch has kept its transaction. */
     int64_t now_ms;       /* The time by which all commands of the group judge expiry. */
     struct slice description;
@@ -256,7 +258,7 @@ void redis_load(struct redis_group *group, struct redis_entry *const *entries, u
 /* (fiber) Writes the dirty entries, and commits. */
 void redis_commit(struct redis_group *group);
 /* (fiber) Writes the dirty entries, and runs a statement on the keyspace. Returns its results in
- * `arena`, or NULL if the attempt has failed. */
+ * `arena`, or NULL if the attempt has failed. It has no rows if the group lacks the keyspace. */
 const struct key_operation *redis_query(struct redis_group *group, struct key_statement statement,
                                         const struct value *values, struct arena *arena);
 struct key_operation *redis_add_operation(struct redis_group *group, struct redis_operations *list);

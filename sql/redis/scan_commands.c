@@ -197,7 +197,7 @@ void redis_dbsize(struct redis_group *group, const struct redis_call *call) {
     const struct key_operation *read =
         redis_query(group, STATEMENT("SELECT COUNT(*) FROM " REDIS_KEYSPACE " WHERE db = ?", 1),
                     &database, group->arena);
-    if (read != NULL) redis_reply_integer(group, read->rows[0].i);
+    if (read != NULL) redis_reply_integer(group, read->row_count > 0 ? read->rows[0].i : 0);
 }
 
 /* ---- FLUSHDB and FLUSHALL ---- */

@@ -59,6 +59,21 @@ def test_keys_are_rows_of_a_table(redis, root):
     assert codes(redis.pipeline(["INCR c", "HGET bad f", "DEL bad"])) == [42, "ERR", 1]
 
 
+def test_only_a_write_creates_the_keyspace(redis, root):
+    run(root, "DROP DATABASE redis")
+    run(root, "INSERT d.t (id, n) VALUES (1, 5)")
+    reads = ["GET a", "HGET sql:d.t:1 n", "TTL a", "DBSIZE", "SCAN 0", "KEYS *", "RANDOMKEY", "INFO keyspace"]
+    expected = [None, b"5", -2, 0, [b"0", []], [], None, b"# Keyspace\r\n"]
+    assert redis.pipeline(reads) == [redis(*read.split()) for read in reads] == expected
+    assert rows(root, "SHOW DATABASES LIKE 'redis'") == []
+    run(root, "SET GLOBAL super_read_only = ON")
+    try:
+        assert codes(redis.pipeline(["GET a", "SET a 1", "GET a"])) == [None, "READONLY", None]
+    finally:
+        run(root, "SET GLOBAL read_only = OFF")
+    assert redis.pipeline(["WATCH a", "MULTI", "INCR a", "EXEC", "GET a"])[3:] == [[1], b"1"]
+
+
 def test_an_expired_key_is_absent_and_then_purged(redis, root):
     redis.pipeline(["SET a 5 PX 30", "HSET h f v", "PEXPIRE h 30"])
     wait_until(lambda: redis("EXISTS", "a", "h") == 0)
