@@ -23,7 +23,6 @@
  *       copies commands and replies, so either side may disappear while the other is suspended.
  */
 #include "sql/redis/private.h"
-#include "sql/statement/statement.h"
 
 /* A group with more bytes of commands runs alone. */
 #define GROUP_BYTES_MAX (32 * KIB)
@@ -134,21 +133,6 @@ static void wait_while_taken(struct redis_ticket *ticket, struct waiter *waiter)
     waiter->cancel = MAX(cause, waiter->cancel);
 }
 
-/* The wait is a statement, so that the process list shows it. It holds no version of the
- * dictionary, because the leader may be waiting for a schema change. */
-static void follow(struct redis_group *group) {
-    struct session *session = group->session;
-    struct result_sink unused = {0};
-    statement_begin(session, &unused, group->description, COMMAND_QUERY);
-    schema_release(session_cluster(session), session->schema);
-    session->schema = NULL;
-    session->wait_state = "Waiting for another write of the key";
-    wait_while_queued(group);
-    wait_while_taken(&group->client->ticket, group->waiter);
-    session->wait_state = NULL;
-    statement_end(session);
-}
-
 bool redis_await_turn(struct redis_group *group) {
     struct redis_ticket *ticket = &group->client->ticket;
     if (!may_share(group) || find_leader(group) == NULL) return true;
@@ -158,7 +142,10 @@ bool redis_await_turn(struct redis_group *group) {
     if (leader == NULL) return true;
     ticket->state = QUEUED;
     list_push_last(&leader->queued, &ticket->link);
-    follow(group);
+    group->session->wait_state = "Waiting for group commit";
+    wait_while_queued(group);
+    wait_while_taken(ticket, group->waiter);
+    group->session->wait_state = NULL;
     if (ticket->state == LEADING || ticket->state == OUTSIDE) return group->error == NULL;
     if (ticket->state != ANSWERED) session_doubt(group->session); /* REDIS-QUEUE-1 */
     redis_leave_queue(ticket);
