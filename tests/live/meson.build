@@ -19,6 +19,7 @@ live_tests = {
     'clients/mysql_tools': ['extended'],
     'clients/redis': [],
     'clients/redis_differential': ['extended'],
+    'clients/redis_group_commit': [],
     'clients/rest': [],
     'clients/sysbench': ['extended', 'alone'],
     'clients/websites': ['extended'],

@@ -1,0 +1,190 @@
+"""Tests that Redis connections that write one key share commits, and still succeed and fail separately.
+
+A SQL transaction holds the key's lock until the queue has the wanted members, so no test depends on timing.
+"""
+import concurrent.futures
+import contextlib
+
+import pymysql
+import pytest
+
+from live import Cluster, free_port, wait_until
+from queries import run
+from resp import Client
+
+QUEUED = "Waiting for group commit"
+
+
+class Scene:
+    """Connections to one SQL daemon. `root` watches, and `holder` holds locks."""
+
+    def __init__(self, cluster, stack):
+        self.cluster, self.stack = cluster, stack
+        self.root, self.holder = (
+            stack.enter_context(pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True))
+            for _ in range(2))
+        self.redis = self.connect()
+
+    def connect(self, *login):
+        client = self.stack.enter_context(Client(self.cluster.redis))
+        assert not login or client("AUTH", *login) == "OK"
+        client.id = client("CLIENT", "ID")
+        return client
+
+    def sql(self, *statements):
+        return [list(run(self.root, each)) for each in statements][-1]
+
+    def lock(self):
+        run(self.holder, "BEGIN")
+        run(self.holder, "SELECT 1 FROM redis.keyspace WHERE db = 0 AND name = 'k' FOR UPDATE")
+
+    def unlock(self):
+        run(self.holder, "ROLLBACK")
+
+    def state(self, client):
+        return self.sql(f"SELECT state FROM information_schema.processlist WHERE id = {client.id}")[0][0]
+
+    def start(self, commands, state=QUEUED, login=()):
+        """Sends a command or a list of them on a new connection, and returns it when it has this state."""
+        client = self.connect(*login)
+        client.send([commands] if isinstance(commands, str) else commands)
+        wait_until(lambda: self.state(client) == state)
+        return client
+
+    def lead(self, commands, login=()):
+        return self.start(commands, "Waiting for row lock", login)
+
+    def commits(self):
+        return int(self.sql("SHOW GLOBAL STATUS LIKE 'Handler_commit'")[0][1])
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    port = free_port()
+    with Cluster("--storage", "2", "--sql", "1", "--shards", "2", "--memory", "1G", "--redis-port", str(port)) as running:
+        running.redis = port
+        yield running
+
+
+@pytest.fixture
+def scene(cluster):
+    with contextlib.ExitStack() as stack:
+        opened = Scene(cluster, stack)
+        assert opened.redis("SET", "k", 0) == "OK"
+        yield opened
+
+
+@contextlib.contextmanager
+def stalled_commit(scene):
+    """Gives three clients whose INCRs have run in one transaction, and a function that lets it go on to its commit."""
+    scene.sql("CREATE TRIGGER redis.stall BEFORE UPDATE ON redis.keyspace FOR EACH ROW DO GET_LOCK('gate', 100), RELEASE_LOCK('gate')",
+              "DO GET_LOCK('gate', 100)")
+    try:
+        scene.lock()
+        clients = [scene.lead("INCR k"), scene.start("INCR k"), scene.start("INCR k")]
+        scene.unlock()
+        wait_until(lambda: scene.state(clients[0]) == "User lock")
+        yield clients, lambda: scene.sql("DO RELEASE_LOCK('gate')")
+    finally:
+        scene.sql("DO RELEASE_LOCK('gate')", "DROP TRIGGER redis.stall")
+
+
+def test_queued_writes_share_one_commit_and_get_their_own_replies(scene):
+    scene.lock()
+    counters = [scene.lead("INCR k")] + [scene.start("INCR k") for _ in range(19)]
+    wrong, limiter = scene.start("HSET k f v"), scene.start(["MULTI", "INCR k", "EXPIRE k 1000", "EXEC"])
+    pipeline = scene.start(["APPEND k x", "GET k", "GETSET k last"])
+    before = scene.commits()
+    scene.unlock()
+    assert [each.read() for each in counters] == list(range(1, 21))
+    assert wrong.read().startswith("WRONGTYPE")
+    assert [limiter.read() for _ in range(4)] == ["OK", "QUEUED", "QUEUED", [21, 1]]
+    assert [pipeline.read() for _ in range(3)] == [3, b"21x", b"21x"]
+    assert scene.commits() - before == 1
+    assert scene.sql("SELECT value FROM redis.keyspace WHERE name = 'k'") == [(b"last",)]
+
+
+def test_each_increment_of_a_hot_counter_counts_once(scene):
+    clients = [scene.connect() for _ in range(16)]
+    with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+        seen = list(pool.map(lambda client: [client("INCR", "k") for _ in range(50)], clients))
+    assert sorted(sum(seen, [])) == list(range(1, 801))
+
+
+def test_watch_notices_a_shared_commit(scene):
+    scene.lock()
+    up, down = scene.lead("INCR k"), scene.start("DECR k")
+    watcher = scene.lead(["WATCH k", "MULTI", "INCR k", "EXEC"])
+    scene.unlock()
+    assert (up.read(), down.read(), [watcher.read() for _ in range(4)][-1]) == (1, 0, None)
+
+
+def test_a_follower_has_its_own_privileges_and_quota(scene):
+    scene.sql("CREATE USER ann IDENTIFIED BY 'pw' WITH MAX_QUERIES_PER_HOUR 2", "CREATE USER bob IDENTIFIED BY 'pw'",
+              "GRANT ALL ON redis.* TO ann, bob")
+    scene.lock()
+    served = [scene.lead("INCR k", ("ann", "pw")), scene.start("INCR k", login=("ann", "pw"))]
+    assert "1226" in scene.connect("ann", "pw")("INCR", "k")
+    earlier = scene.lead("GETEX k", ("bob", "pw"))
+    scene.sql("REVOKE ALL ON redis.* FROM bob")
+    assert scene.connect("bob", "pw")("GETEX", "k").startswith("NOPERM")
+    scene.unlock()
+    assert ([each.read() for each in served], earlier.read()) == ([1, 2], b"2")
+
+
+def test_kill_ends_only_its_own_command(scene):
+    scene.lock()
+    leader, killed, closed, survivor = scene.lead("INCR k"), *(scene.start("INCR k") for _ in range(3))
+    scene.sql(f"KILL QUERY {killed.id}", f"KILL {closed.id}")
+    assert "1317" in killed.read()
+    with pytest.raises(ConnectionError):
+        assert "1317" in closed.read() and closed.read()
+    scene.sql(f"KILL QUERY {leader.id}")
+    assert "1317" in leader.read()
+    scene.unlock()
+    assert (survivor.read(), scene.redis("GET", "k")) == (1, b"1")
+
+
+def test_a_follower_that_has_run_learns_the_outcome_despite_kill(scene):
+    with stalled_commit(scene) as (clients, go_on):
+        scene.sql(f"KILL QUERY {clients[1].id}")
+        go_on()
+        assert [each.read() for each in clients] == [1, 2, 3]
+
+
+def test_followers_outlive_a_leader_that_is_killed_before_its_commit(scene):
+    with stalled_commit(scene) as (clients, go_on):
+        scene.sql(f"KILL QUERY {clients[0].id}")
+        assert "1317" in clients[0].read()
+        go_on()
+        assert sorted(each.read() for each in clients[1:]) == [1, 2]
+
+
+def test_a_follower_times_out(scene):
+    scene.lock()
+    leader = scene.lead("INCR k")
+    scene.sql("SET GLOBAL innodb_lock_wait_timeout = 1")
+    impatient = scene.connect()
+    scene.sql("SET GLOBAL innodb_lock_wait_timeout = DEFAULT")
+    assert "1205" in impatient("INCR", "k")
+    scene.unlock()
+    assert (leader.read(), scene.redis("GET", "k")) == (1, b"1")
+
+
+def test_a_refused_write_fails_no_other(scene):
+    scene.sql("ALTER TABLE redis.keyspace ADD CONSTRAINT short CHECK (LENGTH(value) < 9)")
+    scene.lock()
+    clients = [scene.lead("INCR k"), scene.start("INCR k"), scene.start("APPEND k 1234567890")]
+    scene.unlock()
+    replies = [each.read() for each in clients]
+    scene.sql("ALTER TABLE redis.keyspace DROP CHECK short")
+    assert sorted(replies[:2]) == [1, 2] and "3819" in replies[2]
+
+
+def test_large_replies_are_not_copied(scene):
+    large = b"x" * (2 << 20)
+    scene.redis("SET", "k", large)
+    scene.lock()
+    clients = [scene.lead("GETEX k"), scene.start("GETEX k"), scene.start("GETEX k")]
+    scene.unlock()
+    assert all(each.read() == large for each in clients)
