@@ -60,7 +60,10 @@ struct resp {
     size_t string_at; /* The bytes of a long string that resp_write has encoded so far. */
     uint8_t version;
     bool is_starved; /* The last resp_next has found no complete command. */
-    char error[48];  /* Why the input is malformed, or empty. */
+    /* The last resp_write has left items, so its caller waits for the client to read. The size of
+     * the output does not show that, because TLS or a partial send may have taken most of it. */
+    bool is_stalled;
+    char error[48]; /* Why the input is malformed, or empty. */
 };
 
 struct resp *resp_open(struct chunk_source *source) {
@@ -107,8 +110,7 @@ bool resp_wants_bytes(const struct resp *resp) {
     /* A starved decoder must see more bytes, either to finish its command or to refuse it. */
     if (!resp->is_starved && !may_hold(resp, size)) return false;
     if (size < READ_AHEAD_BYTES) return true;
-    if (resp_unsent(resp).size > RESP_FLUSH_BYTES) /* RESP-3 */
-        return size < STALLED_COMMANDS_MAX * command_bytes_max(resp);
+    if (resp->is_stalled) return size < STALLED_COMMANDS_MAX * command_bytes_max(resp); /* RESP-3 */
     return resp->is_starved && size <= command_bytes_max(resp);
 }
 
@@ -422,6 +424,7 @@ size_t resp_write(struct resp *resp, const struct redis_item *items, size_t coun
     size_t done = 0;
     while (done < count && resp->output.size - resp->output.sent <= RESP_FLUSH_BYTES)
         done += write_item(resp, &items[done]);
+    resp->is_stalled = done < count;
     return done;
 }
 

@@ -289,6 +289,12 @@ def test_a_client_may_send_everything_before_it_reads(redis):
     assert all(redis.read() == value for _ in range(20000))
 
 
+def test_a_client_with_tls_may_send_everything_before_it_reads(cluster):
+    with Client(cluster.redis, ssl.create_default_context(cafile=f"{cluster.data}/tls/ca.pem")) as secure:
+        secure.send([("ECHO", b"v" * 1000)] * 30000)
+        assert all(len(secure.read()) == 1000 for _ in range(30000))
+
+
 def test_the_body_of_an_http_request_is_not_run(cluster, redis):
     with Client(cluster.redis) as browser:
         browser.socket.sendall(b"POST / HTTP/1.1\r\nHost: x\r\n\r\nSET a 1\r\n")

@@ -80,9 +80,8 @@ def test_a_stalled_pipeline_cannot_exceed_the_memory_limit(root, eve):
 def test_a_client_cannot_keep_its_input_by_logging_out(eve):
     echo = encode("ECHO", bytes(16 * MIB))
     eve.socket.sendall(echo + encode("RESET") + encode("PING") * (2 * MIB))
-    assert len(eve.read()) == 16 * MIB
-    with pytest.raises(ConnectionError):
-        for _ in range(2):
+    with pytest.raises(ConnectionError):  # Closing with unread input may also discard the end of the echo.
+        for _ in range(3):
             eve.read()
 
 
