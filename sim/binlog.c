@@ -218,6 +218,15 @@ static void reader_on_located(struct binlogs *binlogs, uint16_t node,
     }
 }
 
+static void note_retirements(struct binlogs *binlogs, uint16_t node) {
+    const struct cluster_configuration *configuration = binlogs->sim_cluster->configuration;
+    const struct configuration_node *member = configuration_node_find(configuration, node);
+    if (member != NULL && member->is_live) return;
+    for (uint32_t i = 0; i < configuration->shard_count; i++)
+        if (configuration->shards[i].is_retiring)
+            binlogs->readers[node - NODE_STREAM_FIRST].has_missed_retirement = true;
+}
+
 /* Checks BINLOG-2 after a step of a stream node. */
 static void check_losses(struct binlogs *binlogs, uint16_t node, const struct effects *effects) {
     const struct stream_node_state state = stream_node_state(sim_machine_of(sim_of(binlogs), node));
@@ -228,7 +237,7 @@ static void check_losses(struct binlogs *binlogs, uint16_t node, const struct ef
     /* A node that has not heard that the binlog is off may find the logs gone. */
     const bool is_excused = binlogs->sim_cluster->checker.copies > 0 ||
                             sim_counts(sim_of(binlogs))->full_disks > 0 ||
-                            binlogs->ended_generation != 0;
+                            reader->has_missed_retirement || binlogs->ended_generation != 0;
     if (!has_lost || (state.defect_count == 0 && is_excused)) return;
     struct slice reason = SLICE_EMPTY;
     for (uint32_t i = 0; i < effects->count; i++)
@@ -314,6 +323,8 @@ static void binlogs_observe(void *context, uint16_t node, const struct message *
                               binlogs->generation);
         stream_switch(binlogs, generation);
     }
+    for (uint32_t i = 0; i < state->member_count; i++)
+        note_retirements(binlogs, state->members[i].node);
     if (node_is_stream(node)) on_stream_step(binlogs, node, effects);
     if (!node_is_stream(node) && sim_now(sim_of(binlogs)) < binlogs->poll_us) return;
     if (!node_is_stream(node)) binlogs->poll_us = sim_now(sim_of(binlogs)) + POLL_US;
@@ -452,11 +463,15 @@ void binlogs_settle(struct binlogs *binlogs) {
     /* The disks of the bulk workload are too slow for the limits, and its memory may be full. */
     if (options->bulk_client_count > 0) return;
     if (options->founder_count == 0 && !outage_await_in_sync(sim_cluster)) return;
-    sim_cluster_work(sim_cluster, 0); /* The world `members` has stopped its clients by now. */
+    /* A new stream waits for the XA branches that the clients have prepared. */
+    sim_cluster_work(sim_cluster, 0);
     sim_cluster->binlog_history.wants_pulses = true;
     check_pulses(binlogs, UINT64_MAX, "while the stream nodes caught up");
+    sim_cluster_quiet(sim_cluster);
+    check_pulses(binlogs, UINT64_MAX, "while the clients stopped");
     binlogs->pulse_us_max = 0;
     check_pulses(binlogs, LONE_US_MAX, "without any fault");
+    sim_cluster_work(sim_cluster, 0);
     if (options->founder_count == 0 && options->stream_count > 1 && is_running(binlogs) &&
         outage_is_in_sync(sim_cluster) && random_chance(&binlogs->random, 0.3))
         lose_host(binlogs);

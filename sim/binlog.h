@@ -9,11 +9,11 @@
  *   (BINLOG-1) A position has the same byte on every stream node and at all times. A snapshot has
  *       the same number of transactions before it.
  *   (BINLOG-2) A stream node gives up its files only if a shard's log is gone, which needs a
- *       replica that was built by a copy, or a full disk (S6). The stream ends only after that, or
- *       by a command.
+ *       replica that was built by a copy, a full disk, or a shard that has retired while the node
+ *       was dead (S6a). The stream ends only after that, or by a command.
  *   (BINLOG-3) After the faults, every member has the whole stream.
- *   (BINLOG-4) Without faults, a reader has a commit within 100 ms of its acknowledgement. When a
- *       host fails, it has it within a second.
+ *   (BINLOG-4) Without faults, a reader has a lone commit within 100 ms of its acknowledgement. When
+ *       a host fails under load, it has a commit within a second.
  */
 #ifndef SIM_BINLOG_H
 #define SIM_BINLOG_H
@@ -37,6 +37,7 @@ struct binlog_reader {
     uint32_t sample; /* It has located all samples before this one. */
     uint64_t read_id, read_us, locate_id, locate_us; /* The requests, and when to repeat them. */
     uint32_t loss_count;
+    bool has_missed_retirement; /* The node was dead while a shard was retiring. */
 };
 
 struct binlogs {

@@ -160,10 +160,21 @@ static bool member_is_crowded(const struct members *members, uint32_t store) {
     return false;
 }
 
+/* Returns whether the process runs a stream node that stands for one of a later host. These hosts
+ * have no records, so their stream nodes are numbered in order, and shift when a host leaves. */
+static bool is_renumbered(const struct members *members, uint32_t host, uint32_t process) {
+    const struct binlog_state *binlog = &sim_cluster_configuration(members->sim_cluster)->binlog;
+    if ((members->asked & (BIT(host) - 1)) == 0) return false;
+    for (uint32_t i = 0; i < binlog->member_count; i++)
+        if (sim_cluster_process_of_stream(members->sim_cluster, binlog->members[i].node) == process)
+            return true;
+    return false;
+}
+
 static bool host_runs(const struct members *members, uint32_t host) {
     for (uint32_t process = 0; process < sim_cluster_process_count(members->sim_cluster); process++)
         if (sim_cluster_host_of(members->sim_cluster, process) == host &&
-            sim_state(members->sim, process) != SIM_DOWN)
+            sim_state(members->sim, process) != SIM_DOWN && !is_renumbered(members, host, process))
             return true;
     return false;
 }

@@ -662,6 +662,8 @@ static void run_faults(struct run *run, const struct run_options *options,
     else if (options->scenario != SCENARIO_POWER && options->scenario != SCENARIO_PLANNED &&
              !is_calm)
         run_scripted_faults(run, options, outages);
+    if (sim_cluster_options(run->sim_cluster)->stream_count > 0)
+        buckets_order_until(&run->buckets, sim_now(run->sim));
     binlogs_settle(&run->binlogs);
 }
 

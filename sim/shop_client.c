@@ -271,6 +271,7 @@ void shop_client_open(struct shop_client *client, const struct sql_client_option
     struct sql_client_options own = *options;
     own.pause_us_max = pauses_us[role];
     own.turn = shop_turn;
+    if (role == SHOP_PULSE) own.is_wanted = &history->wants_pulses;
     client->history = history;
     client->role = role;
     sql_client_open(&client->sql_client, &own);

@@ -232,7 +232,9 @@ static void sql_client_run(struct fiber *fiber, void *argument) {
     for (;;) {
         close_if_asked(sql_client);
         enum workload_phase phase = *sql_client->options.common.phase;
-        bool may_run = phase == WORKLOAD_BUSY || phase == WORKLOAD_AUDIT;
+        const bool *is_wanted = sql_client->options.is_wanted;
+        bool may_run =
+            phase == WORKLOAD_BUSY || phase == WORKLOAD_AUDIT || (is_wanted != NULL && *is_wanted);
         if (!may_run) {
             sql_client_sleep(sql_client, 50000);
         } else if (cluster_wait_ready(sql_client->options.common.cluster, &sql_client->waiter,

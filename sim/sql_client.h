@@ -30,6 +30,7 @@ struct sql_client_options {
     uint64_t connection_id;
     uint32_t capabilities; /* Those of the client's sessions, such as CLIENT_MULTI_STATEMENTS. */
     uint64_t pause_us_max; /* The longest random sleep between two calls of `turn`. */
+    const bool *is_wanted; /* The client works in every phase while this is true. May be NULL. */
     /* Runs one action of the workload. The session is open when it is called. */
     void (*turn)(struct sql_client *sql_client);
 };
