@@ -3,8 +3,10 @@
 test_redis_differential.py and tests/long/valkey.py test the commands themselves.
 """
 import concurrent.futures
+import contextlib
 import socket
 import ssl
+import threading
 import zlib
 
 import pymysql
@@ -300,6 +302,37 @@ def test_the_body_of_an_http_request_is_not_run(cluster, redis):
         browser.socket.sendall(b"POST / HTTP/1.1\r\nHost: x\r\n\r\nSET a 1\r\n")
         assert browser.input.read().count(b"\n") == 1
     assert redis("GET", "a") is None
+
+
+@pytest.mark.slow
+def test_no_increment_is_lost_or_repeated_while_daemons_are_killed():
+    """An increment without a reply may have counted once, and one with an error has not."""
+    port, counts, doubts, is_over = free_port(), [], [], threading.Event()
+
+    def increment():
+        while not is_over.is_set():
+            with contextlib.suppress(ConnectionError), Client(port) as client:
+                while not is_over.is_set():
+                    doubts.append(1)
+                    reply = client("INCR", "n")
+                    doubts.pop()
+                    counts.extend([] if isinstance(reply, Error) else [reply])
+
+    with Cluster("--sql", "2", "--memory", "512M", "--redis-port", str(port)) as victim:
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            writers = [pool.submit(increment) for _ in range(6)]
+            try:
+                for node in ("store1", "sql1", "store2", "sql2"):
+                    goal = len(counts) + 100
+                    assert wait_until(lambda: len(counts) > goal)
+                    victim.tool("kill", node)
+                    victim.tool("start", node)
+            finally:
+                is_over.set()
+        for writer in writers:
+            writer.result()
+        with Client(port) as client:
+            assert len(set(counts)) == len(counts) <= max(counts) <= int(client("GET", "n")) <= len(counts) + len(doubts)
 
 
 @pytest.mark.slow

@@ -250,6 +250,17 @@ def test_a_lost_lock_aborts_the_transaction():
         assert bob("SELECT SUM(v) FROM t") == [0]
 
 
+def test_deferred_writes_follow_a_primary_that_hands_over():
+    with Cluster("--storage", "2", "--shards", "2", "--sql", "1") as pool, sessions_of(pool) as (ann, bob):
+        keys = ",".join(map(str, range(1, 21)))
+        ann("BEGIN", f"SELECT v FROM t WHERE id IN ({keys}) FOR UPDATE")
+        for node in ("store1", "store2"):
+            assert ann(f"UPDATE t SET v = v + 1 WHERE id IN ({keys})") == 20
+            pool.tool("restart", node)
+        ann("COMMIT")
+        assert bob("SELECT SUM(v) FROM t") == [40]
+
+
 def test_full_memory_fails_the_statement_and_not_the_transaction():
     with Cluster("--embedded", "--memory", "128M") as server, sessions_of(server) as (ann, bob):
         ann("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
