@@ -12,8 +12,8 @@
  *       replica that was built by a copy, a full disk, or a shard that has retired while the node
  *       was dead (S6a). The stream ends only after that, or by a command.
  *   (BINLOG-3) After the faults, every member has the whole stream.
- *   (BINLOG-4) Without faults, a reader has a lone commit within 100 ms of its acknowledgement. When
- *       a host fails under load, it has a commit within a second.
+ *   (BINLOG-4) Without faults, a reader has a lone commit within 100 ms of its acknowledgement.
+ *       When a host fails under load, it has a commit within a second.
  */
 #ifndef SIM_BINLOG_H
 #define SIM_BINLOG_H
