@@ -47,7 +47,7 @@ static void answer_ok(struct result_sink *sink, const struct result_ok *ok) {
 /* Returns whether a statement may need more row memory, judging by its first word (SQL-CLIENT-2).
  */
 static bool asks_for_memory(struct slice text) {
-    static const char words[][7] = {"INSERT", "UPDATE", "CREATE", "ALTER "};
+    static const char words[][7] = {"INSERT", "REPLAC", "UPDATE", "CREATE", "ALTER "};
     for (uint32_t i = 0; i < ARRAY_COUNT(words); i++)
         if (text.size > 6 && memcmp(text.data, words[i], 6) == 0) return true;
     return false;
