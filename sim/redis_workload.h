@@ -1,7 +1,7 @@
 /* sim/redis_workload.h: clients that send pipelines and transactions of Redis commands.
  *
  * They run beside the clients of sim/key_client.h, and check the retries and the replies of
- * sql/redis/ under faults. All clients count with one key, and sometimes kill each other's commands.
+ * sql/redis/ under faults. All clients count with one key, and sometimes send KILL QUERY.
  *
  *   (REDIS-WORKLOAD-1) Transfers between keys are atomic, so MGET always finds the sum 0.
  *   (REDIS-WORKLOAD-2) An INCR returns more than every INCR that was acknowledged before it.

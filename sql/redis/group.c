@@ -245,7 +245,7 @@ static void run_attempts(struct redis_group *group) {
         if (attempt == 1 && !redis_await_turn(group)) return;
         (group->is_exec ? attempt_exec : attempt_pipeline)(group);
         if (redis_end_turn(group) && group->error != NULL && !concerns_all(group->error))
-            group->remedy = REDIS_RUN_ALONE; /* REDIS-QUEUE-4 */
+            group->remedy = REDIS_RUN_ALONE; /* GROUP-COMMIT-4 */
         if (group->error == NULL) return;
         client->database = database;
         group->item_count = 0;

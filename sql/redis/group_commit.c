@@ -11,15 +11,15 @@
  *        |          v
  *        +------> LEADING --> OUTSIDE, and the first QUEUED follower leads
  *
- *   (REDIS-QUEUE-1) A follower gets its replies only after the commit. If the outcome is unknown,
+ *   (GROUP-COMMIT-1) A follower gets its replies only after the commit. If the outcome is unknown,
  *       every connection with a command in the transaction closes (REDIS-GROUP-4).
- *   (REDIS-QUEUE-2) The members of a queue have the same account and roles, and the same version of
- *       their privileges. Each follower is admitted, and counted as queries, in its own session.
- *   (REDIS-QUEUE-3) The leader takes followers only while it holds the lock. Until then, KILL or a
+ *   (GROUP-COMMIT-2) The members of a queue have the same account, roles and version of their
+ *       privileges. Each follower is admitted, and counted as queries, in its own session.
+ *   (GROUP-COMMIT-3) The leader takes followers only while it holds the lock. Until then, KILL or a
  *       lock timeout ends a follower alone. Afterwards the follower waits for the outcome.
- *   (REDIS-QUEUE-4) Only the first attempt of a group uses the queue. If a shared attempt fails,
+ *   (GROUP-COMMIT-4) Only the first attempt of a group uses the queue. If a shared attempt fails,
  *       each group in it runs again alone, so no client gets the error of another.
- *   (REDIS-QUEUE-5) A connection has one ticket, so max_connections bounds the queues. The leader
+ *   (GROUP-COMMIT-5) A connection has one ticket, so max_connections bounds the queues. The leader
  *       copies commands and replies, so either side may disappear while the other is suspended.
  */
 #include "sql/redis/private.h"
@@ -64,7 +64,7 @@ static bool may_share(const struct redis_group *group) {
     return !redis_names_row(group->calls[0].words[1]);
 }
 
-/* Returns the key, with everything else that the effect of a command depends on (REDIS-QUEUE-2). */
+/* Returns the key, with all else that the effect of a command depends on (GROUP-COMMIT-2). */
 static struct slice queue_name(const struct redis_group *group) {
     const struct session *session = group->session;
     const struct slice roles = value_slice(&session->client.roles.value);
@@ -122,7 +122,7 @@ static void wait_while_queued(struct redis_group *group) {
     if (redis_goes_on(group)) group->error = &timeout;
 }
 
-/* Puts off a KILL until the outcome is known (REDIS-QUEUE-3). Only a shutdown does not wait. */
+/* Puts off a KILL until the outcome is known (GROUP-COMMIT-3). Only a shutdown does not wait. */
 static void wait_while_taken(struct redis_ticket *ticket, struct waiter *waiter) {
     enum cancel_cause cause = CANCEL_NOT;
     while (ticket->state == TAKEN && waiter->cancel != CANCEL_SHUTDOWN) {
@@ -147,7 +147,7 @@ bool redis_await_turn(struct redis_group *group) {
     wait_while_taken(ticket, group->waiter);
     group->session->wait_state = NULL;
     if (ticket->state == LEADING || ticket->state == OUTSIDE) return group->error == NULL;
-    if (ticket->state != ANSWERED) session_doubt(group->session); /* REDIS-QUEUE-1 */
+    if (ticket->state != ANSWERED) session_doubt(group->session); /* GROUP-COMMIT-1 */
     redis_leave_queue(ticket);
     return false;
 }
@@ -193,7 +193,7 @@ static size_t take_follower(struct redis_group *group, struct redis_ticket *foll
     redis_run_calls(group);
     group->calls = own_calls;
     group->call_count = own_count;
-    /* The commands may have yielded, so the follower is looked up again (REDIS-QUEUE-5). */
+    /* The commands may have yielded, so the follower is looked up again (GROUP-COMMIT-5). */
     follower = ticket_of(list_last(&group->client->ticket.taken));
     if (follower != NULL && follower->first_item == first) follower->end_item = group->item_count;
     size_t bytes = 0;
@@ -249,7 +249,7 @@ bool redis_end_turn(struct redis_group *group) {
     struct redis_ticket *ticket = &group->client->ticket;
     if (ticket->state != LEADING) return false;
     const bool was_shared = ticket->first_item > 0;
-    if (group->error == NULL) answer_followers(group); /* REDIS-QUEUE-1 */
+    if (group->error == NULL) answer_followers(group); /* GROUP-COMMIT-1 */
     if (!session_is_in_doubt(group->session)) dismiss_followers(ticket, OUTSIDE);
     if (was_shared) group->item_count = ticket->first_item;
     redis_leave_queue(ticket);
