@@ -4,11 +4,13 @@ A SQL transaction holds the key's lock until the queue has the wanted members, s
 """
 import concurrent.futures
 import contextlib
+import os
+import signal
 
 import pymysql
 import pytest
 
-from live import Cluster, free_port, wait_until
+from live import Cluster, free_port, output_of, wait_until
 from queries import run
 from resp import Client
 
@@ -188,3 +190,49 @@ def test_large_replies_are_not_copied(scene):
     clients = [scene.lead("GETEX k"), scene.start("GETEX k"), scene.start("GETEX k")]
     scene.unlock()
     assert all(each.read() == large for each in clients)
+
+
+@contextlib.contextmanager
+def storage_down(cluster):
+    """Kills both storage daemons at one moment, and keeps their supervisors from starting them again."""
+    stores = [cluster.pid(name) for name in ("store1", "store2")]
+    supervisors = [int(output_of(["ps", "-o", "ppid=", "-p", str(pid)])) for pid in stores]
+    try:
+        for pid in supervisors + stores:
+            os.kill(pid, signal.SIGSTOP)
+        for pid in stores:
+            os.kill(pid, signal.SIGKILL)
+        yield
+    finally:
+        for pid in supervisors:
+            os.kill(pid, signal.SIGCONT)
+
+
+def count_until_failure(client):
+    """Returns the number of acknowledged INCRs, and whether the last one has closed the connection."""
+    acknowledged = 0
+    try:
+        while isinstance(client("INCR", "k"), int):
+            acknowledged += 1
+    except ConnectionError:
+        return acknowledged, True
+    return acknowledged, False
+
+
+@pytest.mark.slow
+def test_an_unknown_outcome_closes_every_connection_in_the_commit(scene):
+    """The crash may come while no shared commit is in flight. The test then tries again."""
+    for _ in range(12):
+        assert scene.redis("SET", "k", 0) == "OK"
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            futures = [pool.submit(count_until_failure, scene.connect()) for _ in range(20)]
+            wait_until(lambda: int(scene.redis("GET", "k")) > 200)
+            with storage_down(scene.cluster):
+                concurrent.futures.wait(futures, 15)
+            wait_until(lambda: isinstance(scene.redis("GETEX", "k"), bytes))
+            counted = scene.redis("GETSET", "k", "no number")
+        acknowledged, closed = map(sum, zip(*(each.result() for each in futures)))
+        assert int(counted) in (acknowledged, acknowledged + closed)
+        if closed > 1:
+            return
+    pytest.fail("no shared commit was in doubt")
