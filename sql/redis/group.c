@@ -21,9 +21,8 @@
 #include "sql/statement/statement.h"
 
 #define ATTEMPTS_MAX 20
-/* A group with more keys locks them first, in key order. An upsert that meets a lock goes on in
- * small pieces and in the client's order, so large ones would form convoys and deadlock. */
-#define UNLOCKED_KEYS_MAX 4
+/* More keys than this take several statements to write, which could lock them in any order. */
+#define UNLOCKED_KEYS_MAX 128
 
 #define NO_ROOM_ERROR                                                                              \
     "ERR the command needs more memory than one statement or the account may use; ask for less "   \
@@ -131,9 +130,9 @@ static void attempt_open(struct redis_group *group) {
         slice_map_open(&group->by_name, &group->source, random_u64(&group->session->random));
 }
 
-/* Returns whether the group can write its keys without reading them. */
+/* Returns whether the group can write its keys without reading them, which saves a round trip. */
 static bool only_overwrites(const struct redis_group *group) {
-    if (!group->locks || group->is_exec || redis_has_followers(group)) return false;
+    if (!group->locks || group->is_exec || group->entry_count > UNLOCKED_KEYS_MAX) return false;
     for (uint32_t i = 0; i < group->call_count; i++) {
         const struct redis_call *call = &group->calls[i];
         if ((call->definition->flags & REDIS_OVERWRITES) == 0 || !redis_only_overwrites(call))
@@ -183,14 +182,13 @@ void redis_run_calls(struct redis_group *group) {
 
 static void attempt_pipeline(struct redis_group *group) {
     redis_find_keys(group);
-    group->skips_values = only_overwrites(group);
-    const bool skips_locks = group->skips_values && group->entry_count <= UNLOCKED_KEYS_MAX;
-    redis_load(group, group->entries, skips_locks ? 0 : group->entry_count);
+    const bool reads = redis_has_followers(group) || !only_overwrites(group);
+    redis_load(group, group->entries, reads ? group->entry_count : 0);
     /* Only the lock may have been refused, which a command that reads does not need alone. */
     if (group->error == NULL && group->locks && group->call_count > 1)
         group->error = first_error(group->entries, group->entry_count);
     redis_run_calls(group);
-    if (!group->skips_values) redis_run_followers(group);
+    if (reads) redis_run_followers(group);
     redis_commit(group);
 }
 

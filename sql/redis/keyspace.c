@@ -34,8 +34,6 @@ static const struct key_target target = {.database = NAME("redis"),
                                          .columns = columns,
                                          .column_count = COLUMN_COUNT,
                                          .key_count = 2};
-static const struct key_target keys_only = {
-    .database = NAME("redis"), .table = NAME("keyspace"), .columns = columns, .key_count = 2};
 
 /* ---- rows ---- */
 
@@ -48,8 +46,7 @@ static const struct value *key_of(struct redis_group *group, const struct redis_
 
 struct key_operation redis_keyspace_read(struct redis_group *group,
                                          const struct redis_entry *entry) {
-    return (struct key_operation){.target = group->skips_values ? &keys_only : &target,
-                                  .key = key_of(group, entry)};
+    return (struct key_operation){.target = &target, .key = key_of(group, entry)};
 }
 
 const struct key_error *redis_keyspace_altered(struct redis_group *group) {
@@ -63,7 +60,7 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
     const struct value *row = read->rows;
     entry->error = read->error;
     entry->is_stored = read->row_count > 0;
-    if (!entry->is_stored || group->skips_values) return;
+    if (!entry->is_stored) return;
     const bool expires = !value_is_null(&row[EXPIRES_AT]);
     if (row[IS_HASH].kind != VALUE_INT || row[VALUE].kind != VALUE_STRING ||
         (expires && row[EXPIRES_AT].kind != VALUE_DATETIME)) {
@@ -110,8 +107,7 @@ void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry) 
 bool redis_keyspace_is_missing(const struct key_operation *operation) {
     const uint16_t number = operation->error->number;
     return (number == ER_NO_SUCH_TABLE || number == ER_BAD_DB_ERROR) &&
-           (operation->kind == KEY_STATEMENT || operation->target == &target ||
-            operation->target == &keys_only);
+           (operation->kind == KEY_STATEMENT || operation->target == &target);
 }
 
 struct creation {

@@ -189,7 +189,6 @@ struct redis_group {
     bool is_exec, locks, keeps_transaction;
     bool may_write;
     bool lacks_keyspace;  /* An earlier attempt has found no table, so all keys are absent. */
-    bool skips_values;    /* The commands only overwrite, so the old values are not read. */
     bool has_transaction; /* A batch has kept its transaction. */
     int64_t now_ms;       /* The time by which all commands of the group judge expiry. */
     struct slice description;
