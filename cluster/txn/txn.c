@@ -542,10 +542,33 @@ static void txn_find_fault(const struct txn *txn, uint32_t shard_count) {
     }
 }
 
+static bool shard_is_away(const struct cluster *cluster, uint16_t shard) {
+    const struct route_shard *route = route_shard_find(&cluster->route, shard);
+    return route != NULL &&
+           (!route->is_reachable || reach_withholds(cluster, MESSAGE_WRITE, shard));
+}
+
+/* Aborts the transaction in its shards. A shard that is away and has never answered is left to the
+ * low watermark (X5). A committer would wait for it, so every attempt during an outage would add
+ * one, without a bound. */
+static void txn_abort_shards(struct txn *txn) {
+    for (uint32_t i = txn->shard_count; i > 0; i--) {
+        struct txn_shard *entry = &txn->shards[i - 1];
+        if (!entry->is_answered && shard_is_away(txn->cluster, entry->shard))
+            txn_shard_remove(txn, entry);
+    }
+    if (txn->shard_count > 0) {
+        committer_abort(txn);
+    } else {
+        low_watermark_remove(txn->cluster, &txn->watermark_entry);
+        row_cache_clear(txn);
+    }
+}
+
 void txn_abandon(struct txn *txn) {
     if (txn->phase != TXN_PHASE_OPEN) return;
     txn_find_fault(txn, txn->shard_count);
-    if (txn->shard_count > 0) committer_abort(txn);
+    if (txn->shard_count > 0) txn_abort_shards(txn);
     CHECK(!list_holds(&txn->watermark_entry.link) && txn->shard_count == 0);
     txn->phase = TXN_PHASE_GONE;
     txn->cluster->abort_count++;
@@ -571,7 +594,7 @@ static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t 
     /* The lost request may still arrive, so abort the transaction under its old number, and retry
      * under a new transaction number (X8). */
     if (txn->shard_count == 1) {
-        committer_abort(txn);
+        txn_abort_shards(txn);
         txn->watermark_entry.number = 0;
     } else if (entry != NULL) {
         txn_shard_remove(txn, entry);

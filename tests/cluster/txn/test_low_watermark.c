@@ -78,3 +78,18 @@ Test(low_watermark, many_shards_are_told_in_turn) {
     test_cluster_run_for(test_cluster, 10 * PERIOD_US);
     cr_assert_eq(__builtin_popcountll(reports.shards), SHARD_COUNT);
 }
+
+static void insert_in_vain(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    for (int64_t id = 1; id <= 3; id++)
+        cr_assert_neq(test_cluster_insert_now(fiber, table, id, 1), STATUS_OK);
+    cr_assert_eq(fiber->cluster->low_watermark.open_count, 0);
+}
+
+/* Each of the inserts is attempted hundreds of times. */
+Test(low_watermark, attempts_during_an_outage_leave_no_unfinished_transactions) {
+    test_cluster_kill(test_cluster, NODE_STORAGE_FIRST);
+    test_cluster_kill(test_cluster, NODE_STORAGE_FIRST + 1);
+    test_cluster_run_for(test_cluster, 10 * PERIOD_US);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_in_vain, NULL);
+}
