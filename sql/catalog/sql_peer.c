@@ -208,12 +208,13 @@ enum status sql_peers_join(struct sql_server *server, struct waiter *waiter) {
 /* ---- limits of inserts ---- */
 
 void sql_peers_limit_inserts(struct session *session, const struct insert_limit *limit) {
-    struct buffer text = buffer_of(session->frame->arena);
-    pack_u64(&text, limit->table_id);
-    pack_u32(&text, limit->rows_per_s);
-    pack_u32(&text, limit->duration_ms);
+    uint8_t bytes[16];
+    struct writer text = writer_of(bytes, sizeof bytes);
+    writer_u64(&text, limit->table_id);
+    writer_u32(&text, limit->rows_per_s);
+    writer_u32(&text, limit->duration_ms);
     const struct peer_query_spec spec = {.topic = SQL_PEER_INSERT_LIMIT,
-                                         .text = buffer_slice(&text),
+                                         .text = writer_written(&text),
                                          .timeout_ms = INSERT_LIMIT_TIMEOUT_MS};
     struct peer_query_answers answers;
     cluster_limit_inserts(session_cluster(session), limit);
