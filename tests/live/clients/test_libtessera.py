@@ -403,7 +403,8 @@ def test_the_library_exports_the_header_and_cannot_end_the_process():
     with open(f"{ROOT}/client/tessera.h", encoding="utf8") as header:
         declared = set(re.findall(r"^TESSERA_API [^(]*\b(\w+)\(", header.read(), re.MULTILINE))
     symbols = lambda *options: set(output_of(["nm", "--just-symbols", "--without-symbol-versions", *options]).split())  # noqa: E731
-    assert symbols("--dynamic", "--defined-only", PATH) == declared
+    of_linker = {"__bss_start", "_edata", "_end"}  # gold exports these from every library.
+    assert symbols("--dynamic", "--defined-only", PATH) - of_linker == declared
     assert not symbols("--dynamic", "--undefined-only", PATH) & {"abort", "exit", "_exit", "__assert_fail", "check_failed"}
     assert all(name.startswith("tessera_") for name in symbols("--extern-only", "--defined-only", f"{BUILD}/client/libtessera.a"))
 
