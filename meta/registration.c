@@ -63,7 +63,9 @@ static enum status incarnation_decide(struct decision *decision,
     node->is_live = true;
     node->name = request->name;
     node->address = request->address;
-    node->host = request->host;
+    /* The controller chooses the host of a stream node. If a leaving one could claim another host,
+     * that whole host would leave with it. */
+    if (node->role != ROLE_STREAM || node->host.size == 0) node->host = request->host;
     decision_put_node(decision, node);
     return STATUS_OK;
 }
