@@ -305,7 +305,7 @@ def test_a_unique_index_waits_for_a_locked_row_without_locking_its_neighbours(co
         make_table(holder, ", PRIMARY KEY (id)")
         holder(*(f"INSERT INTO t (id, code) SELECT id + {first}, code + {first} FROM model" for first in range(ROWS, count, ROWS)))
         alter = Alter(connect(0), "ADD UNIQUE KEY (code)")
-        while alter.is_alive() and not other(progress):
+        while alter.is_alive() and other(progress) in ((), ((0,),)):
             pass
         holder("BEGIN", f"SELECT id FROM t WHERE id = {count} FOR UPDATE")
         is_stopped = wait_until(lambda: other(progress) == ((2 * count - 1,),), 30)
