@@ -364,6 +364,6 @@ void host_read(struct reader *reader, struct host_record *host_out) {
     }
     if ((flags & FLAG_SCALED) != 0) scaling_read(reader, &host_out->nodes);
     if (flags >= 2 * FLAG_SCALED || key.size != public_key_size(host_out) ||
-        !host_is_valid(host_out))
+        has_serial(host_out) != ((flags & FLAG_SERIAL) != 0) || !host_is_valid(host_out))
         reader_fail(reader);
 }

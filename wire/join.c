@@ -45,10 +45,11 @@ enum status join_request_decode(struct slice bytes, struct join_request *request
     struct reader reader = reader_of(bytes);
     request_out->masked_token = reader_slice(&reader);
     host_read(&reader, &request_out->host);
-    request_out->has_etcd_options = reader_u8(&reader) != 0;
+    const uint8_t has_etcd_options = reader_u8(&reader);
+    request_out->has_etcd_options = has_etcd_options != 0;
     request_out->etcd_prefix = reader_slice(&reader);
-    bool is_valid =
-        request_out->masked_token.size == JOIN_TOKEN_BYTES && !request_out->host.is_removed;
+    bool is_valid = request_out->masked_token.size == JOIN_TOKEN_BYTES &&
+                    !request_out->host.is_removed && has_etcd_options <= 1;
     return is_valid && !reader.failed && reader_left(&reader) == 0 ? STATUS_OK : STATUS_CORRUPT;
 }
 
