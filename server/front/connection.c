@@ -400,6 +400,8 @@ void connection_end_if_unused(struct connection *connection) {
     if (connection->session != NULL && session_is_dumping(connection->session))
         connection_leave(connection, CANCEL_CONNECTION);
     if (connection->machine.state != IDLE) return;
+    /* A health check may be about to send its request. It does not delay the daemon's exit. */
+    if (!connection->is_client) return;
     if (connection->session != NULL && session_has_work_open(connection->session)) return;
     /* The client may still be reading a result, which would get only LINGER_US. */
     if (connection_send(connection) == STATUS_BUSY) return;

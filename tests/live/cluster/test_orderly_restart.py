@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import glob
+import http.client
 import json
 import os
 import random
@@ -336,8 +337,13 @@ def test_a_sql_daemon_waits_for_open_transactions(cluster):
     busy, idle = connect(port), connect(port)
     run(busy, "BEGIN")
     run(busy, "UPDATE t SET n = 7 WHERE id = 1")
+    early_check = http.client.HTTPConnection("127.0.0.1", cluster.http, timeout=60)
+    early_check.connect()
+    assert wait_until(lambda: ready_code(cluster.http) == 200)  # So the daemon has accepted the earlier connection.
     os.kill(cluster.pid("sql1"), signal.SIGTERM)
     assert wait_until(lambda: ready_code(cluster.http) == 503)
+    early_check.request("GET", "/ready")
+    assert early_check.getresponse().status == 503
     assert error_of(idle, "SELECT 1") in CLOSED
     with pytest.raises(pymysql.err.OperationalError):
         connect(port)
