@@ -205,6 +205,7 @@ def test_an_interrupted_up_keeps_all_replicas_in_sync(running):
 
     def interrupt_up():
         """Returns whether the controller's last decision about each shard has both replicas in sync."""
+        log_path = running.path / "meta1/tessera.log"
         running.tool("up", "--background")
         assert wait_until(all_are_in_sync)
         running.tool("down")
@@ -213,8 +214,9 @@ def test_an_interrupted_up_keeps_all_replicas_in_sync(running):
             os.kill(int(running.tool("pid", "sql1")), signal.SIGSTOP)
             with interrupted("up", "--background"):
                 assert wait_until(all_are_in_sync)
-        log = (running.path / "meta1/tessera.log").read_text()
-        assert not re.search(r"store\d is declared dead: its process has exited", log)
+                start_size = len(log_path.read_text())  # During a start, the controller may notice the exit of an earlier process.
+        log = log_path.read_text()
+        assert not re.search(r"store\d is declared dead: its process has exited", log[start_size:])
         assert not running.processes()
         return all(len(nodes.split()) == 2 for nodes in dict(re.findall(r"shard (\d+), term .*in sync:(.*)", log)).values())
 
