@@ -332,9 +332,26 @@ static enum status bind_stored(struct binder *binder, const struct ast_expr *ast
     return call_routine(binder, ast, &routine, out);
 }
 
+/* Finds a function of the sys schema. They are built in, under names that begin with "SYS.". A
+ * stored function of the same name comes first (BUILT-IN-1). */
+static const struct function *sys_function_of(struct binder *binder, const struct ast_expr *ast) {
+    const struct bind_catalog *catalog = binder->input->catalog;
+    const struct ast_name name = {.schema = ast->call.schema.size > 0 ? ast->call.schema
+                                                                      : binder->input->database,
+                                  .object = ast->call.name};
+    struct bind_routine stored;
+    if (!slice_equal(name.schema, SLICE_LITERAL("sys")) || binder->is_stored_text ||
+        catalog->find_function == NULL ||
+        catalog->find_function(catalog, &name, binder->arena, &stored) == STATUS_OK)
+        return NULL;
+    return function_find(
+        slice_of_text(arena_printf(binder->arena, "SYS.%s", bind_text(binder, name.object))));
+}
+
 enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     const struct function *function =
         ast->call.schema.size > 0 ? NULL : function_find(ast->call.name);
+    if (function == NULL) function = sys_function_of(binder, ast);
     bool is_hidden =
         function != NULL && (function->flags & FUNCTION_INTERNAL) != 0 && !binder->is_stored_text;
     if (function == NULL || is_hidden) return bind_stored(binder, ast, out);

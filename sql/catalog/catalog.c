@@ -3,11 +3,11 @@
  * information_schema and performance_schema are not in the dictionary. They have only virtual
  * tables, and their names ignore case. The database `mysql` is in the dictionary, but most of its
  * tables are virtual too. All other names come from the statement's dictionary version and are
- * compared byte by byte.
+ * compared byte by byte. Those that it lacks may be in the schemas of built_in.h.
  */
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/binlog.h"
-#include "sql/catalog/info_schema.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/parse/body_scan.h"
@@ -31,7 +31,7 @@ static enum status find_table(const struct bind_catalog *base, struct slice sche
                               const struct virtual_table **virtual_out) {
     struct session *session = catalog_of(base)->session;
     *base_out = NULL;
-    *virtual_out = info_schema_find(session->server->info, schema, name);
+    *virtual_out = built_in_table(session, schema, name);
     if (*virtual_out != NULL) return STATUS_OK;
     *base_out = schema_table(session->schema, schema, name);
     if (*base_out != NULL) return STATUS_OK;
@@ -101,14 +101,13 @@ static enum status find_view(const struct bind_catalog *base, struct slice schem
     bool is_made = is_being_made(session, schema, name);
     if (is_made) session->frame->is_made_read = 1;
     if (is_made) return STATUS_NOT_FOUND;
-    if (!view_find(session, schema, name, &view)) return STATUS_NOT_FOUND;
+    if (!built_in_or_stored_view(session, schema, name, &view)) return STATUS_NOT_FOUND;
     *view_out = view_as_found(session, &view);
     return STATUS_OK;
 }
 
 static bool has_schema(const struct bind_catalog *base, struct slice schema) {
-    struct session *session = catalog_of(base)->session;
-    return catalog_is_virtual(schema) || schema_has_database(session->schema, schema);
+    return built_in_or_stored_database(catalog_of(base)->session, schema);
 }
 
 static enum status system_variable(const struct bind_catalog *base, enum ast_scope scope,

@@ -9,6 +9,7 @@
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/privilege.h"
 
 struct info_column {
     const char *name;
@@ -18,38 +19,45 @@ struct info_column {
 struct info_table {
     const char *database, *name;
     info_rows *rows;
-    uint32_t first_column, column_count;
+    info_truncate *truncate; /* NULL if the table has no counters to reset. */
 };
-
-enum { INFO_TABLE_MAX = 96 };
 
 /* One array holds the columns of all tables. An entry without a name precedes those of each table.
  */
 #define TABLE(database, name, rows)       {NULL, 0, 0, 0},
 #define COLUMN(name, kind, length, flags) {name, COLUMN_##kind, flags, length},
+#define TRUNCATE(function)
 #define END
 static const struct info_column columns[] = {
 #include "sql/catalog/info_schema.def"
 };
 #undef TABLE
 #undef COLUMN
+#undef TRUNCATE
+#undef END
 
-#define TABLE(database, name, rows) {database, name, rows, 0, 0},
+#define TABLE(schema, table, generator)                                                            \
+    {                                                                                              \
+        .database = schema, .name = table, .rows = generator,
 #define COLUMN(name, kind, length, flags)
+#define TRUNCATE(function) .truncate = function,
+#define END                                                                                        \
+    }                                                                                              \
+    ,
 static const struct info_table tables[] = {
 #include "sql/catalog/info_schema.def"
 };
 #undef TABLE
 #undef COLUMN
+#undef TRUNCATE
 #undef END
-static_assert(ARRAY_COUNT(tables) <= INFO_TABLE_MAX, "INFO_TABLE_MAX covers all tables");
 
 struct info_virtual {
     struct virtual_table base;
-    info_rows *rows;
+    const struct info_table *listed;
 };
 struct info_schema {
-    struct info_virtual tables[INFO_TABLE_MAX];
+    struct info_virtual tables[ARRAY_COUNT(tables)];
 };
 
 /* ---- definitions ---- */
@@ -61,6 +69,7 @@ static struct column_type column_type_of(const struct info_column *column) {
                                .length = column->length};
     if (column_kind_is_text(column->kind)) type.collation = COLLATION_UTF8MB3_GENERAL_CI;
     if (column_kind_is_integer(column->kind)) type.length = 0;
+    if (column_kind_is_real(column->kind)) type.scale = SCALE_NOT_FIXED;
     return type;
 }
 
@@ -93,9 +102,9 @@ static enum status virtual_rows(const struct virtual_table *base,
 
 /* The names of the columns that hold the database or the table that a row describes. */
 static const char *const database_names[] = {
-    "TABLE_SCHEMA",   "CONSTRAINT_SCHEMA", "INDEX_SCHEMA",        "TRIGGER_SCHEMA",
-    "ROUTINE_SCHEMA", "SPECIFIC_SCHEMA",   "EVENT_OBJECT_SCHEMA", "SCHEMA_NAME"};
-static const char *const table_names[] = {"TABLE_NAME", "EVENT_OBJECT_TABLE"};
+    "TABLE_SCHEMA",    "CONSTRAINT_SCHEMA",   "INDEX_SCHEMA", "TRIGGER_SCHEMA", "ROUTINE_SCHEMA",
+    "SPECIFIC_SCHEMA", "EVENT_OBJECT_SCHEMA", "SCHEMA_NAME",  "OBJECT_SCHEMA"};
+static const char *const table_names[] = {"TABLE_NAME", "EVENT_OBJECT_TABLE", "OBJECT_NAME"};
 
 static uint64_t columns_named(const struct table_definition *definition, const char *const *names,
                               uint32_t count) {
@@ -107,9 +116,22 @@ static uint64_t columns_named(const struct table_definition *definition, const c
     return found;
 }
 
+static const struct info_table *listed_of(const struct virtual_table *base) {
+    return CONTAINER_OF((struct virtual_table *)base, struct info_virtual, base)->listed;
+}
+
+bool info_schema_can_truncate(const struct virtual_table *table) {
+    return listed_of(table)->truncate != NULL;
+}
+
+enum status info_schema_truncate(struct session *session, const struct virtual_table *table) {
+    const struct table_definition *definition = table->definition;
+    if ((privilege_table(session, definition->database, definition->name) & PRIVILEGE(DROP)) == 0)
+        return privilege_refuse_table(session, "DROP", definition->name);
+    return listed_of(table)->truncate(session);
+}
+
 enum status info_schema_rows(const struct virtual_table *base, struct info_row *row) {
-    const struct info_virtual *table =
-        CONTAINER_OF((struct virtual_table *)base, struct info_virtual, base);
     row->arena = row->session->frame->arena;
     row->count = base->definition->column_count;
     row->values = arena_array(row->arena, struct value, row->count);
@@ -118,7 +140,7 @@ enum status info_schema_rows(const struct virtual_table *base, struct info_row *
             columns_named(base->definition, database_names, ARRAY_COUNT(database_names));
         row->table_columns = columns_named(base->definition, table_names, ARRAY_COUNT(table_names));
     }
-    return table->rows(row);
+    return listed_of(base)->rows(row);
 }
 
 struct info_schema *info_schema_open(struct arena *arena) {
@@ -128,7 +150,7 @@ struct info_schema *info_schema_open(struct arena *arena) {
         uint32_t first = ++at, count = 0; /* Skip the entry that marks the table's start. */
         while (at < ARRAY_COUNT(columns) && columns[at].name != NULL) at++, count++;
         struct info_virtual *made = &info->tables[i];
-        made->rows = tables[i].rows;
+        made->listed = &tables[i];
         made->base.rows = virtual_rows;
         made->base.definition = definition_of(arena, &tables[i], &columns[first], count);
     }
@@ -177,6 +199,18 @@ void info_uint(struct info_row *row, uint64_t number) {
 void info_int(struct info_row *row, int64_t number) {
     struct value value = value_of_int(number);
     info_value(row, &value);
+}
+
+void info_double(struct info_row *row, double number) {
+    struct value value = value_of_double(number);
+    info_value(row, &value);
+}
+
+void info_text_or_null(struct info_row *row, struct slice text) {
+    if (text.size == 0)
+        info_null(row);
+    else
+        info_copy(row, text);
 }
 
 void info_null(struct info_row *row) {

@@ -1,4 +1,4 @@
-/* info_schema.h: the virtual tables of information_schema, performance_schema and `mysql`.
+/* info_schema.h: the virtual tables of the system schemas, such as information_schema.
  *
  * The SQL daemon generates their rows on demand. info_schema.def lists the tables and their
  * columns, and names the function that generates each table's rows. SHOW reads the same tables.
@@ -14,11 +14,18 @@ struct info_schema;
 
 /* Builds the definitions of all virtual tables in `arena`, once for each server. */
 struct info_schema *info_schema_open(struct arena *arena);
-/* Finds a virtual table, ignoring the case of both names. Returns NULL if there is none. */
+/* Finds a virtual table, ignoring the case of both names. Returns NULL if there is none. A name
+ * that a client has given goes through built_in_table instead. */
 const struct virtual_table *info_schema_find(const struct info_schema *info, struct slice database,
                                              struct slice name);
 /* Returns the virtual table at an index, or NULL past the last. */
 const struct virtual_table *info_schema_at(const struct info_schema *info, uint32_t place);
+
+/* Returns whether the table has counters that TRUNCATE TABLE resets. */
+bool info_schema_can_truncate(const struct virtual_table *table);
+/* Resets them. Fails with ER_TABLEACCESS_DENIED_ERROR (1142) without the privilege DROP. */
+MUST_USE enum status info_schema_truncate(struct session *session,
+                                          const struct virtual_table *table);
 
 /* ---- for the functions that generate rows ---- */
 
@@ -51,6 +58,9 @@ void info_copy(struct info_row *row,
                struct slice text); /* Copies text that may change while rows are sent. */
 void info_uint(struct info_row *row, uint64_t number);
 void info_int(struct info_row *row, int64_t number);
+void info_double(struct info_row *row, double number);
+/* Copies the text like info_copy, but adds NULL if it is empty. */
+void info_text_or_null(struct info_row *row, struct slice text);
 void info_null(struct info_row *row);
 void info_nulls(struct info_row *row, uint32_t count);
 /* Adds a definer in the form user@host. */
@@ -73,12 +83,15 @@ typedef enum status info_on_table(struct info_row *row, const struct table_defin
 MUST_USE enum status info_each_table(struct info_row *row, info_on_table *visit);
 
 typedef enum status info_rows(struct info_row *row);
-/* Declares the row generator of each table in info_schema.def. */
+typedef enum status info_truncate(struct session *session);
+/* Declares the functions that info_schema.def names. */
 #define TABLE(database, name, rows) extern info_rows rows;
+#define TRUNCATE(truncate)          extern info_truncate truncate;
 #define COLUMN(name, kind, length, flags)
 #define END
 #include "sql/catalog/info_schema.def"
 #undef TABLE
+#undef TRUNCATE
 #undef COLUMN
 #undef END
 

@@ -5,6 +5,7 @@
  * with their databases.
  */
 #include "row/text/collation.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/partition.h"
@@ -31,11 +32,12 @@ static enum status each_database(struct info_row *row, on_database *visit) {
         bool is_asked = info_wants(row, name, SLICE_EMPTY);
         if (is_asked && privilege_sees_database(session, name)) status = visit(row, name);
     }
-    return status;
+    return status == STATUS_OK ? visit(row, SLICE_LITERAL("performance_schema")) : status;
 }
 
 static bool is_wanted(const struct info_row *row, struct slice database) {
-    return row->database.size == 0 || slice_equal(row->database, database);
+    return row->database.size == 0 || slice_equal(row->database, database) ||
+           (catalog_is_virtual(database) && slice_equal_nocase(row->database, database));
 }
 
 static bool may_see(struct info_row *row, struct slice database, struct slice name) {
@@ -101,6 +103,28 @@ static enum status each_named(struct info_row *row, struct slice database, info_
     return status;
 }
 
+/* Returns whether the listing includes the objects of a built-in schema (BUILT-IN-2). A SHOW that
+ * names one of them finds it also beside a stored database, unless it is hidden. */
+static bool lists_built_in(struct info_row *row, struct slice database) {
+    struct session *session = row->session;
+    struct slice view;
+    if (row->table.size == 0) return !schema_has_database(session->schema, database);
+    return schema_table(session->schema, database, row->table) == NULL &&
+           !catalog_view(session, database, row->table, &view);
+}
+
+static enum status each_built_in(struct info_row *row, info_on_table *visit) {
+    enum status status = each_virtual(row, SLICE_LITERAL("performance_schema"), visit);
+    const bool lists_sys = lists_built_in(row, SYS_DATABASE);
+    struct slice view;
+    for (uint32_t i = 0;
+         lists_sys && status == STATUS_OK && (view = built_in_view_name(i)).size > 0; i++)
+        if (may_see(row, SYS_DATABASE, view))
+            status = visit(row, view_definition(row->session, SYS_DATABASE, view), NULL);
+    if (status != STATUS_OK || !lists_built_in(row, TESSERA_DATABASE)) return status;
+    return each_virtual(row, TESSERA_DATABASE, visit);
+}
+
 enum status info_each_table(struct info_row *row, info_on_table *visit) {
     struct session *session = row->session;
     struct schema_cursor databases = {0};
@@ -112,9 +136,10 @@ enum status info_each_table(struct info_row *row, info_on_table *visit) {
     while (status == STATUS_OK && schema_next_database(session->schema, &databases, &name)) {
         if (!is_wanted(row, name) || !info_wants(row, name, SLICE_EMPTY)) continue;
         status = each_named(row, name, visit);
-        if (status == STATUS_OK) status = each_virtual(row, name, visit);
+        if (status == STATUS_OK && slice_equal(name, SYSTEM_DATABASE))
+            status = each_virtual(row, name, visit);
     }
-    return status;
+    return status == STATUS_OK ? each_built_in(row, visit) : status;
 }
 
 /* ---- SCHEMATA ---- */
@@ -229,7 +254,8 @@ static enum status row_of_views(struct info_row *row, const struct table_definit
     struct view view;
     (void)base;
     if ((definition->options & TABLE_VIEW) == 0) return STATUS_OK;
-    if (!view_find(row->session, definition->database, definition->name, &view)) return STATUS_OK;
+    if (!built_in_or_stored_view(row->session, definition->database, definition->name, &view))
+        return STATUS_OK;
     info_literal(row, CATALOG);
     info_text(row, definition->database);
     info_text(row, definition->name);
@@ -443,19 +469,12 @@ enum status info_statistics(struct info_row *row) { return info_each_table(row, 
 
 /* ---- PARTITIONS ---- */
 
-static void put_partition_text(struct info_row *row, struct slice text) {
-    if (text.size == 0)
-        info_null(row);
-    else
-        info_text(row, text);
-}
-
 static void put_partition_expression(struct info_row *row,
                                      const struct table_definition *definition,
                                      const struct partitioning *level) {
     struct buffer text = buffer_of(row->session->frame->arena);
     if (level != NULL) partition_print_expression(&text, definition, level, PARTITION_NAMES_QUOTED);
-    put_partition_text(row, buffer_slice(&text));
+    info_text_or_null(row, buffer_slice(&text));
 }
 
 /* Adds the name, position, method and expression of the partition and of the subpartition. */
@@ -463,14 +482,14 @@ static void put_partition_levels(struct info_row *row, const struct table_defini
                                  uint32_t place) {
     const struct partitioning *partitioning = definition->partitioning, *sub = partitioning->sub;
     info_text(row, partitioning->items[place].name);
-    put_partition_text(row, partitioning->items[place].sub_name);
+    info_text_or_null(row, partitioning->items[place].sub_name);
     info_uint(row, place / partitioning_width(partitioning) + 1);
     if (sub == NULL)
         info_null(row);
     else
         info_uint(row, place % sub->count + 1);
     info_literal(row, partition_method_text(partitioning));
-    put_partition_text(row, sub == NULL ? SLICE_EMPTY : slice_of_text(partition_method_text(sub)));
+    info_text_or_null(row, sub == NULL ? SLICE_EMPTY : slice_of_text(partition_method_text(sub)));
     put_partition_expression(row, definition, partitioning);
     put_partition_expression(row, definition, sub);
 }
@@ -489,7 +508,7 @@ static void put_partition_sizes(struct info_row *row, const struct table *base, 
 /* mysqldump finds the tablespaces of a database in this column. */
 static void put_tablespace(struct info_row *row, const struct table_definition *definition) {
     const struct slice name = tablespace_of_table(row->session, definition);
-    put_partition_text(row, tablespace_name_is_reserved(name) ? SLICE_EMPTY : name);
+    info_text_or_null(row, tablespace_name_is_reserved(name) ? SLICE_EMPTY : name);
 }
 
 /* Adds the columns from PARTITION_NAME to PARTITION_DESCRIPTION for a table without partitions. An
@@ -518,7 +537,7 @@ static enum status row_of_one(struct info_row *row, const struct table *base, ui
     info_text(row, definition->database);
     info_text(row, definition->name);
     put_partition_levels(row, definition, place);
-    put_partition_text(row, buffer_slice(&values));
+    info_text_or_null(row, buffer_slice(&values));
     put_partition_sizes(row, base, place);
     info_time(row, definition->created_epoch_s * 1000000);
     info_nulls(row, 3);

@@ -2,6 +2,7 @@ sources = files(
     'account.c',
     'binlog.c',
     'binlog_variable.c',
+    'built_in.c',
     'catalog.c',
     'column.c',
     'consumer.c',
@@ -41,3 +42,9 @@ sources = files(
     'variable_privilege.c',
     'view.c',
 )
+
+# Turns the views of the sys schema into C arrays. Only built_in.c includes them.
+sql_headers += custom_target('sys_views',
+    input: files('sys/locks.sql', 'sys/statements.sql', 'sys/tables.sql'),
+    output: 'sys_views.h',
+    command: [find_program('python3'), files('sys/embed.py'), '@OUTPUT@', '@INPUT@'])

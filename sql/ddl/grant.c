@@ -4,8 +4,8 @@
  * of a table, or a procedure or function. The grantor must hold the privilege with GRANT OPTION on
  * that level or a higher one.
  */
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/definer.h"
-#include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"
@@ -165,12 +165,11 @@ static enum status check_column_grantor(const struct grant *grant) {
 static const struct table_definition *definition_of(const struct grant *grant) {
     struct session *session = grant->session;
     const struct table *table = schema_table(session->schema, grant->database, grant->table);
-    const struct virtual_table *system =
-        info_schema_find(session->server->info, grant->database, grant->table);
-    struct slice view;
+    const struct virtual_table *system = built_in_table(session, grant->database, grant->table);
+    struct view view;
     if (table != NULL) return table->definition;
     if (system != NULL) return system->definition;
-    if (!catalog_view(session, grant->database, grant->table, &view)) return NULL;
+    if (!built_in_or_stored_view(session, grant->database, grant->table, &view)) return NULL;
     return view_definition(session, grant->database, grant->table);
 }
 
@@ -215,9 +214,10 @@ static enum status check_columns(const struct grant *grant) {
 static enum status check_table(const struct grant *grant) {
     struct session *session = grant->session;
     if (grant->level != PRIVILEGE_TABLE || grant->revokes) return STATUS_OK;
-    struct slice view;
+    struct view view;
     bool is_there = schema_table(session->schema, grant->database, grant->table) != NULL ||
-                    catalog_view(session, grant->database, grant->table, &view) ||
+                    built_in_table(session, grant->database, grant->table) != NULL ||
+                    built_in_or_stored_view(session, grant->database, grant->table, &view) ||
                     slice_equal(grant->database, SYSTEM_DATABASE) ||
                     (grant->privileges & PRIVILEGE(CREATE)) != 0;
     return is_there ? STATUS_OK : refuse_missing_table(grant);

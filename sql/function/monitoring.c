@@ -50,6 +50,90 @@ static enum status eval_format_pico_time(const struct expr *expr, struct eval_co
     return show(expr, context, units, ARRAY_COUNT(units), out);
 }
 
+/* ---- the functions of the sys schema ---- */
+
+#define STATEMENT_CHARS_DEFAULT 64
+
+/* Evaluates sys.format_time, which has weeks and prints minutes as "m". */
+static enum status eval_format_time(const struct expr *expr, struct eval_context *context,
+                                    struct value *out) {
+    static const struct unit units[] = {{1, "ps"},      {1e3, "ns"},     {1e6, "us"},
+                                        {1e9, "ms"},    {1e12, "s"},     {60e12, "m"},
+                                        {3600e12, "h"}, {86400e12, "d"}, {604800e12, "w"}};
+    enum status status = show(expr, context, units, ARRAY_COUNT(units), out);
+    if (status != STATUS_OK || value_is_null(out)) return status;
+    struct slice text = value_slice(out);
+    while (text.data[0] == ' ') text = slice_part(text, 1, text.size);
+    *out = function_text_result(expr, text);
+    return STATUS_OK;
+}
+
+static enum status resolve_utf8_text(struct function_call *call) {
+    struct expr **arg = &call->expr->args[0];
+    *arg = coerce_text(call->arena, *arg, COLLATION_DEFAULT);
+    function_set_text(call, (uint64_t)coerce_text_length(*arg) * 2 + 5, COLLATION_DEFAULT,
+                      COERCE_IMPLICIT);
+    return STATUS_OK;
+}
+
+/* Appends the text, with `replacement` in the place of each byte `found`. */
+static void append_replaced(struct buffer *out, struct slice text, uint8_t found,
+                            struct slice replacement, struct eval_context *context) {
+    size_t work = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        buffer_append(out, text.data[i] == found ? replacement : slice_part(text, i, i + 1));
+        function_count(context, &work, 1);
+    }
+}
+
+static size_t statement_chars_max(struct eval_context *context) {
+    struct value value;
+    int64_t count;
+    bool is_set =
+        context->get_variable != NULL &&
+        context->get_variable(context->session, SLICE_LITERAL("sys.statement_truncate_len"),
+                              &value) == STATUS_OK &&
+        !value_is_null(&value) && value_to_int(&value, &count) == STATUS_OK;
+    return is_set ? (size_t)MAX(count, INT64_C(4)) : STATEMENT_CHARS_DEFAULT;
+}
+
+/* Evaluates sys.format_statement. It makes one line, and omits the middle of a long statement. */
+static enum status eval_format_statement(const struct expr *expr, struct eval_context *context,
+                                         struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "t", &in, out);
+    if (status != STATUS_OK || in.is_null) return status;
+    const struct slice text = in.args[0].text;
+    const size_t chars = function_length(context, CHARSET_UTF8MB4, text);
+    const size_t chars_max = statement_chars_max(context), kept = (chars_max + 1) / 2 - 2;
+    size_t head_end = text.size, tail = text.size;
+    if (chars > chars_max) {
+        head_end = function_offset(context, CHARSET_UTF8MB4, text, kept);
+        tail = function_offset(context, CHARSET_UTF8MB4, text, chars - kept);
+    }
+    if (!function_fits_packet(expr, context, head_end + text.size - tail)) return STATUS_OK;
+    struct buffer line = buffer_of(context->arena);
+    append_replaced(&line, slice_part(text, 0, head_end), '\n', SLICE_LITERAL(" "), context);
+    if (chars > chars_max) buffer_append(&line, SLICE_LITERAL(" ... "));
+    append_replaced(&line, slice_part(text, tail, text.size), '\n', SLICE_LITERAL(" "), context);
+    *out = function_text_result(expr, buffer_slice(&line));
+    return STATUS_OK;
+}
+
+static enum status eval_quote_identifier(const struct expr *expr, struct eval_context *context,
+                                         struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "t", &in, out);
+    if (status != STATUS_OK || in.is_null) return status;
+    if (!function_fits_packet(expr, context, 2 * (uint64_t)in.args[0].text.size)) return STATUS_OK;
+    struct buffer quoted = buffer_of(context->arena);
+    buffer_append_byte(&quoted, '`');
+    append_replaced(&quoted, in.args[0].text, '`', SLICE_LITERAL("``"), context);
+    buffer_append_byte(&quoted, '`');
+    *out = function_text_result(expr, buffer_slice(&quoted));
+    return STATUS_OK;
+}
+
 /* ---- others ---- */
 
 static enum status eval_icu_version(const struct expr *expr, struct eval_context *context,
@@ -111,6 +195,12 @@ static const struct function functions[] = {
     {"PS_CURRENT_THREAD_ID", FUNCTION_SCALAR, 0, 0, FUNCTION_NEVER_NULL | FUNCTION_READS_SESSION,
      function_resolve_int, eval_current_thread, 0},
     {"PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_thread, 0},
+    {"SYS.FORMAT_BYTES", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_shown, eval_format_bytes, 0},
+    {"SYS.FORMAT_STATEMENT", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION,
+     resolve_utf8_text, eval_format_statement, 0},
+    {"SYS.FORMAT_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_shown, eval_format_time, 0},
+    {"SYS.QUOTE_IDENTIFIER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_utf8_text,
+     eval_quote_identifier, 0},
     {"VALIDATE_PASSWORD_STRENGTH", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int,
      eval_password_strength, 0},
 };

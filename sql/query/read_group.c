@@ -1,6 +1,7 @@
 /* read_group.c: queues pipelined reads, and sends their first requests ahead (read_group.h). */
 #include "sql/query/read_group.h"
 
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/parse/hint.h"
 #include "sql/query/private.h"
@@ -27,9 +28,12 @@ static bool is_plain_read(const struct query *query, const struct plan_entry *en
         bound->has_volatile_call || bound->assigns_variables || bound->temporary_count > 0 ||
         bound->access_count == 0 || hints_of_statement(query->text).size > 0)
         return false;
-    for (uint32_t i = 0; i < bound->access_count; i++)
-        if (bound->accesses[i].base == NULL && catalog_is_virtual(bound->accesses[i].schema))
+    for (uint32_t i = 0; i < bound->access_count; i++) {
+        const struct bound_access *access = &bound->accesses[i];
+        if (access->base == NULL &&
+            (catalog_is_virtual(access->schema) || built_in_is_database(access->schema)))
             return false;
+    }
     return true;
 }
 

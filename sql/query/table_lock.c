@@ -8,9 +8,9 @@
 #include "sql/query/table_lock_private.h"
 
 #include "base/grow.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/definer.h"
-#include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/common/quote.h"
@@ -350,9 +350,9 @@ static enum status access_of(struct session *session, const struct ast_table_loc
     struct slice database;
     enum status status = catalog_database(session, ast->table.schema, &database);
     if (status != STATUS_OK) return status;
-    if (info_schema_find(session->server->info, database, ast->table.object) != NULL)
+    if (built_in_table(session, database, ast->table.object) != NULL)
         return access_virtual(session, ast, database);
-    if (view_find(session, database, ast->table.object, &view))
+    if (built_in_or_stored_view(session, database, ast->table.object, &view))
         return access_view(session, ast, database, list);
     status = catalog_table(session, &ast->table, &table);
     if (status != STATUS_OK) return status;

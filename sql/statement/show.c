@@ -10,6 +10,7 @@
 #include "sql/statement/show.h"
 
 #include "row/text/collation.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
@@ -371,9 +372,9 @@ static enum status check_table(const struct show *show) {
     struct session *session = show->session;
     struct slice database = show->database, name = show->table;
     struct view view;
-    bool is_there = info_schema_find(session->server->info, database, name) != NULL ||
+    bool is_there = built_in_table(session, database, name) != NULL ||
                     catalog_find(session, database, name) != NULL ||
-                    view_find(session, database, name, &view);
+                    built_in_or_stored_view(session, database, name, &view);
     struct arena *arena = session->frame->arena;
     if (!is_there)
         return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
@@ -392,8 +393,7 @@ static enum status find_place(struct show *show) {
     enum status status = catalog_database(session, named, &show->database);
     if (status != STATUS_OK) return status;
     /* As in MySQL, SHOW EVENTS returns no rows for a missing database instead of an error. */
-    if (show->ast->kind != AST_SHOW_EVENTS && !catalog_is_virtual(show->database) &&
-        !schema_has_database(session->schema, show->database))
+    if (show->ast->kind != AST_SHOW_EVENTS && !built_in_or_stored_database(session, show->database))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, show->database));
     if ((flags & SHOW_IN_TABLE) == 0) return STATUS_OK;
@@ -427,7 +427,7 @@ void session_field_list(struct session *session, struct slice table, struct slic
     const struct ast_name name = {.object = table};
     const struct table *base;
     const struct virtual_table *virtual_table =
-        info_schema_find(session->server->info, session_database(session), table);
+        built_in_table(session, session_database(session), table);
     const struct table_definition *definition =
         virtual_table != NULL ? virtual_table->definition : NULL;
     struct ast_describe describe = {.table = name};
@@ -436,7 +436,7 @@ void session_field_list(struct session *session, struct slice table, struct slic
     if (status == STATUS_OK) status = statement_authorize(session, &statement);
     struct view view;
     if (status == STATUS_OK && definition == NULL &&
-        view_find(session, session_database(session), table, &view))
+        built_in_or_stored_view(session, session_database(session), table, &view))
         definition = view_definition(session, session_database(session), table);
     if (status == STATUS_OK && definition == NULL) {
         status = catalog_table(session, &name, &base);

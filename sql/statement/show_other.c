@@ -1,6 +1,7 @@
 /* show_other.c: the SHOW statements that have no virtual table, such as SHOW WARNINGS and SHOW
  * CREATE. */
 #include "row/text/collation.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
@@ -105,7 +106,7 @@ static enum status show_view(struct session *session, const struct ast_show *sho
     struct view view;
     enum status status = catalog_database(session, show->name.schema, &database);
     if (status != STATUS_OK) return status;
-    if (!view_find(session, database, name, &view)) {
+    if (!built_in_or_stored_view(session, database, name, &view)) {
         const struct table *table;
         status = catalog_table(session, &show->name, &table);
         if (status != STATUS_OK) return status;
@@ -132,10 +133,11 @@ static enum status show_table(struct session *session, const struct ast_show *sh
     enum status status = catalog_database(session, show->name.schema, &database);
     if (status != STATUS_OK) return status;
     const struct table *own = temporary_find(session, database, show->name.object);
-    bool is_view = own == NULL && view_find(session, database, show->name.object, &view);
+    bool is_view =
+        own == NULL && built_in_or_stored_view(session, database, show->name.object, &view);
     if (is_view) return show_view(session, show);
     const struct virtual_table *virtual_table =
-        info_schema_find(session->server->info, database, show->name.object);
+        built_in_table(session, database, show->name.object);
     if (virtual_table == NULL) {
         status = catalog_table(session, &show->name, &table);
         if (status != STATUS_OK) return status;
@@ -152,7 +154,7 @@ static enum status show_database(struct session *session, const struct ast_show 
     static const struct text_column columns[] = {{"Database", COLUMN_VARCHAR, 64},
                                                  {"Create Database", COLUMN_VARCHAR, 1024}};
     struct slice name = show->name.object;
-    if (!catalog_is_virtual(name) && !schema_has_database(session->schema, name))
+    if (!built_in_or_stored_database(session, name))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, name));
     struct value row[] = {

@@ -14,7 +14,9 @@
  */
 #include "sql/statement/statement.h"
 
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/info_schema.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
@@ -391,6 +393,17 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
     return commits ? diagnostics_error(diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG) : STATUS_OK;
 }
 
+/* Returns the virtual table whose counters a TRUNCATE resets, or NULL for any other statement. That
+ * is no change of data, so it is not logged, and it also works while the server is read-only. */
+static const struct virtual_table *counters_to_reset(struct session *session,
+                                                     const struct ast_statement *statement) {
+    if (statement->kind != AST_TRUNCATE) return NULL;
+    const struct ast_name *name = &statement->drop->names.items[0];
+    const struct virtual_table *table = built_in_table(
+        session, name->schema.size > 0 ? name->schema : session->frame->database, name->object);
+    return table != NULL && info_schema_can_truncate(table) ? table : NULL;
+}
+
 static enum status dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -400,6 +413,11 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (routine_is_inner(session)) {
         enum status status = refuse_inner(session, statement);
         if (status != STATUS_OK) return status;
+    }
+    const struct virtual_table *counters = counters_to_reset(session, statement);
+    if (counters != NULL) {
+        enum status status = transaction_commit_implicitly(session);
+        return status == STATUS_OK ? info_schema_truncate(session, counters) : status;
     }
     if ((rule->flags & RULE_CHANGES) != 0 && transaction_reads_only(session))
         return diagnostics_error(session->frame->diagnostics,
@@ -523,9 +541,7 @@ enum status do_run(struct session *session, const struct ast_statement *statemen
 
 enum status use_check(struct session *session, struct slice name) {
     enum status status = privilege_check_use(session, name);
-    if (status != STATUS_OK || catalog_is_virtual(name) ||
-        schema_has_database(session->schema, name))
-        return status;
+    if (status != STATUS_OK || built_in_or_stored_database(session, name)) return status;
     return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                              arena_text(session->frame->arena, name));
 }

@@ -1,0 +1,56 @@
+/* built_in.c: resolves names in the schemas `sys` and `tessera`. */
+#include "sql/catalog/built_in.h"
+
+#include "row/text/collation.h"
+#include "sql/catalog/info_schema.h"
+
+struct sys_view {
+    const char *name, *query;
+};
+#include "sql/catalog/sys_views.h"
+
+bool built_in_is_database(struct slice database) {
+    return slice_equal(database, SYS_DATABASE) || slice_equal(database, TESSERA_DATABASE);
+}
+
+bool built_in_or_stored_database(const struct session *session, struct slice database) {
+    return catalog_is_virtual(database) || built_in_is_database(database) ||
+           schema_has_database(session->schema, database);
+}
+
+static bool is_stored(struct session *session, struct slice database, struct slice name) {
+    struct slice view;
+    return schema_table(session->schema, database, name) != NULL ||
+           catalog_view(session, database, name, &view);
+}
+
+const struct virtual_table *built_in_table(struct session *session, struct slice database,
+                                           struct slice name) {
+    const struct virtual_table *table = info_schema_find(session->server->info, database, name);
+    if (table == NULL || !built_in_is_database(table->definition->database)) return table;
+    /* Grants and stored names distinguish case, so another spelling is another table. */
+    bool is_exact = slice_equal(table->definition->database, database) &&
+                    slice_equal(table->definition->name, name);
+    return is_exact && !is_stored(session, database, name) ? table : NULL;
+}
+
+bool built_in_or_stored_view(struct session *session, struct slice database, struct slice name,
+                             struct view *view_out) {
+    if (view_find(session, database, name, view_out)) return true;
+    if (!slice_equal(database, SYS_DATABASE) || is_stored(session, database, name)) return false;
+    for (size_t i = 0; i < ARRAY_COUNT(sys_views); i++) {
+        if (!slice_equal(name, slice_of_text(sys_views[i].name))) continue;
+        *view_out = (struct view){.definer = SLICE_LITERAL("`mysql.sys`@`localhost`"),
+                                  .database = SYS_DATABASE,
+                                  .algorithm = SLICE_LITERAL("TEMPTABLE"),
+                                  .text = slice_of_text(sys_views[i].query),
+                                  .is_invoker = true,
+                                  .collation = COLLATION_DEFAULT};
+        return true;
+    }
+    return false;
+}
+
+struct slice built_in_view_name(uint32_t index) {
+    return index < ARRAY_COUNT(sys_views) ? slice_of_text(sys_views[index].name) : SLICE_EMPTY;
+}

@@ -1,0 +1,1 @@
+-- locks.sql: the views of the sys schema about sessions and locks.

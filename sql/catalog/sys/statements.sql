@@ -1,0 +1,1 @@
+-- statements.sql: the views of the sys schema about statements.
