@@ -13,6 +13,7 @@ base_sources = files(
     'fiber_switch.S',
     'float_digits.c',
     'hash_index.c',
+    'histogram.c',
     'abbreviated_sort.c',
     'yielding_copy.c',
     'machine.c',

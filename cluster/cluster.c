@@ -16,7 +16,7 @@
 
 #include "cluster/txn/committer.h"
 #include "cluster/txn/txn.h"
-#include "row/json/json_build.h"
+#include "row/json/json_histogram.h"
 
 #define REGISTER_US 1000000
 /* A new daemon waits this long for its connections to the primaries. */
@@ -586,6 +586,11 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "open_transactions", cluster->low_watermark.open_count);
     json_add_number(json, "commits", cluster->commit_count);
     json_add_number(json, "aborts", cluster->abort_count);
+    struct json_builder commit_times = json_build_object(json->arena);
+    json_add_histogram(&commit_times, "with_write", &cluster->with_write_commits);
+    json_add_histogram(&commit_times, "one_shard", &cluster->one_shard_commits);
+    json_add_histogram(&commit_times, "two_phase", &cluster->two_phase_commits);
+    json_add(json, "commit_times", &commit_times.value);
     json_add_number(json, "requests", cluster->request_count);
     json_add_number(json, "row_cache_bytes", cluster->row_cache_bytes);
     json_add_number(json, "cached_reads", cluster->cached_read_count);

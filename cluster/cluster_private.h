@@ -2,6 +2,7 @@
 #ifndef CLUSTER_CLUSTER_PRIVATE_H
 #define CLUSTER_CLUSTER_PRIVATE_H
 
+#include "base/histogram.h"
 #include "base/random.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary/schema.h"
@@ -84,6 +85,9 @@ struct cluster {
     /* The number of temporary tables created so far, from which their ids are derived. */
     uint64_t temp_table_count;
     uint64_t commit_count, abort_count, request_count;
+    /* How long successful commits have taken: those that came with an autocommit statement's only
+     * write, and the others by their number of shards. */
+    struct histogram with_write_commits, one_shard_commits, two_phase_commits;
     uint64_t reroute_count; /* The requests that were repeated because buckets had moved. */
 };
 

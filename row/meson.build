@@ -4,6 +4,7 @@ row_sources = files(
     'type/decimal.c',
     'json/json.c',
     'json/json_build.c',
+    'json/json_histogram.c',
     'json/json_order.c',
     'json/json_print.c',
     'json/json_tags.c',

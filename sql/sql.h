@@ -130,6 +130,9 @@ struct sql_counters {
     uint64_t started_wall_us;
 };
 struct sql_counters *sql_server_counters(struct sql_server *server);
+struct json_builder;
+/* Adds the counters and histograms of this daemon to its status report. */
+void sql_server_describe(const struct sql_server *server, struct json_builder *json);
 
 /* The limits that server/ must enforce, with the values that SET GLOBAL last gave them. */
 struct sql_limits {

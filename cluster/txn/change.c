@@ -310,6 +310,7 @@ static uint8_t change_lock_flags(const struct table_change *change) {
 }
 
 static enum status change_run(struct table_change *change) {
+    const uint64_t since_us = change->txn->waiter->now_us;
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
         uint32_t first, count = change_count(change, &first);
@@ -318,7 +319,7 @@ static enum status change_run(struct table_change *change) {
         status = change_round(change, first, count);
     }
     if (status == STATUS_END) {
-        if (change->txn->phase == TXN_PHASE_OPEN) txn_committed_with_write(change->txn);
+        if (change->txn->phase == TXN_PHASE_OPEN) txn_committed_with_write(change->txn, since_us);
         return STATUS_OK;
     }
     change_forget(change);

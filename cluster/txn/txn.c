@@ -701,13 +701,14 @@ enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard, struct change
     return STATUS_CANCELLED;
 }
 
-void txn_committed_with_write(struct txn *txn) {
+void txn_committed_with_write(struct txn *txn, uint64_t since_us) {
     CHECK(txn->shard_count == 1 && txn->phase == TXN_PHASE_OPEN);
     low_watermark_remove(txn->cluster, &txn->watermark_entry);
     low_watermark_note_shard(txn->cluster, txn->shards[0].shard);
     txn->shard_count = 0;
     txn->phase = TXN_PHASE_COMMITTED;
     txn->cluster->commit_count++;
+    histogram_add(&txn->cluster->with_write_commits, txn->waiter->now_us - since_us);
 }
 
 enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
@@ -723,12 +724,15 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
     if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
         struct committer_result result = {.waiter = txn->waiter};
         uint32_t shard_count = txn->shard_count; /* The committer resets the count. */
+        const uint64_t since_us = txn->waiter->now_us;
         if (how == FINISH_PREPARE)
             committer_hold(txn, &result);
         else
             committer_commit(txn, &result);
         status = txn_await(txn, &result);
         if (status == STATUS_ABORTED) txn_find_fault(txn, shard_count);
+        if (status == STATUS_OK && how == FINISH_COMMIT)
+ histogram_add(shard_count == 1 ? &txn->cluster->one_shard_commits : &txn->cluster->two_phase_commits, txn->waiter->now_us - since_us);
     }
     if (txn->temp_tables != NULL && status == STATUS_OK) temp_commit(txn->temp_tables, txn->waiter);
     if (txn->temp_tables != NULL && status != STATUS_OK)

@@ -216,8 +216,8 @@ void txn_note_waiting(struct txn *txn, uint16_t shard);
  * it in the shard. */
 void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
 /* Finishes an autocommit transaction after its write request, which also carried the commit, has
- * succeeded. */
-void txn_committed_with_write(struct txn *txn);
+ * succeeded. The write began at `since_us`. */
+void txn_committed_with_write(struct txn *txn, uint64_t since_us);
 /* Returns OLD_SCHEMA if ALTER TABLE is copying the table. Its rows may then be read, but neither
  * locked nor written, and the statement must wait for the new table. */
 MUST_USE static inline enum status txn_check_writable(const struct table *table) {

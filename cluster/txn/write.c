@@ -769,6 +769,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
                        txn_is_only_in(txn, batch->groups[0]->shard);
     batch->is_first_request = txn->shard_count == 0;
     batch->lock_round = batch_lock_round(batch);
+    const uint64_t sent_us = txn->waiter->now_us;
     status = batch->lock_round != 0 ? batch_send_at_once(batch) : batch_send_in_order(batch);
     if (status == STATUS_OK && batch_is_check(batch) && batch_refused(batch) == NULL) {
         batch->checks_entries = false;
@@ -788,7 +789,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     }
     struct write_group *group = batch_refused(batch);
     if (group == NULL) {
-        if (batch->is_commit) txn_committed_with_write(txn);
+        if (batch->is_commit) txn_committed_with_write(txn, sent_us);
         if (batch->cache.bytes_max > 0) batch_cache_rows(batch);
         return STATUS_OK;
     }

@@ -28,6 +28,7 @@
 
 #include "base/list.h"
 #include "server/driver/discard.h"
+#include "server/driver/file_statistics.h"
 #include "server/driver/redo_directory.h"
 #include "wire/binlog_state.h"
 
@@ -44,6 +45,7 @@ struct disk_files {
      * small log write. */
     struct disk_file named;
     char name[DISK_NAME_BYTES_MAX];
+    struct file_statistics statistics;
 };
 
 struct file_job {
@@ -51,6 +53,7 @@ struct file_job {
     struct list_link link;
     struct disk_files *files;
     struct disk_op op;
+    uint64_t submitted_us;
 };
 
 static const struct {
@@ -131,6 +134,8 @@ static void disk_files_on_done(struct disk_job *job) {
     done.free_bytes = job->reserve.free_bytes;
     done.reserved_bytes = job->reserve.reserved_bytes;
     if (job->kind == DISK_JOB_LIST) done_list(files, job, &done);
+    file_statistics_add(&files->statistics, &file_job->op, &done,
+ clock_monotonic_us() - file_job->submitted_us);
     files->options.done(files->options.context, &done);
     free(job->read_bytes);
     free(job->entries);
@@ -151,6 +156,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     struct disk_files *files = calloc(1, sizeof *files);
     if (files == NULL) die_no_memory("a disk");
     files->options = *options;
+    files->statistics.has_redo_log = options->has_redo_log;
     list_open(&files->idle);
     list_open(&files->made);
     directory_drop_unsynced_pages(options->directory, REDO_DIRECTORY);
@@ -214,6 +220,7 @@ static const char *name_of(struct disk_files *files, const struct disk_file *fil
 void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
     struct file_job *file_job = file_job_take(files);
     file_job->op = *op;
+    file_job->submitted_us = clock_monotonic_us();
     struct disk_job *job = &file_job->job;
     job->done = disk_files_on_done;
     job->kind = job_kind_of(op->kind);
@@ -240,4 +247,8 @@ bool disk_files_has_report(const struct disk_files *files) { return !list_is_emp
 
 void disk_files_report(struct disk_files *files) {
     disk_files_on_done(&CONTAINER_OF(list_pop_first(&files->made), struct file_job, link)->job);
+}
+
+void disk_files_describe(const struct disk_files *files, struct json_builder *json) {
+    file_statistics_describe(&files->statistics, json);
 }

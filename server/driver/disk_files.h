@@ -7,6 +7,7 @@
 #include "wire/step.h"
 
 struct disk_files;
+struct json_builder;
 
 struct disk_files_options {
     struct loop *loop;
@@ -32,6 +33,8 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op);
  * handling an event. disk_files_report calls it for one such write. */
 bool disk_files_has_report(const struct disk_files *files);
 void disk_files_report(struct disk_files *files);
+/* Adds the counts and durations of the operations so far to the node's status. */
+void disk_files_describe(const struct disk_files *files, struct json_builder *json);
 
 /* These convert between a file's kind and number and its path in the directory. disk_file_parse
  * returns STATUS_NOT_FOUND for any other name. */

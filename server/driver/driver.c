@@ -585,6 +585,7 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
         if (driven->machine == NULL || driven->options.describe == NULL) continue;
         struct json_builder machine = json_build_object(json->arena);
         driven->options.describe(driven->machine, &machine);
+        if (driven->files != NULL) disk_files_describe(driven->files, &machine);
         json_add(json, driven->options.name, &machine.value);
         if (driven->ops != NULL) config_store_jobs_describe(driven->ops, json);
     }

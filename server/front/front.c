@@ -313,6 +313,9 @@ static void front_describe(void *context, struct json_builder *json) {
     const struct front *front = context;
     json_add_bool(json, "root_is_open", front->is_ready && front_root_is_open(front));
     json_add_number(json, "clients", front->connection_count);
+    struct json_builder sql = json_build_object(json->arena);
+    sql_server_describe(front->server, &sql);
+    json_add(json, "sql", &sql.value);
     open_work_describe(front, json);
     json_add_text(json, "state",
                   front->is_draining ? "stopping"

@@ -25,6 +25,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/version.h"
@@ -277,6 +278,7 @@ static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daem
 static void daemon_describe(void *process, struct json_builder *json) {
     const struct daemon *daemon = process;
     struct statvfs disk;
+    struct timespec cpu;
     char *program = arena_alloc(json->arena, PATH_MAX);
     program_own_path(program);
     json_add_text(json, "version", TESSERA_VERSION);
@@ -289,14 +291,19 @@ static void daemon_describe(void *process, struct json_builder *json) {
     if (daemon->may_stop) json_add_bool(json, "may_stop", true);
     json_add_number(json, "uptime_seconds", (clock_monotonic_us() - daemon->started_us) / 1000000);
     json_add_number(json, "resident_bytes", memory_resident_bytes());
-    if (fstatvfs(daemon->lock_fd, &disk) == 0)
+    json_add_number(json, "started_wall_us", daemon->started_wall_us);
+    if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu) == 0)
+        json_add_number(json, "cpu_us", (uint64_t)(cpu.tv_sec * 1000000 + cpu.tv_nsec / 1000));
+    if (fstatvfs(daemon->lock_fd, &disk) == 0) {
         json_add_number(json, "disk_free_bytes", (uint64_t)disk.f_bavail * disk.f_frsize);
+        json_add_number(json, "disk_size_bytes", (uint64_t)disk.f_blocks * disk.f_frsize);
+    }
     if (daemon->client_address != NULL)
         json_add_text(json, "client_address", daemon->client_address);
 }
 
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
-    *daemon = (struct daemon){.options = *options, .started_us = clock_monotonic_us()};
+    *daemon = (struct daemon){.options = *options, .started_us = clock_monotonic_us(), .started_wall_us = clock_wall_us()};
     /* OpenSSL must have no exit handler, because a worker thread may still be using it when the
      * process exits. */
     tls_begin();

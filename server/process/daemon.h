@@ -73,7 +73,7 @@ struct daemon {
     struct driver *driver;
     char listen_address[SOCKET_ADDRESS_BYTES_MAX];
     const char *client_address; /* The TCP address of a SQL daemon for clients, or NULL. */
-    uint64_t started_us;
+    uint64_t started_us, started_wall_us;
     /* The last configuration that was compared with CONTROLLERS_FILE, and its controllers. */
     uint64_t controllers_revision;
     char controllers[HOST_CONTROLLERS_BYTES];

@@ -4,7 +4,7 @@
 #include "row/json/json_build.h"
 
 struct etcd_view {
-    uint32_t member_count, healthy_count;
+    uint32_t member_count, healthy_count, failing_count;
     const struct json *leader, *failing; /* One such member each, or NULL. */
 };
 
@@ -26,12 +26,16 @@ static struct etcd_view view_of(const struct json *reply) {
         view.healthy_count += member_is(member, "healthy");
         if (member_is(member, "leader")) view.leader = member;
         /* A member that has not been probed yet is neither healthy nor failing. */
-        if (!json_is_text(json_get(member, "problem"), "")) view.failing = member;
+        if (json_is_text(json_get(member, "problem"), "")) continue;
+        view.failing = member;
+        view.failing_count++;
     }
     return view;
 }
 
 bool etcd_note_is_due(const struct json *reply) { return view_of(reply).failing != NULL; }
+
+uint32_t etcd_note_failing_count(const struct json *reply) { return view_of(reply).failing_count; }
 
 bool etcd_note_is_whole(const struct json *reply) {
     struct etcd_view view = view_of(reply);

@@ -10,6 +10,8 @@
 const char *etcd_note_of(const struct json *reply, struct arena *arena);
 /* Returns whether there is such a note. */
 bool etcd_note_is_due(const struct json *reply);
+/* Returns the number of members that the note is about. */
+uint32_t etcd_note_failing_count(const struct json *reply);
 /* Returns a line that sums up the members, or NULL if the controller uses no etcd. */
 const char *etcd_note_summary(const struct json *reply, struct arena *arena);
 /* Returns whether the controller uses an etcd, and all its members are healthy. */

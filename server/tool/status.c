@@ -178,7 +178,8 @@ static void report_note(struct status_report *report, struct node_state *node) {
             "has no supervisor, so it will not be restarted if it exits. Run `tessera start`.");
 }
 
-static void report_interpret(struct status_report *report) {
+void report_interpret(struct status_report *report) {
+    if (!report->is_remote) report->backups = backups_describe(&report->deployment, &report->arena);
     if (!deployment_is_removed(&report->deployment))
         report->etcd_problem = etcd_member_problem(&report->deployment, &report->arena);
     for (uint32_t i = 0; i < report->count; i++) {
@@ -220,7 +221,6 @@ struct status_options {
 
 static int status_finish(struct status_report *report, const struct status_options *options) {
     report_interpret(report);
-    if (!report->is_remote) report->backups = backups_describe(&report->deployment, &report->arena);
     struct verdict verdict = status_verdict_of(report, options->data_option);
     if (options->wants_json)
         report_print_json(report, &verdict);

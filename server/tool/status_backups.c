@@ -70,6 +70,10 @@ const struct json *backups_describe(const struct deployment *deployment, struct 
                   report == NULL ? "starting" : text_of(json_get(report, "role"), arena));
     json_add_text(json, "binlog", text_of(json_get(report, "stream"), arena));
     moment_add(json, "last_backup", number_of(report, "backup_us"));
+    if (number_of(report, "backup_us") != 0)
+        json_add_number(json, "last_backup_us", number_of(report, "backup_us"));
+    if (number_of(report, "latest_us") != 0)
+        json_add_number(json, "latest_us", number_of(report, "latest_us"));
     moment_add(json, "earliest", number_of(report, "earliest_us"));
     moment_add(json, "latest", number_of(report, "latest_us"));
     json_add(json, "warnings", &warnings);

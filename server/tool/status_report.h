@@ -52,6 +52,8 @@ struct status_report {
 
 /* Collects the facts about the daemons of a directory, and about those of the other hosts. */
 struct status_report *report_survey_directory(const struct deployment *deployment);
+/* Collects the facts about the daemons of a directory only, so that no other host can delay it. */
+struct status_report *report_survey_host(const struct deployment *deployment);
 /* Collects the facts about the cluster whose controller listens at `address`. Returns NULL after
  * printing a message if the controller does not answer. */
 struct status_report *report_survey_remote(const char *address, const char *secret_path);
@@ -75,6 +77,12 @@ uint64_t node_row_count(const struct node_state *node);
 /* Returns the node's own description of its replica of a configured shard. The node may be NULL,
  * and so may the result. */
 const struct json *node_replica(const struct node_state *node, const struct json *shard);
+
+/* ---- status.c ---- */
+
+/* Derives the state and the note of each node from a survey, and adds the state of etcd and of the
+ * backup schedule. */
+void report_interpret(struct status_report *report);
 
 /* ---- status_binlog.c ---- */
 

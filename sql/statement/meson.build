@@ -10,6 +10,7 @@ sources = files(
     'backup_list.c',
     'backup_rows.c',
     'restore_rows.c',
+    'describe.c',
     'event_guard.c',
     'event_scheduler.c',
     'explain.c',

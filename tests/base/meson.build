@@ -12,6 +12,7 @@ base_tests = [
     'float_digits',
     'hash',
     'hash_index',
+    'histogram',
     'abbreviated_sort',
     'yielding_copy',
     'limits',

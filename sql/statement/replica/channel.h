@@ -100,5 +100,10 @@ static inline bool channel_is_running(const struct channel *channel,
     uint64_t run = channel->numbers[CHANNEL_RUN];
     return run != 0 && (status->run != run || status->phase != CHANNEL_ENDED);
 }
+/* Returns Seconds_Behind_Source of a connected channel. */
+static inline uint64_t channel_lag_s(const struct channel_status *status, uint64_t wall_us) {
+    const uint64_t now_s = wall_us / 1000000;
+    return status->behind_since_s == 0 ? 0 : now_s - MIN(now_s, status->behind_since_s);
+}
 
 #endif

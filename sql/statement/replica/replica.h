@@ -14,6 +14,9 @@ void binlog_input_close(struct session *session);
 
 /* Returns whether a run of a channel has the id, which it keeps between its sessions. */
 bool channel_runs_have_id(const struct sql_server *server, uint64_t connection_id);
+/* Adds the member "channels" to a status report, with the started channels. Every SQL daemon has
+ * them all, but only the one that holds a channel's lock is connected. */
+void channel_runs_describe(const struct sql_server *server, struct json_builder *json);
 /* Frees the runs of channels, which must all have been closed. */
 void channel_runs_close(struct sql_server *server);
 

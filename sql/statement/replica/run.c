@@ -21,8 +21,10 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "row/json/json_build.h"
 #include "row/type/temporal.h"
 #include "sql/query/transaction.h"
+#include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 
 #define LOCK_WAIT_MS       500
@@ -510,4 +512,22 @@ void follower_close(struct sql_channel *run) {
     cluster_named_lock_forget(run->server->options.cluster, &follower->owner);
     arena_close(&follower->status_arena);
     run->follower = NULL;
+}
+
+void channel_runs_describe(const struct sql_server *server, struct json_builder *json) {
+    struct json_builder channels = json_build_array(json->arena);
+    LIST_EACH(link, &server->channel_runs) {
+        const struct sql_channel *run = CONTAINER_OF(link, struct sql_channel, link);
+        const struct follower *follower = run->follower;
+        if (run->stop_by_us != 0) continue;
+        const bool is_connected = follower != NULL && follower->has_lock && !follower->owner.has_lost &&
+                                  follower->status.phase == CHANNEL_CONNECTED;
+        struct json_builder channel = json_build_object(json->arena);
+        json_add_slice(&channel, "name", run->channel.name);
+        json_add_bool(&channel, "is_connected", is_connected);
+        if (is_connected)
+            json_add_number(&channel, "lag_seconds", channel_lag_s(&follower->status, server->wall_us));
+        json_add(&channels, NULL, &channel.value);
+    }
+    json_add(json, "channels", &channels.value);
 }

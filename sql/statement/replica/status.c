@@ -61,10 +61,8 @@ static struct value error_time(const struct shown_channel *shown,
 }
 
 static struct value seconds_behind(const struct shown_channel *shown) {
-    uint64_t now_s = shown->session->server->wall_us / US_PER_SECOND;
-    uint64_t since_s = shown->status.behind_since_s;
     if (!shown->is_connected) return value_null();
-    return value_of_uint(since_s == 0 || since_s > now_s ? 0 : now_s - since_s);
+    return value_of_uint(channel_lag_s(&shown->status, shown->session->server->wall_us));
 }
 
 static const char *io_state(const struct shown_channel *shown) {
