@@ -732,7 +732,9 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
         status = txn_await(txn, &result);
         if (status == STATUS_ABORTED) txn_find_fault(txn, shard_count);
         if (status == STATUS_OK && how == FINISH_COMMIT)
- histogram_add(shard_count == 1 ? &txn->cluster->one_shard_commits : &txn->cluster->two_phase_commits, txn->waiter->now_us - since_us);
+            histogram_add(shard_count == 1 ? &txn->cluster->one_shard_commits
+                                           : &txn->cluster->two_phase_commits,
+                          txn->waiter->now_us - since_us);
     }
     if (txn->temp_tables != NULL && status == STATUS_OK) temp_commit(txn->temp_tables, txn->waiter);
     if (txn->temp_tables != NULL && status != STATUS_OK)

@@ -135,7 +135,7 @@ static void disk_files_on_done(struct disk_job *job) {
     done.reserved_bytes = job->reserve.reserved_bytes;
     if (job->kind == DISK_JOB_LIST) done_list(files, job, &done);
     file_statistics_add(&files->statistics, &file_job->op, &done,
- clock_monotonic_us() - file_job->submitted_us);
+                        clock_monotonic_us() - file_job->submitted_us);
     files->options.done(files->options.context, &done);
     free(job->read_bytes);
     free(job->entries);

@@ -303,7 +303,9 @@ static void daemon_describe(void *process, struct json_builder *json) {
 }
 
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
-    *daemon = (struct daemon){.options = *options, .started_us = clock_monotonic_us(), .started_wall_us = clock_wall_us()};
+    *daemon = (struct daemon){.options = *options,
+                              .started_us = clock_monotonic_us(),
+                              .started_wall_us = clock_wall_us()};
     /* OpenSSL must have no exit handler, because a worker thread may still be using it when the
      * process exits. */
     tls_begin();

@@ -330,7 +330,8 @@ static uint32_t local_nodes(const struct deployment *deployment,
 
 enum survey_extent { SURVEY_HOST, SURVEY_CLUSTER };
 
-static struct status_report *report_survey(const struct deployment *deployment, enum survey_extent extent) {
+static struct status_report *report_survey(const struct deployment *deployment,
+                                           enum survey_extent extent) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], controllers[HOST_CONTROLLERS_BYTES];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     struct status_report *report = report_open();
@@ -347,9 +348,9 @@ static struct status_report *report_survey(const struct deployment *deployment, 
     report->certificates = secret_certificates(path, arena_alloc(&report->arena, PATH_MAX));
     report_ask_all(report, 0, secret);
     if (extent == SURVEY_CLUSTER) {
-    other_controllers_ask(report, controllers, secret);
-    other_hosts_add(report);
-    report_ask_all(report, local_count, secret);
+        other_controllers_ask(report, controllers, secret);
+        other_hosts_add(report);
+        report_ask_all(report, local_count, secret);
     }
     if (secret.size > 0) secret_free(secret);
     for (uint32_t i = 0; i < local_count; i++) local_node_finish(report, &report->nodes[i]);

@@ -226,7 +226,7 @@ struct slice metrics_text(struct status_report *report) {
         if (node->is_remote) continue;
         const char *labels = labels_with("", "node", slice_of_text(node->name), arena);
         const char *role = deployment_role_name(&report->deployment, &node->node);
- labels = labels_with(labels, "role", slice_of_text(role), arena);
+        labels = labels_with(labels, "role", slice_of_text(role), arena);
         daemons[count++] = (struct scraped_daemon){labels, node->reply, findings_of(node, arena)};
     }
     struct buffer out = buffer_of(arena);

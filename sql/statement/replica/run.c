@@ -520,13 +520,15 @@ void channel_runs_describe(const struct sql_server *server, struct json_builder 
         const struct sql_channel *run = CONTAINER_OF(link, struct sql_channel, link);
         const struct follower *follower = run->follower;
         if (run->stop_by_us != 0) continue;
-        const bool is_connected = follower != NULL && follower->has_lock && !follower->owner.has_lost &&
+        const bool is_connected = follower != NULL && follower->has_lock &&
+                                  !follower->owner.has_lost &&
                                   follower->status.phase == CHANNEL_CONNECTED;
         struct json_builder channel = json_build_object(json->arena);
         json_add_slice(&channel, "name", run->channel.name);
         json_add_bool(&channel, "is_connected", is_connected);
         if (is_connected)
-            json_add_number(&channel, "lag_seconds", channel_lag_s(&follower->status, server->wall_us));
+            json_add_number(&channel, "lag_seconds",
+                            channel_lag_s(&follower->status, server->wall_us));
         json_add(&channels, NULL, &channel.value);
     }
     json_add(json, "channels", &channels.value);
