@@ -23,6 +23,7 @@
 #include "sql/common/source_link.h"
 #include "sql/common/spill.h"
 
+struct log_files;
 struct meter;
 struct sql_server;
 struct session;
@@ -69,6 +70,8 @@ struct sql_server_options {
     /* Temporary files for spilling. If this is NULL, a statement fails when its rows exceed its
      * memory. */
     struct spill_files *spill_files;
+    /* The files of the slow, general and audit logs. If this is NULL, none is written. */
+    struct log_files *log_files;
     /* Receives the errors and warnings of scheduled events, which have no client. May be NULL. */
     void (*log)(const char *line);
     /* A fault that the simulator injects to test its own checkers. Table locks then do not wait for
@@ -224,6 +227,23 @@ bool sql_account_refuses(struct sql_server *server, const struct sql_account *ac
 /* Returns whether no account has a password yet. The daemon then accepts clients only on loopback
  * and on the Unix socket. */
 bool sql_server_is_open_to_all(const struct sql_server *server);
+
+/* ---- the general and audit logs ---- */
+
+/* A login, or the end of its session. */
+struct sql_access {
+    uint64_t connection_id;
+    const char *protocol; /* "mysql", "redis" or "http" */
+    /* The name that the client sent, and its address or "localhost". */
+    struct slice user, host, database;
+    bool is_over_tcp, is_encrypted;
+    const struct session *session;     /* NULL if the login has failed. */
+    const struct sql_refusal *refusal; /* NULL unless the login has failed. */
+};
+void sql_log_login(struct sql_server *server, const struct sql_access *access);
+void sql_log_logout(struct sql_server *server, const struct sql_access *access);
+/* Adds a command that runs no statement to the general log, under MySQL's name for it. */
+void session_log_command(struct session *session, const char *name, struct slice argument);
 
 /* ---- result sinks: server/ sends results to the client, and sim/ and tests record them ---- */
 

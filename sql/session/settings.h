@@ -40,7 +40,8 @@ struct settings {
     /* The disabled planner rules, as bits of enum plan_rule, from optimizer_switch and
      * tessera_switch. */
     uint64_t rules_off;
-    uint64_t long_query_us;
+    uint64_t long_query_us, examined_rows_min; /* long_query_time, min_examined_row_limit */
+    uint8_t is_log_off;                        /* sql_log_off */
     /* tmp_table_size: the memory that an operator may use before it spills to files. */
     uint64_t keep_bytes;
     uint64_t select_limit, auto_increment_increment, auto_increment_offset;
