@@ -28,6 +28,7 @@ base_sources = files(
     'trace.c',
     'utf8.c',
     'wait.c',
+    'wait_times.c',
 )
 
 # Generates the powers of ten for float_digits.c.

@@ -10,6 +10,7 @@
 void wait_queue_open(struct wait_queue *queue) {
     list_open(&queue->ready);
     queue->side = NULL;
+    queue->clock_us = NULL;
 }
 
 void waiter_open(struct waiter *waiter, struct wait_queue *queue, struct fiber *fiber) {
@@ -18,10 +19,44 @@ void waiter_open(struct waiter *waiter, struct wait_queue *queue, struct fiber *
         .queue = queue, .fiber = fiber, .deadline_us = UINT64_MAX, .limit_us = UINT64_MAX};
 }
 
+/* Charges the current wait up to `now_us` to its reason. */
+static void charge(struct waiter *waiter, uint64_t now_us) {
+    if (waiter->reason <= WAIT_YIELD || now_us <= waiter->charged_until_us) return;
+    wait_times_add(&waiter->waits, waiter->reason, now_us - waiter->charged_until_us);
+    waiter->charged_until_us = now_us;
+}
+
+void waiter_refine(struct waiter *waiter, enum wait_reason general,
+                   const struct wait_parts *parts) {
+    uint64_t until_us = parts->until_us, length_us = 0;
+    charge(waiter, until_us);
+    for (uint32_t i = 0; i < parts->count; i++)
+        length_us += MIN(parts->items[i].us, until_us - length_us);
+    /* A parallel request may have explained a part of this period already. */
+    uint64_t from_us = MAX(until_us - length_us, waiter->refined_from_us);
+    uint64_t overlap_us = waiter->refined_until_us - MIN(waiter->refined_until_us, from_us);
+    uint64_t left_us = length_us - MIN(length_us, overlap_us);
+    if (overlap_us > 0) length_us = left_us + waiter->refined_until_us - waiter->refined_from_us;
+    waiter->refined_from_us = until_us - MIN(until_us, length_us);
+    waiter->refined_until_us = until_us;
+    left_us = MIN(left_us, waiter->waits.us[general]);
+    for (uint32_t i = parts->count; i-- > 0;) {
+        uint64_t us = MIN(parts->items[i].us, left_us);
+        waiter->waits.us[general] -= us;
+        wait_times_add(&waiter->waits, parts->items[i].reason, us);
+        left_us -= us;
+    }
+}
+
 static void suspend(struct waiter *waiter, enum wait_reason reason) {
-    if (reason == WAIT_YIELD) waiter_wake(waiter);
+    uint64_t (*clock_us)(void) = waiter->queue->clock_us;
+    if (reason == WAIT_YIELD)
+        waiter_wake(waiter);
+    else
+        waiter->charged_until_us = clock_us != NULL ? clock_us() : waiter->now_us;
     waiter->reason = reason;
     fiber_suspend(waiter->fiber);
+    charge(waiter, waiter->now_us);
     waiter->reason = WAIT_NONE;
     waiter->work = 0;
     if (waiter->now_us >= waiter->limit_us) { /* The statement's time limit has passed (WAIT-5). */

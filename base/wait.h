@@ -19,22 +19,17 @@
  *   (WAIT-7) The waiter counts the work on strings since the fiber last waited
  *       (base/work_budget.h). Many medium-sized values therefore cause a yield, just as one long
  *       value does.
+ *   (WAIT-8) The time from a suspension to the turn that resumes the fiber is charged to the reason
+ *       of the wait. A reply may tell afterwards why it took so long, and waiter_refine then moves
+ *       time to those reasons. Requests that waited in parallel share the time that has elapsed.
  */
 #ifndef BASE_WAIT_H
 #define BASE_WAIT_H
 
 #include "base/fiber.h"
 #include "base/list.h"
+#include "base/wait_times.h"
 
-enum wait_reason {
-    WAIT_NONE = 0,
-    WAIT_CLUSTER,  /* A reply from a storage node or the controller. */
-    WAIT_CLIENT,   /* The client, to read results or to send LOCAL INFILE data. */
-    WAIT_SPILL,    /* The read or write of a block of a spill file. */
-    WAIT_DEADLINE, /* The time in deadline_us, for SLEEP or a lock timeout. */
-    WAIT_WORKER,   /* A worker thread, which hashes a password or runs a long library call. */
-    WAIT_YIELD,    /* No event. The fiber only lets the others run, and is ready at once. */
-};
 enum wait_result { WAIT_WOKEN, WAIT_CANCELLED };
 enum cancel_cause {
     CANCEL_NOT = 0,
@@ -67,6 +62,9 @@ struct wait_queue {
     /* The helper thread for long library calls (struct side_work). If it is NULL, they run on the
      * calling fiber. */
     struct side_thread *side;
+    /* The clock of now_us, which tells a fiber's own work from its wait (WAIT-8). If it is NULL,
+     * fibers take no time to run. */
+    uint64_t (*clock_us)(void);
 };
 
 struct waiter {
@@ -83,6 +81,22 @@ struct waiter {
     uint64_t now_us; /* The time of the last resume. Code on a fiber has no other clock. */
     /* The bytes processed since the last wait. Too many make the fiber yield (WAIT-7). */
     uint64_t work;
+    uint64_t charged_until_us; /* `waits` covers the current wait up to this time. */
+    /* The latest period for which waiter_refine has been told the reasons. */
+    uint64_t refined_from_us, refined_until_us;
+    struct wait_times waits; /* The owner of the waiter clears them (WAIT-8). */
+};
+
+/* A period in which a request has waited in another process. */
+struct wait_part {
+    enum wait_reason reason;
+    uint64_t us;
+};
+/* The consecutive waits of a request, oldest first, of which the last one ended at `until_us`. */
+struct wait_parts {
+    const struct wait_part *items;
+    uint32_t count;
+    uint64_t until_us;
 };
 
 void wait_queue_open(struct wait_queue *queue);
@@ -107,6 +121,8 @@ static inline bool waiter_must_stop(const struct waiter *waiter) {
 /* Runs the job on the helper thread and waits for it. If the waiter is NULL, the job runs in the
  * caller. After WAIT_CANCELLED, the job's bytes hold no result. */
 MUST_USE enum wait_result waiter_run_on_helper(struct waiter *waiter, const struct side_work *work);
+/* Moves time that was charged to the reason `general` to the reasons in `parts` (WAIT-8). */
+void waiter_refine(struct waiter *waiter, enum wait_reason general, const struct wait_parts *parts);
 /* Makes the waiter ready. Any code on the same thread may call it, any number of times. */
 void waiter_wake(struct waiter *waiter);
 void waiter_cancel(struct waiter *waiter, enum cancel_cause cause);

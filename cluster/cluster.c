@@ -12,6 +12,7 @@
  *       that wait in cluster_wait_change.
  */
 #include "cluster/cluster_private.h"
+#include "cluster/rpc/rpc_time.h"
 #include "row/format/stub.h"
 
 #include "cluster/txn/committer.h"
@@ -197,12 +198,12 @@ void cluster_changed(struct cluster *cluster) {
 }
 
 enum status cluster_wait_change(struct cluster *cluster, struct waiter *waiter,
-                                uint64_t deadline_us) {
+                                enum wait_reason reason, uint64_t deadline_us) {
     struct change_waiter waiting = {.waiter = waiter};
     list_push_last(&cluster->change_waiters, &waiting.link);
     uint64_t deadline_before = waiter->deadline_us;
     waiter->deadline_us = MIN(deadline_before, deadline_us);
-    enum wait_result result = waiter_wait(waiter, WAIT_CLUSTER);
+    enum wait_result result = waiter_wait(waiter, reason);
     waiter->deadline_us = deadline_before;
     if (list_holds(&waiting.link)) list_remove(&waiting.link);
     return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_OK;
@@ -230,7 +231,8 @@ enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
         if (is_ready && !cluster_is_connecting(cluster, waiter->now_us)) return STATUS_OK;
         if (waiter->now_us >= deadline_us) return is_ready ? STATUS_OK : STATUS_UNAVAILABLE;
         uint64_t until_us = is_ready ? MIN(deadline_us, cluster->connect_until_us) : deadline_us;
-        if (cluster_wait_change(cluster, waiter, until_us) != STATUS_OK) return STATUS_CANCELLED;
+        if (cluster_wait_change(cluster, waiter, WAIT_FAILOVER, until_us) != STATUS_OK)
+            return STATUS_CANCELLED;
     }
 }
 
@@ -251,6 +253,8 @@ void cluster_announce_exit(struct cluster *cluster) {
 void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
     if (rpc->state == RPC_ANSWERED)
         cluster->timestamp_seen = MAX(cluster->timestamp_seen, rpc->answer.header.timestamp_seen);
+    else
+        rpc_time_on_lost(rpc, cluster->now_us);
     switch ((enum rpc_owner)rpc->owner) {
     case RPC_OF_FIBER: waiter_wake(rpc->waiter); return;
     case RPC_OF_COMMITTER: committer_on_answer(rpc); return;

@@ -142,7 +142,7 @@ MUST_USE enum status cluster_probe(struct cluster *cluster, struct waiter *waite
 /* Suspends the fiber until the dictionary, the configuration or a connection changes, or until
  * `deadline_us`. Returns OK in all these cases, or CANCELLED. */
 MUST_USE enum status cluster_wait_change(struct cluster *cluster, struct waiter *waiter,
-                                         uint64_t deadline_us);
+                                         enum wait_reason reason, uint64_t deadline_us);
 /* Returns `usual_rows`, or the smaller batch size that a test has set in the option batch_rows. */
 uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows);
 void cluster_describe(const struct cluster *cluster, struct json_builder *json);
@@ -946,26 +946,27 @@ struct incoming_query *cluster_next_peer_query(struct cluster *cluster, struct w
 void cluster_answer(struct cluster *cluster, struct incoming_query *incoming_query,
                     enum status status, struct slice text);
 
-/* ---- statements that wait for locks, for the process list ---- */
+/* ---- statements that wait in a shard, for the process list ---- */
 
-enum lock_wait {
-    LOCK_WAIT_NONE,
-    LOCK_WAIT_RELEASE, /* A holder of the lock is already committing or rolling back. */
-    LOCK_WAIT_HOLDER,  /* All holders of the lock are still open. */
-    LOCK_WAIT_CHANGE,  /* A schema change waits for another one, or for the users of its table. */
-};
-/* Asks all shards and the controller which requests wait for a lock. The list is in `arena`, and
+/* Asks all shards and the controller which requests wait, and why. The list is in `arena`, and
  * any SQL daemon can pass it to lock_waiters_open. A shard that does not answer within 250 ms is
- * left out. Returns OK or CANCELLED. */
+ * listed as silent. Returns OK or CANCELLED. */
 MUST_USE enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter,
                                         struct arena *arena, struct slice *list_out);
-/* The fibers of this daemon that wait for a lock, according to a list from cluster_lock_waits. It
+/* The fibers of this daemon whose requests wait, according to a list from cluster_lock_waits. It
  * is valid until the calling fiber next waits. */
 struct lock_waiters;
 struct lock_waiters *lock_waiters_open(struct cluster *cluster, struct slice list,
                                        struct arena *arena);
 void lock_waiters_close(struct lock_waiters *waiters);
-enum lock_wait lock_waiters_find(const struct lock_waiters *waiters, const struct waiter *waiter);
+/* The reason for which a fiber waits, and its state in the process list. The state is NULL while
+ * the fiber runs or a shard works for it. */
+struct wait_state {
+    enum wait_reason reason;
+    const char *text;
+};
+struct wait_state lock_waiters_find(const struct lock_waiters *waiters,
+                                    const struct waiter *waiter);
 
 /* ---- row lock waits, for the search for deadlocks through metadata locks ---- */
 

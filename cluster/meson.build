@@ -2,6 +2,7 @@ cluster_sources = files(
     'txn/absent.c',
     'binlog/client.c',
     'rpc/rpc.c',
+    'rpc/rpc_time.c',
     'txn/branch.c',
     'txn/cached_run.c',
     'scan/cached_scan.c',

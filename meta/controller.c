@@ -253,7 +253,7 @@ struct pending_request *pending_request_take(struct controller *controller,
     pending_request->is_decided = false;
     pending_request->status = STATUS_OK;
     pending_request->since_us = controller->now_us;
-    pending_request->blocked_since_us = 0;
+    pending_request->blocked_since_us = pending_request->blocked_us = 0;
     pending_request->blocked_claim = (struct claim){0};
     pending_request->wide_claims = (struct claims){0};
     return pending_request;
@@ -620,6 +620,7 @@ static bool controller_defers_review(struct controller *controller, const struct
 void controller_step(struct controller *controller, const struct event *event,
                      struct effects *out) {
     controller->out = out;
+    wait_list_count_time(controller, event->now_us);
     controller->now_us = event->now_us;
     bool is_late =
         controller->expected_us != UINT64_MAX && event->now_us > controller->expected_us + STALL_US;

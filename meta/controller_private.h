@@ -175,6 +175,7 @@ struct pending_request {
     uint64_t since_us;    /* When the request arrived. */
     /* Since when a schema change job has been in the way of this DDL request, or 0. */
     uint64_t blocked_since_us;
+    uint64_t blocked_us; /* How long its finished job has waited for other sessions. */
     /* The claim of a blocked request that last met a conflict, and its claims with CLAIM_WIDE. They
      * spare the queue the computation of all claims at every decision (DICTIONARY-9). */
     struct claim blocked_claim;
@@ -273,6 +274,11 @@ void dictionary_open(struct controller *controller);
 void dictionary_close(struct controller *controller);
 /* Answers LOCK_WAITS with the DDL requests that wait for other sessions (wait_list.c). */
 void wait_list_answer(struct controller *controller, const struct message *message);
+/* Charges the time from the previous step to `now_us` to the jobs that wait for other sessions. */
+void wait_list_count_time(struct controller *controller, uint64_t now_us);
+/* Sends a job's reply to its requester, with the time for which the job was blocked. */
+void wait_list_answer_job(struct controller *controller, struct running_job *running,
+                          struct ddl_done done);
 void dictionary_on_load(struct controller *controller);
 /* Called when the configuration store has committed a decision that declares a SQL daemon dead or
  * replaces its registration. */

@@ -96,6 +96,8 @@ void dictionary_answer(struct controller *controller, const struct message_heade
     message->header.request_id = request->request_id;
     message->ddl_done = *done;
     message->ddl_done.revision = controller->state.placement.revision;
+    if (controller->state.placement.format_level < FORMAT_LEVEL_KEYS)
+        message->ddl_done.blocked_us = 0;
 }
 
 /* Returns the job that the request with this nonce has started, or NULL. */
@@ -118,8 +120,11 @@ static bool pending_request_answer_again(struct controller *controller,
     const struct meta_done *done =
         done_find(&controller->state, pending_request->message->ddl.nonce);
     if (done == NULL) return false;
-    pending_request->done =
-        (struct ddl_done){done->status, done->nonce, done->version, done->table_id, 0};
+    pending_request->done = (struct ddl_done){.status = done->status,
+                                              .nonce = done->nonce,
+                                              .version = done->version,
+                                              .table_id = done->table_id,
+                                              .blocked_us = pending_request->blocked_us};
     if (list_holds(&pending_request->link)) list_remove(&pending_request->link);
     list_push_last(&controller->changes.answers, &pending_request->link);
     return true;
@@ -153,8 +158,11 @@ static void on_fill_answer(struct running_job *running, const struct message *me
 /* Removes an undecided request from the queue and answers it with `status` (DICTIONARY-5). */
 static void pending_request_end(struct controller *controller,
                                 struct pending_request *pending_request, enum status status) {
-    struct ddl_done done = {(uint8_t)status, pending_request->message->ddl.nonce,
-                            controller->state.dictionary.version, 0, 0};
+    struct ddl_done done = {.status = (uint8_t)status,
+                            .nonce = pending_request->message->ddl.nonce,
+                            .version = controller->state.dictionary.version};
+    if (pending_request->blocked_since_us != 0)
+        done.blocked_us = controller->now_us - pending_request->blocked_since_us;
     CHECK(!pending_request->is_decided);
     dictionary_answer(controller, &pending_request->message->header, &done);
     pending_request_give(controller, pending_request);
@@ -482,6 +490,8 @@ static void queue_settle(struct controller *controller) {
         struct running_job *running = job_find(changes, pending_request->message->ddl.nonce);
         if (running != NULL) {
             job_attach(controller, running, pending_request->message);
+            uint64_t since_us = pending_request->blocked_since_us;
+            running->blocked_us = since_us == 0 ? 0 : controller->now_us - since_us;
             if (pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE)
                 running->given_up = STATUS_CANCELLED;
             pending_request_give(controller, pending_request);
@@ -496,6 +506,7 @@ static void queue_settle(struct controller *controller) {
  */
 static void job_settle(struct controller *controller, struct running_job *running) {
     struct message_header job_request = running->request;
+    uint64_t blocked_us = running->blocked_us;
     uint64_t job_nonce = running->job.kind == 0 ? 0 : running->job.nonce;
     if (job_nonce == 0 && controller->state.dictionary.jobs[running->job.slot].size == 0) return;
     job_on_decided(controller, running);
@@ -508,6 +519,7 @@ static void job_settle(struct controller *controller, struct running_job *runnin
     request.ddl.nonce = job_nonce;
     request.header.kind = MESSAGE_DDL;
     struct pending_request *pending_request = pending_request_take(controller, &request);
+    pending_request->blocked_us = blocked_us;
     if (!pending_request_answer_again(controller, pending_request))
         pending_request_give(controller, pending_request);
 }
@@ -669,7 +681,7 @@ void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
         struct running_job *running = &changes->jobs[slot];
         if (running->job.kind == 0 || running->request.request_id == 0) continue;
         struct ddl_done done = {.status = STATUS_UNKNOWN_OUTCOME, .nonce = running->job.nonce};
-        dictionary_answer(controller, &running->request, &done);
+        wait_list_answer_job(controller, running, done);
         running->request.request_id = 0;
     }
     answers_work(controller);

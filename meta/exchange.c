@@ -208,8 +208,11 @@ bool exchange_settle(struct controller *controller, struct running_job *running,
         running->fill_answer != DDL_UNFILLABLE && job_given_up(controller, running) == STATUS_OK;
     if (!waits && running->request.request_id != 0 &&
         members_have_learned(controller, job->version)) {
-        const struct ddl_done done = {STATUS_OK, job->nonce, job->version, job->table_id, 0};
-        dictionary_answer(controller, &running->request, &done);
+        const struct ddl_done done = {.status = STATUS_OK,
+                                      .nonce = job->nonce,
+                                      .version = job->version,
+                                      .table_id = job->table_id};
+        wait_list_answer_job(controller, running, done);
         running->request.request_id = 0;
     }
     return false;

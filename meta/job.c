@@ -396,9 +396,11 @@ bool job_decide(struct controller *controller, struct running_job *running,
 static void job_request_fill(struct controller *controller, struct running_job *running) {
     if (running->is_fill_requested || running->fill_answer != 0) return;
     if (running->request.request_id == 0) return;
-    struct ddl_done request = {STATUS_BUSY, running->job.nonce, running->job.version,
-                               running->job.table_id, 0};
-    dictionary_answer(controller, &running->request, &request);
+    struct ddl_done request = {.status = STATUS_BUSY,
+                               .nonce = running->job.nonce,
+                               .version = running->job.version,
+                               .table_id = running->job.table_id};
+    wait_list_answer_job(controller, running, request);
     running->is_fill_requested = true;
 }
 
@@ -419,8 +421,11 @@ static void job_answer_early(struct controller *controller, struct running_job *
                         controller->now_us >= job_timeout_at(running);
     if (!has_given_up || (job->phase == JOB_SHARDS && running->run.item_count == 0)) return;
     if (job->status == STATUS_OK && !members_have_learned(controller, job->version)) return;
-    struct ddl_done done = {job->status, job->nonce, job->version, job->table_id, 0};
-    dictionary_answer(controller, &running->request, &done);
+    struct ddl_done done = {.status = job->status,
+                            .nonce = job->nonce,
+                            .version = job->version,
+                            .table_id = job->table_id};
+    wait_list_answer_job(controller, running, done);
     running->request.request_id = 0;
 }
 

@@ -80,6 +80,8 @@ struct running_job {
     enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
     enum status refusal;  /* Why the system shard could not store the next step, or OK (JOB-5). */
     uint64_t since_us;    /* When the current phase of the job began. */
+    /* How long the requester has waited for other sessions since its last reply (wait_list.c). */
+    uint64_t blocked_us;
     /* How long a phase may wait for other sessions, in seconds. 0 means no limit. */
     uint32_t wait_s;
     struct claims claims;

@@ -1,7 +1,8 @@
 /* wait_list.c: the controller's list of the DDL requests that wait for other sessions.
  *
  * SHOW PROCESSLIST asks for the list (cluster/txn/lock_wait.c), and shows these requests as waiting
- * for a metadata lock. The controller builds the list on demand.
+ * for a metadata lock. The controller builds the list on demand. The reply to a DDL request tells
+ * how long it has waited in this way, for the slow log.
  */
 #include "meta/job_private.h"
 #include "wire/pack.h"
@@ -50,4 +51,18 @@ void wait_list_answer(struct controller *controller, const struct message *messa
     }
     effects_answer(controller->out, message, MESSAGE_LOCK_WAIT_LIST)->lock_wait_list =
         (struct lock_wait_list){.list = buffer_slice(&list)};
+}
+
+void wait_list_count_time(struct controller *controller, uint64_t now_us) {
+    for (uint32_t slot = 0; slot < META_JOBS_MAX && now_us > controller->now_us; slot++) {
+        struct running_job *running = &controller->changes.jobs[slot];
+        if (job_waits(controller, running)) running->blocked_us += now_us - controller->now_us;
+    }
+}
+
+void wait_list_answer_job(struct controller *controller, struct running_job *running,
+                          struct ddl_done done) {
+    done.blocked_us = running->blocked_us;
+    running->blocked_us = 0;
+    dictionary_answer(controller, &running->request, &done);
 }

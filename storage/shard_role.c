@@ -198,7 +198,10 @@ static void shard_serve(struct shard *shard, struct effects *out) {
     struct list_link *link;
     while ((link = list_pop_first(&shard->failover->waiting)) != NULL) {
         struct request *request = CONTAINER_OF(link, struct request, link);
+        wait_clock_switch(&request->waits, LISTED_WAIT_NONE, shard->store->now_us);
+        shard->participants->released_waits = &request->waits;
         shard_on_request(shard, request->message, out);
+        shard->participants->released_waits = NULL;
         request_give(requests, request);
     }
     shard->is_collect_due = true;
@@ -232,10 +235,12 @@ void shard_on_fenced(struct shard *shard, const struct message *message, struct 
 void shard_wait_for_role(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(shard_leads(shard) && !shard_is_primary(shard));
     struct request *request = request_take(&shard->participants->requests, message);
-    if (request == NULL)
+    if (request == NULL) {
         shard_refuse(shard, message, STATUS_BUSY, out);
-    else
-        request_wait_in(&shard->failover->waiting, request, REQUEST_ROLE);
+        return;
+    }
+    wait_clock_switch(&request->waits, LISTED_WAIT_FAILOVER, shard->store->now_us);
+    request_wait_in(&shard->failover->waiting, request, REQUEST_ROLE);
 }
 
 /* ---- configuration ---- */

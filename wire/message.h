@@ -227,6 +227,16 @@ MUST_USE enum status message_decode(struct slice frame, struct message *message_
 static inline bool message_can_wait(const struct message *message) {
     return message->header.kind == MESSAGE_WRITE && message->write.is_deferred;
 }
+/* Returns the field `waits` of a reply, or NULL if its kind has none. */
+static inline struct slice *message_waits(struct message *message) {
+    switch (message->header.kind) {
+    case MESSAGE_ROWS: return &message->rows.waits;
+    case MESSAGE_WRITTEN: return &message->written.waits;
+    case MESSAGE_PREPARED: return &message->prepared.waits;
+    case MESSAGE_DONE: return &message->done.waits;
+    default: return NULL;
+    }
+}
 /* Returns the lowest format level that has all fields which the message uses. */
 uint8_t message_level(const struct message *message);
 /* Appends the message as one line of text, for example "STATISTICS 201 -> 11 shard 2 term 5.1 id 7:

@@ -101,8 +101,11 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(u64, owner_bytes_max)                                                                        \
     F(u64, all_bytes_max)                                                                          \
     F(u8, only_waits) F(bytes, locked_names) F(bytes, logged, FORMAT_LEVEL_BINLOG)
+/* blocked_us is the time for which the request has waited for other sessions. */
 #define DDL_DONE_FIELDS(F)                                                                         \
-    F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
+    F(u8, status)                                                                                  \
+    F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)                                \
+        F(u64, blocked_us, FORMAT_LEVEL_KEYS)
 
 /* DICTIONARY_USE: SQL daemon -> controller. It asks how many bytes each account has in the
  * dictionary. Each entry in the reply, DICTIONARY_USED, is a u64 byte count followed by the u16

@@ -111,6 +111,10 @@ enum read_lock_flags {
 #define LOCKED_ROW_BYTES_MAX  8192u
 #define LOCKED_ROWS_BYTES_MAX 262144u
 
+/* The reply to a request that has waited in the shard tells for what and how long. Each entry of
+ * `waits` is a u8 enum listed_wait_kind and a varint of microseconds, and the kinds ascend. */
+#define WAITS_FIELD(F) F(bytes, waits, FORMAT_LEVEL_KEYS)
+
 /* The fields that READ and CHANGE gain at FORMAT_LEVEL_KEYS. */
 #define LEVEL_KEYS_FIELDS(F) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
 
@@ -174,7 +178,8 @@ enum rows_more {
     F(u32, error_detail)                                                                           \
     F(u8, more)                                                                                    \
     F(u8, has_stubs)                                                                               \
-    F(u32, row_count) F(bytes, rows) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F)
+    F(u32, row_count)                                                                              \
+    F(bytes, rows) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) WAITS_FIELD(F)
 
 enum write_kind {
     WRITE_INSERT = 1, /* Fails with DUPLICATE if the key exists. */
@@ -264,7 +269,8 @@ enum met_range {
     F(u8, met_range)                                                                               \
     F(u32, matched)                                                                                \
     F(u32, changed)                                                                                \
-    F(u8, more) F(u64, timestamp) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F)
+    F(u8, more)                                                                                    \
+    F(u64, timestamp) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) WAITS_FIELD(F)
 
 /* ROLL_BACK: undoes all statements of the transaction from statement_number on. As in InnoDB, their
  * locks stay. Requests of the transaction that still wait in the shard end with CANCELLED, so that
@@ -315,7 +321,8 @@ enum met_range {
     F(bytes, branch) F(bytes, branch_owner) F(u32, origin, FORMAT_LEVEL_BINLOG)
 /* is_durable is 0 if a power failure could still lose the prepare record. The SQL daemon must then
  * send QUERY_OUTCOME, whose reply waits for the sync, before it sends COMPLETE (D5). */
-#define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u8, is_durable)
+#define PREPARED_FIELDS(F)                                                                         \
+    F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u8, is_durable) WAITS_FIELD(F)
 
 /* COMPLETE: tells a prepared participant the transaction's commit timestamp, or 0 for an abort. The
  * shard replies with DONE only after its replicas have synced the outcome's log record. Once all
@@ -329,7 +336,8 @@ enum met_range {
 /* DONE: the reply to ROLL_BACK, COMMIT, COMPLETE, ABORT, SCHEMA and other requests that return no
  * data. A shard may also refuse any other request with a DONE. */
 #define DONE_FIELDS(F)                                                                             \
-    F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u32, error_detail) F(bytes, owners, 3)
+    F(u8, status)                                                                                  \
+    F(u64, txn_number) F(u64, timestamp) F(u32, error_detail) F(bytes, owners, 3) WAITS_FIELD(F)
 
 /* QUERY_OUTCOME: SQL daemon -> any participant, when the reply to a commit was lost or was a
  * refusal (X7). If place_abort_marker is set and the shard has no record of the commit, it logs an
@@ -389,6 +397,16 @@ enum listed_wait_kind {
     LISTED_WAIT_HOLDER,  /* The request waits for a row or range lock of open transactions. */
     LISTED_WAIT_RELEASE, /* A holder of that lock is already committing or rolling back. */
     LISTED_WAIT_CHANGE,  /* A DDL request waits for another one, or for the users of its table. */
+    /* The other kinds need FORMAT_LEVEL_KEYS. They are in the order in which a request meets them.
+     */
+    LISTED_WAIT_FAILOVER,  /* A new primary does not serve yet. */
+    LISTED_WAIT_BUCKET,    /* A bucket is changing its owner. */
+    LISTED_WAIT_OUTCOME,   /* Another transaction has prepared a row. */
+    LISTED_WAIT_MEMORY,    /* The shard is freeing memory. */
+    LISTED_WAIT_TIMESTAMP, /* A commit waits for the system shard's counter. */
+    LISTED_WAIT_LOG_SYNC,  /* A commit waits for the primary's disk. */
+    LISTED_WAIT_BACKUP,    /* A commit waits for the backups. */
+    LISTED_WAIT_NONE,      /* The request does not wait. This value is never sent. */
 };
 #define LOCK_WAITS_FIELDS(F)     F(u32, count_max) F(u8, wants_edges)
 #define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list) F(bytes, edges)

@@ -131,7 +131,7 @@ static enum status call_run(struct call *call, struct arena *arena) {
         client->turn++;
         if (cluster->now_us >= give_up_us) return STATUS_UNAVAILABLE;
         if (cluster->now_us < retry_us &&
-            cluster_wait_change(cluster, client->waiter, retry_us) != STATUS_OK)
+            cluster_wait_change(cluster, client->waiter, WAIT_BINLOG, retry_us) != STATUS_OK)
             return STATUS_CANCELLED;
     }
 }

@@ -253,7 +253,7 @@ static enum status backfill_pace(struct backfill *backfill, enum status outcome)
         pause_us = MIN(backfill->elapsed_us - BATCH_TARGET_US, (uint64_t)PAUSE_US_MAX);
     }
     if (pause_us == 0) return STATUS_OK;
-    return cluster_wait_change(backfill->cluster, backfill->waiter,
+    return cluster_wait_change(backfill->cluster, backfill->waiter, WAIT_THROTTLE,
                                backfill->cluster->now_us + pause_us);
 }
 

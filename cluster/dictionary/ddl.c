@@ -131,7 +131,8 @@ static enum status ddl_request(struct ddl_call *call) {
             gone_since_us = cluster->now_us;
         if (gone_since_us != 0 && cluster->now_us >= gone_since_us + META_GONE_US)
             return call->is_sent ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
-        status = cluster_wait_change(cluster, call->waiter, cluster->now_us + RETRY_US);
+        status =
+            cluster_wait_change(cluster, call->waiter, WAIT_FAILOVER, cluster->now_us + RETRY_US);
         if (status != STATUS_OK) return status;
     }
 }
@@ -179,7 +180,8 @@ static enum status ddl_await(struct ddl_call *call) {
     while (is_made && (cluster->schemas.newest->version < done->version ||
                        cluster->route.configuration->revision < done->revision)) {
         if (cluster->now_us >= until_us) return STATUS_UNKNOWN_OUTCOME;
-        enum status status = cluster_wait_change(cluster, call->waiter, until_us);
+        enum status status =
+            cluster_wait_change(cluster, call->waiter, WAIT_SCHEMA_CHANGE, until_us);
         if (status != STATUS_OK && !ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
     }
     return (enum status)done->status;

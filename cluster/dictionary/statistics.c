@@ -457,7 +457,8 @@ const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
     const uint64_t until_us = cluster->now_us + FIRST_WAIT_US;
     while (known == NULL && cluster->route.configuration != NULL && cluster->now_us < until_us) {
         if (entry_of(cluster, table)->round == NULL) return NULL;
-        if (cluster_wait_change(cluster, waiter, cluster->now_us + LOOK_AGAIN_US) != STATUS_OK)
+        if (cluster_wait_change(cluster, waiter, WAIT_CLUSTER, cluster->now_us + LOOK_AGAIN_US) !=
+            STATUS_OK)
             return NULL;
         known = cluster_statistics(cluster, table);
     }
@@ -474,7 +475,8 @@ enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *w
         bool may_refresh = !is_asked && entry_may_refresh(cluster, entry);
         if (may_refresh) entry_refresh(cluster, entry, table);
         is_asked = is_asked || may_refresh;
-        enum status status = cluster_wait_change(cluster, waiter, cluster->now_us + LOOK_AGAIN_US);
+        enum status status =
+            cluster_wait_change(cluster, waiter, WAIT_CLUSTER, cluster->now_us + LOOK_AGAIN_US);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

@@ -85,7 +85,7 @@ enum status insert_limit_await(struct txn *txn, const struct write_spec *spec) {
     while (status == STATUS_OK && limit != NULL) {
         const uint64_t wait_us = limit_wait_us(limit, place, cluster->now_us); /* INSERT-LIMIT-2 */
         if (wait_us <= BURST_US) break;
-        status = cluster_wait_change(cluster, txn->waiter,
+        status = cluster_wait_change(cluster, txn->waiter, WAIT_THROTTLE,
                                      MIN(cluster->now_us + wait_us, limit->until_us));
         limit = limit_find(cluster, table_id); /* INSERT-LIMIT-1 */
     }

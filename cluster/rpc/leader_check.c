@@ -128,7 +128,7 @@ void leader_check_on_reply(struct cluster *cluster, const struct message *messag
         if (node != checks->of.primary) proven = MIN(proven, checks->leader_checked[i]);
     }
     for (struct rpc *rpc; (rpc = shard_checks_waiting(checks, proven)) != NULL;)
-        if (rpc_on_leader_confirmed(&cluster->rpcs, rpc)) cluster_on_rpc_done(cluster, rpc);
+        if (rpc_on_leader_confirmed(cluster, rpc)) cluster_on_rpc_done(cluster, rpc);
 }
 
 void leader_checks_review(struct cluster *cluster) {

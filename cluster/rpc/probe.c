@@ -60,7 +60,7 @@ enum status cluster_probe(struct cluster *cluster, struct waiter *waiter, uint32
         *shard_out = probe_shards(cluster, waiter, (uint32_t)((until_us - waiter->now_us) / 1000));
         if (*shard_out == 0) break;
         uint64_t retry_us = MIN(waiter->now_us + RETRY_US, until_us);
-        if (cluster_wait_change(cluster, waiter, retry_us) != STATUS_OK) break;
+        if (cluster_wait_change(cluster, waiter, WAIT_FAILOVER, retry_us) != STATUS_OK) break;
     } while (waiter->now_us + RETRY_US < until_us);
     if (*shard_out == 0 && probe_snapshot(cluster, waiter, until_us) != STATUS_OK)
         *shard_out = SHARD_SYSTEM;

@@ -9,6 +9,7 @@
 #include "cluster/rpc/rpc.h"
 
 #include "cluster/cluster_private.h"
+#include "cluster/rpc/rpc_time.h"
 
 #define SLOT_BITS      20
 #define SLOT_COUNT_MAX (1u << SLOT_BITS)
@@ -101,7 +102,9 @@ static enum message_kind answer_of(enum message_kind kind) {
 static struct message *rpc_to_replica(struct cluster *cluster, struct rpc *rpc,
                                       enum message_kind kind, uint16_t shard,
                                       const struct route_shard *route) {
+    rpc->kind = (uint8_t)kind;
     rpc->answer_kind = (uint8_t)answer_of(kind);
+    rpc->since_us = cluster->now_us;
     rpc->shard = shard;
     if (route == NULL || !route->is_reachable || cluster->incarnation == 0 ||
         rpc_table_is_full(&cluster->rpcs) ||
@@ -135,7 +138,9 @@ struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum mes
 /* Starts an RPC to a node itself and not to one of its shards. */
 static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                                    uint16_t node) {
+    rpc->kind = (uint8_t)kind;
     rpc->answer_kind = (uint8_t)answer_of(kind);
+    rpc->since_us = cluster->now_us;
     rpc->shard = 0;
     rpc->node = node;
     if (!route_may_send(&cluster->route, cluster->options.node, node) ||
@@ -257,12 +262,22 @@ struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message
     uint8_t kind = message->header.kind;
     if (kind != rpc->answer_kind && kind != MESSAGE_DONE) return NULL;
     rpc_keep(rpc, message);
+    struct slice *waits = message_waits(&rpc->answer);
+    if (waits != NULL && waits->size > 0) {
+        rpc_time_on_waits(rpc, *waits, cluster->now_us);
+        *waits = SLICE_EMPTY;
+    } else if (kind == MESSAGE_DDL_DONE) {
+        rpc_time_refine(rpc, WAIT_METADATA_LOCK, message->ddl_done.blocked_us, cluster->now_us);
+    }
+    rpc->since_us = cluster->now_us;
     return rpc_settle(rpcs, rpc) ? rpc : NULL;
 }
 
-bool rpc_on_leader_confirmed(struct rpc_table *rpcs, struct rpc *rpc) {
+bool rpc_on_leader_confirmed(struct cluster *cluster, struct rpc *rpc) {
     list_remove(&rpc->leader_check_link);
-    return rpc_settle(rpcs, rpc);
+    if (!rpc_settle(&cluster->rpcs, rpc)) return false;
+    rpc_time_refine(rpc, WAIT_BACKUP, cluster->now_us - rpc->since_us, cluster->now_us);
+    return true;
 }
 
 struct rpc *rpc_lose(struct rpc_table *rpcs, struct rpc *rpc) {
@@ -296,7 +311,7 @@ struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor) {
 
 enum status rpc_wait(struct cluster *cluster, struct rpc *rpc) {
     while (rpc->state == RPC_SENT) {
-        if (waiter_wait(rpc->waiter, WAIT_CLUSTER) == WAIT_CANCELLED) {
+        if (waiter_wait(rpc->waiter, rpc_time_reason(rpc)) == WAIT_CANCELLED) {
             rpc_forget(cluster, rpc);
             return STATUS_CANCELLED;
         }
@@ -312,7 +327,7 @@ enum status rpc_wait_all(const struct rpc *rpcs, uint32_t count, struct waiter *
     waiter->deadline_us = MIN(deadline_before, until_us);
     for (uint32_t i = 0; i < count; i++)
         while (rpcs[i].state == RPC_SENT && result == WAIT_WOKEN && waiter->now_us < until_us)
-            result = waiter_wait(waiter, WAIT_CLUSTER);
+            result = waiter_wait(waiter, rpc_time_reason(&rpcs[i]));
     waiter->deadline_us = deadline_before;
     return result == WAIT_CANCELLED ? STATUS_CANCELLED : STATUS_OK;
 }
@@ -323,7 +338,7 @@ enum status rpc_wait_until(struct cluster *cluster, struct rpc *rpc, uint64_t un
     enum wait_result result = WAIT_WOKEN;
     waiter->deadline_us = MIN(deadline_before, until_us);
     while (rpc->state == RPC_SENT && result == WAIT_WOKEN && cluster->now_us < until_us)
-        result = waiter_wait(waiter, WAIT_CLUSTER);
+        result = waiter_wait(waiter, rpc_time_reason(rpc));
     waiter->deadline_us = deadline_before;
     if (rpc->state == RPC_ANSWERED) return STATUS_OK;
     rpc_forget(cluster, rpc);

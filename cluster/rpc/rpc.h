@@ -46,10 +46,12 @@ struct rpc {
     uint64_t id;
     uint8_t state; /* enum rpc_state */
     uint8_t owner; /* enum rpc_owner */
-    uint8_t answer_kind;
+    uint8_t kind, answer_kind;
     uint16_t node, shard; /* The destination. `shard` is 0 for a request to the node itself. */
     /* The shard's term and configuration version when the request was sent. */
     uint32_t term, version;
+    /* When the request was sent, or when its reply began to wait for the leader check. */
+    uint64_t since_us;
     struct waiter *waiter; /* The fiber to wake if the owner is RPC_OF_FIBER. */
     /* The arena into which the reply's variable-length fields are copied. If it is NULL, those
      * fields are left empty. */
@@ -93,7 +95,7 @@ struct rpc *rpc_find(const struct rpc_table *rpcs, uint64_t id);
  * matches no RPC, or if the RPC still waits for its leader check. */
 struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message);
 /* Records that the RPC's leader check has succeeded. Returns whether the RPC is now complete. */
-bool rpc_on_leader_confirmed(struct rpc_table *rpcs, struct rpc *rpc);
+bool rpc_on_leader_confirmed(struct cluster *cluster, struct rpc *rpc);
 /* Marks an outstanding RPC as lost, and returns it. */
 struct rpc *rpc_lose(struct rpc_table *rpcs, struct rpc *rpc);
 /* Marks the next outstanding RPC to `node` as lost and returns it, or returns NULL if none is left

@@ -53,7 +53,8 @@ enum status cluster_wait_sql_peers(struct cluster *cluster, struct waiter *waite
                                    uint32_t timeout_ms) {
     uint64_t until_us = waiter->now_us + (uint64_t)timeout_ms * 1000;
     while (!sees_sql_peers(cluster) && waiter->now_us < until_us)
-        if (cluster_wait_change(cluster, waiter, until_us) != STATUS_OK) return STATUS_CANCELLED;
+        if (cluster_wait_change(cluster, waiter, WAIT_SQL_PEER, until_us) != STATUS_OK)
+            return STATUS_CANCELLED;
     return STATUS_OK;
 }
 

@@ -108,7 +108,8 @@ static enum status list_of_shard(const struct branch_question *question, uint16_
         if (status == STATUS_OK) *list_out = rpc.answer.branch_list.list;
         if (status == STATUS_OK || status == STATUS_CANCELLED) return status;
         if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
-        status = cluster_wait_change(cluster, question->waiter, cluster->now_us + RETRY_US);
+        status = cluster_wait_change(cluster, question->waiter, WAIT_FAILOVER,
+                                     cluster->now_us + RETRY_US);
         if (status != STATUS_OK) return status;
     }
 }
@@ -264,7 +265,8 @@ static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uin
         if (status != STATUS_CANCELLED)
             status = cluster->now_us >= until_us
                          ? STATUS_UNAVAILABLE
-                         : cluster_wait_change(cluster, rpc->waiter, cluster->now_us + RETRY_US);
+                         : cluster_wait_change(cluster, rpc->waiter, WAIT_RETRY,
+                                               cluster->now_us + RETRY_US);
         if (status != STATUS_OK) return is_in_doubt ? STATUS_UNKNOWN_OUTCOME : status;
     }
 }
@@ -302,8 +304,8 @@ static void complete_in_others(struct cluster *cluster, struct waiter *waiter,
             bool is_answered = rpc_wait_until(cluster, &rpcs[i], until_us) == STATUS_OK;
             if (!is_answered || !complete_is_acknowledged(&rpcs[i])) rpcs[left++] = rpcs[i];
         }
-        if (left > 0 &&
-            cluster_wait_change(cluster, waiter, cluster->now_us + RETRY_US) != STATUS_OK)
+        if (left > 0 && cluster_wait_change(cluster, waiter, WAIT_RETRY,
+                                            cluster->now_us + RETRY_US) != STATUS_OK)
             break;
     }
     call_arena_give(cluster, call);

@@ -51,7 +51,8 @@ enum status dirty_reads_admit(struct txn *txn) {
             return STATUS_OK;
         if (!cluster->deferred.is_renewing) return lease_renew(cluster, txn->waiter);
         if (lease_left_us(cluster) > 0) return STATUS_OK;
-        const enum status status = cluster_wait_change(cluster, txn->waiter, UINT64_MAX);
+        const enum status status =
+            cluster_wait_change(cluster, txn->waiter, WAIT_SQL_PEER, UINT64_MAX);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;

@@ -174,7 +174,7 @@ static enum status request_run(struct cluster *cluster, struct rpc *rpc, struct 
         status == STATUS_BUSY || status == STATUS_ABORTED || refusal_of(status) == REFUSAL_REROUTE;
     if (!is_to_repeat) return status;
     if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
-    status = cluster_wait_change(cluster, rpc->waiter, cluster->now_us + RETRY_US);
+    status = cluster_wait_change(cluster, rpc->waiter, WAIT_FAILOVER, cluster->now_us + RETRY_US);
     return status == STATUS_OK ? STATUS_BUSY : status;
 }
 
@@ -240,7 +240,7 @@ static void release_await(struct cluster *cluster, struct named_lock_owner *owne
     uint64_t deadline_before = waiter->deadline_us;
     waiter->deadline_us = MIN(deadline_before, until_us);
     while (name_request_find(cluster, owner->id, name) != NULL && cluster->now_us < until_us)
-        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_CANCELLED) break;
+        if (waiter_wait(waiter, WAIT_USER_LOCK) == WAIT_CANCELLED) break;
     waiter->deadline_us = deadline_before;
     struct name_request *lock = name_request_find(cluster, owner->id, name);
     if (lock != NULL) lock->count = 0;

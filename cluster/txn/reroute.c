@@ -58,7 +58,7 @@ enum status txn_await_route(struct txn *txn, struct reroute *reroute) {
         const uint64_t until_us =
             reroute->last_us + (PAUSE_US_FIRST << MIN(count - TRIES_AT_ONCE - 1, DOUBLINGS_MAX));
         if (cluster->now_us < until_us)
-            status = cluster_wait_change(cluster, txn->waiter, until_us);
+            status = cluster_wait_change(cluster, txn->waiter, WAIT_BUCKET_MOVE, until_us);
     }
     reroute->last_us = cluster->now_us;
     return status;

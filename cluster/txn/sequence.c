@@ -334,14 +334,15 @@ static enum status allocation_await(struct cluster *cluster, struct counter *cou
         allocation_queue(cluster, counter, allocation);
         allocation->is_suspended = true;
         while (allocation->state == ALLOCATION_QUEUED && status == STATUS_OK)
-            if (waiter_wait(allocation->waiter, WAIT_CLUSTER) == WAIT_CANCELLED)
+            if (waiter_wait(allocation->waiter, WAIT_AUTO_INCREMENT) == WAIT_CANCELLED)
                 status = STATUS_CANCELLED;
         allocation->is_suspended = false;
         if (allocation->state == ALLOCATION_REFUSED) status = allocation->refusal;
         if (allocation->state != ALLOCATION_IDLE || status != STATUS_OK) break;
         status = cluster->now_us >= until_us
                      ? STATUS_UNAVAILABLE
-                     : cluster_wait_change(cluster, allocation->waiter, cluster->now_us + RETRY_US);
+                     : cluster_wait_change(cluster, allocation->waiter, WAIT_FAILOVER,
+                                           cluster->now_us + RETRY_US);
     }
     if (list_holds(&allocation->link)) list_remove(&allocation->link);
     counter->user_count--;

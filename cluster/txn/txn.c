@@ -119,7 +119,7 @@ static enum status txn_await_incarnation(struct txn *txn) {
     uint64_t deadline_us = txn->waiter->now_us + INCARNATION_WAIT_US;
     while (cluster->incarnation == 0 && txn->shard_count == 0) {
         if (txn->waiter->now_us >= deadline_us) return STATUS_UNAVAILABLE;
-        enum status status = cluster_wait_change(cluster, txn->waiter, deadline_us);
+        enum status status = cluster_wait_change(cluster, txn->waiter, WAIT_FAILOVER, deadline_us);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -185,6 +185,11 @@ uint64_t txn_read_bytes(const struct txn *txn) { return txn->read_bytes; }
 
 /* ---- snapshots ---- */
 
+static enum wait_reason snapshot_wait_reason(const struct cluster *cluster) {
+    const struct route_shard *route = route_shard_find(&cluster->route, SHARD_SYSTEM);
+    return route != NULL && route->is_reachable ? WAIT_TIMESTAMP : WAIT_FAILOVER;
+}
+
 /* Takes a new snapshot from the system shard. */
 static enum status txn_fetch_snapshot(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
@@ -197,7 +202,7 @@ static enum status txn_fetch_snapshot(struct txn *txn) {
     while (txn->snapshot == 0 && status == STATUS_OK) {
         if (cluster->now_us >= deadline_us)
             status = STATUS_UNAVAILABLE;
-        else if (waiter_wait(txn->waiter, WAIT_CLUSTER) == WAIT_CANCELLED)
+        else if (waiter_wait(txn->waiter, snapshot_wait_reason(cluster)) == WAIT_CANCELLED)
             status = STATUS_CANCELLED;
     }
     txn->waiter->deadline_us = deadline_before;
@@ -576,17 +581,20 @@ void txn_abandon(struct txn *txn) {
 
 /* Waits briefly for a new configuration before a retry. Returns UNAVAILABLE once the request has
  * been retried for REQUEST_TIMEOUT_US. */
-static enum status txn_repeat_later(struct txn *txn, uint64_t *since_us) {
+static enum status txn_repeat_later(struct txn *txn, const struct txn_refusal *refusal,
+                                    uint64_t *since_us) {
     struct cluster *cluster = txn->cluster;
+    enum wait_reason reason = refusal->status == STATUS_BUSY ? WAIT_RETRY : WAIT_FAILOVER;
     if (*since_us == 0) *since_us = cluster->now_us;
     if (cluster->now_us >= reach_give_up_us(&cluster->reach, *since_us)) return STATUS_UNAVAILABLE;
-    return cluster_wait_change(cluster, txn->waiter, cluster->now_us + REPEAT_US);
+    return cluster_wait_change(cluster, txn->waiter, reason, cluster->now_us + REPEAT_US);
 }
 
 /* Prepares the retry of a locking or writing request that found no primary. That is possible only
  * for the transaction's first request to the shard. Otherwise the transaction aborts (X1). */
-static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t *since_us) {
-    struct txn_shard *entry = txn_shard_find(txn, shard);
+static enum status txn_repeat_counted(struct txn *txn, const struct txn_refusal *refusal,
+                                      uint64_t *since_us) {
+    struct txn_shard *entry = txn_shard_find(txn, refusal->rpc->shard);
     if (entry != NULL && (entry->is_answered || entry->request_count > 1)) {
         txn_abandon(txn);
         return STATUS_ABORTED;
@@ -599,7 +607,7 @@ static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t 
     } else if (entry != NULL) {
         txn_shard_remove(txn, entry);
     }
-    enum status status = txn_repeat_later(txn, since_us);
+    enum status status = txn_repeat_later(txn, refusal, since_us);
     if (status == STATUS_UNAVAILABLE && txn->shard_count > 0) {
         txn_abandon(txn);
         return STATUS_ABORTED;
@@ -623,8 +631,8 @@ enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, u
     case REFUSAL_MOVED: /* The senders of requests for rows handle this case (reroute.h). */
     case REFUSAL_REROUTE: break;
     }
-    if (refusal->is_counted) return txn_repeat_counted(txn, shard, since_us);
-    if (txn_shard_find_used(txn, shard) == NULL) return txn_repeat_later(txn, since_us);
+    if (refusal->is_counted) return txn_repeat_counted(txn, refusal, since_us);
+    if (txn_shard_find_used(txn, shard) == NULL) return txn_repeat_later(txn, refusal, since_us);
     txn_abandon(txn);
     return STATUS_ABORTED;
 }
@@ -658,7 +666,10 @@ static enum status txn_await(struct txn *txn, struct committer_result *result) {
     while (result->state < RESULT_CERTAIN) {
         waiter->deadline_us = doubt_deadline_us(result);
         if (cluster->now_us >= waiter->deadline_us) break;
-        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
+        /* A KILL or a full log also puts the outcome in doubt, although no primary has failed. */
+        bool has_failed =
+            result->state == RESULT_IN_DOUBT && cause == CANCEL_NOT && result->reason == STATUS_OK;
+        if (waiter_wait(waiter, has_failed ? WAIT_FAILOVER : WAIT_CLUSTER) == WAIT_WOKEN) continue;
         cause = MAX(cause, waiter->cancel);
         if (cause == CANCEL_SHUTDOWN) break;
         waiter_clear_cancel(waiter);

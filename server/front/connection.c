@@ -152,8 +152,14 @@ enum status connection_drain_within(struct connection *connection, uint64_t time
 enum status connection_await(struct connection *connection) {
     connection_mark_dirty(connection);
     connection_watch(connection, LOOP_NOTHING);
-    return waiter_wait(&connection->waiter, WAIT_CLIENT) == WAIT_WOKEN ? STATUS_OK
-                                                                       : STATUS_CANCELLED;
+    return waiter_wait(&connection->waiter, WAIT_CLIENT_DATA) == WAIT_WOKEN ? STATUS_OK
+                                                                            : STATUS_CANCELLED;
+}
+
+/* Wakes the fiber if it waits to send or to receive. */
+static void wake_for_client(struct connection *connection) {
+    enum wait_reason reason = connection->waiter.reason;
+    if (reason == WAIT_CLIENT || reason == WAIT_CLIENT_DATA) waiter_wake(&connection->waiter);
 }
 
 /* ---- the task ---- */
@@ -273,7 +279,7 @@ static void connection_leave(struct connection *connection, enum cancel_cause ca
         /* The session is already closing, and its rollback must not be cancelled
          * (FRONT-CONNECTION-4). */
         loop_watch_want(&connection->watch, LOOP_NOTHING);
-        if (connection->waiter.reason == WAIT_CLIENT) waiter_wake(&connection->waiter);
+        wake_for_client(connection);
         return;
     }
     bool is_working = connection->machine.state == WORKING;
@@ -340,13 +346,13 @@ static void connection_on_readable(struct connection *connection) {
     if (connection->machine.state == IDLE) {
         connection_proceed(connection);
     } else {
-        if (connection->waiter.reason == WAIT_CLIENT) waiter_wake(&connection->waiter);
+        wake_for_client(connection);
         connection_watch(connection, connection->watch.interest & LOOP_WRITE);
     }
 }
 
 static void connection_on_writable(struct connection *connection) {
-    if (connection->waiter.reason == WAIT_CLIENT) waiter_wake(&connection->waiter);
+    wake_for_client(connection);
     connection_flush(connection);
     if (connection->front->is_draining) connection_end_if_unused(connection);
 }

@@ -383,6 +383,7 @@ struct front *front_open(const struct front_options *options) {
     front->recheck_us = UINT64_MAX;
     front->now_us = clock_monotonic_us();
     tasks_open(&front->tasks, options->source, connection_on_parked_wake);
+    front->tasks.queue.clock_us = clock_monotonic_us;
     front->tasks.queue.side = side_open(options->loop);
     slice_map_open(&front->passwords, options->source, entropy_u64());
     deadline_open(&front->deadlines, options->source);

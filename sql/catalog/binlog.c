@@ -46,7 +46,8 @@ static enum status await_stream(struct binlog_client *client) {
         const struct binlog_state *state = cluster_binlog(client->cluster);
         if (state == NULL || state->stage == BINLOG_RUNNING) return STATUS_OK;
         if (client->waiter->now_us >= until_us) return STATUS_UNAVAILABLE;
-        const enum status status = cluster_wait_change(client->cluster, client->waiter, until_us);
+        const enum status status =
+            cluster_wait_change(client->cluster, client->waiter, WAIT_BINLOG, until_us);
         if (status != STATUS_OK) return status;
     }
 }
@@ -165,7 +166,8 @@ enum status binlog_wait_for_gtids(struct session *session, const struct waiting_
         *out = value_of_int(!is_executed);
         if (status != STATUS_OK || is_executed || waiter->now_us >= until_us) break;
         const uint64_t next_us = MIN(until_us, waiter->now_us + poll_us);
-        if (cluster_wait_change(session_cluster(session), waiter, next_us) != STATUS_OK)
+        if (cluster_wait_change(session_cluster(session), waiter, WAIT_BINLOG, next_us) !=
+            STATUS_OK)
             status = diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     }
     return status;

@@ -63,13 +63,12 @@ static struct value text_or_null(struct slice text) {
 static const char *state_name(const struct session *session, const struct lock_waiters *waiters) {
     if (session->command->kind == COMMAND_SLEEPS) return "";
     if (session->wait_state != NULL) return session->wait_state;
-    switch (lock_waiters_find(waiters, session->waiter)) {
-    case LOCK_WAIT_NONE: return stage_state(session->stage->kind);
-    case LOCK_WAIT_RELEASE: return "Waiting for row lock release";
-    case LOCK_WAIT_CHANGE: return WAITING_FOR_TABLE;
-    case LOCK_WAIT_HOLDER: return "Waiting for row lock";
-    }
-    UNREACHABLE();
+    const struct wait_state wait = lock_waiters_find(waiters, session->waiter);
+    /* A schema change shows its progress instead of the short waits that its work consists of. */
+    bool is_blocked = wait.reason == WAIT_ROW_LOCK || wait.reason == WAIT_METADATA_LOCK ||
+                      wait.reason == WAIT_FAILOVER;
+    bool is_shown = wait.text != NULL && (is_blocked || session->stage->kind == STAGE_NONE);
+    return is_shown ? wait.text : stage_state(session->stage->kind);
 }
 
 static void connection_encode(const struct session *session, const char *state,

@@ -261,7 +261,7 @@ static enum status backfill_pace(struct rebuild *rebuild, uint64_t elapsed_us) {
     rebuild->chunk_rows = MAX(rebuild->chunk_rows / 2, CHUNK_ROWS_MIN);
     uint64_t pause_us = MIN(elapsed_us - CHUNK_TARGET_US, (uint64_t)PAUSE_US_MAX);
     enum status status = cluster_wait_change(session_cluster(session), session->waiter,
-                                             session->waiter->now_us + pause_us);
+                                             WAIT_THROTTLE, session->waiter->now_us + pause_us);
     return status == STATUS_OK ? status : diagnostics_status(session->frame->diagnostics, status);
 }
 

@@ -304,7 +304,7 @@ static enum status cut_over_run(struct rebuild *rebuild, const struct ddl_lock *
         unsettled_us += SETTLE_US + SETTLE_PAUSE_US;
         status = unsettled_us / 1000000 >= session->settings->table_lock_wait_s
                      ? STATUS_TIMEOUT
-                     : cluster_wait_change(session_cluster(session), waiter,
+                     : cluster_wait_change(session_cluster(session), waiter, WAIT_OTHER_COMMIT,
                                            waiter->now_us + SETTLE_PAUSE_US);
         if (status != STATUS_OK) return ddl_refused(session, status);
     }

@@ -77,9 +77,10 @@ enum status rebuild_step_run(struct rebuild *rebuild, rebuild_work *work, void *
     uint32_t pause_us = PAUSE_FIRST_US;
     enum status status;
     while (is_repeated(status = step_try(rebuild, work, context))) {
-        status = waiter->now_us >= until_us ? STATUS_LOCK_TIMEOUT
-                                            : cluster_wait_change(session_cluster(session), waiter,
-                                                                  waiter->now_us + pause_us);
+        status = waiter->now_us >= until_us
+                     ? STATUS_LOCK_TIMEOUT
+                     : cluster_wait_change(session_cluster(session), waiter, WAIT_RETRY,
+                                           waiter->now_us + pause_us);
         if (status != STATUS_OK) break;
         pause_us = MIN(2 * pause_us, PAUSE_US_MAX);
     }
@@ -132,7 +133,8 @@ enum status rebuild_count_settled(struct session *session, const struct table *t
     for (;;) {
         enum status status = cluster_count_rows(cluster, waiter, table, count_out);
         if (status != STATUS_BUSY || waiter->now_us >= until_us) return status;
-        status = cluster_wait_change(cluster, waiter, waiter->now_us + SETTLE_POLL_US);
+        status = cluster_wait_change(cluster, waiter, WAIT_OTHER_COMMIT,
+                                     waiter->now_us + SETTLE_POLL_US);
         if (status != STATUS_OK) return status;
     }
 }

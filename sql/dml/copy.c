@@ -52,7 +52,7 @@ enum status dml_copy_flush(struct dml_batch *batch, struct exec_copy *copy) {
         if (status != STATUS_ABORTED && status != STATUS_DEADLOCK) break;
         if (i + 1 == PIECE_ATTEMPTS_MAX) break;
         uint64_t until_us = context->waiter->now_us + MIN(PAUSE_US_MIN << i, PAUSE_US_MAX);
-        status = cluster_wait_change(context->cluster, context->waiter, until_us);
+        status = cluster_wait_change(context->cluster, context->waiter, WAIT_RETRY, until_us);
         if (status != STATUS_OK) break;
     }
     if (status != STATUS_OK) return exec_report_failure(batch->execution, status);

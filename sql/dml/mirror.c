@@ -220,7 +220,7 @@ static enum status piece_write(struct mirror_piece *piece, enum piece_part part)
         enum status status = piece_try(piece, part);
         if (status != STATUS_LOCK_NOWAIT || i == retry_count) return status;
         uint64_t until_us = context->waiter->now_us + (RETRY_FIRST_US << i);
-        status = cluster_wait_change(context->cluster, context->waiter, until_us);
+        status = cluster_wait_change(context->cluster, context->waiter, WAIT_ROW_LOCK, until_us);
         if (status != STATUS_OK) return status;
     }
 }

@@ -305,6 +305,17 @@ static void print_rules(struct tree *tree, uint64_t rules_used) {
     }
 }
 
+/* Prints how many milliseconds the statement has waited for each reason. */
+static void print_waits(struct tree *tree, const struct wait_times *waits) {
+    const char *before = "\nWaits (ms): ";
+    for (enum wait_reason reason = 0; reason < WAIT_REASON_COUNT; reason++) {
+        if (waits->us[reason] == 0) continue;
+        buffer_printf(&tree->out, "%s%s=%.3f", before, wait_reason_name(reason),
+                      (double)waits->us[reason] / 1e3);
+        before = ", ";
+    }
+}
+
 static enum status explain_tree(struct execution *execution, struct exec_result *result) {
     const struct plan *plan = execution->context->plan;
     struct tree tree = {.execution = execution, .out = buffer_of(execution->arena)};
@@ -318,6 +329,9 @@ static enum status explain_tree(struct execution *execution, struct exec_result 
         if (is_pushed) buffer_printf(&tree.out, ", pushed");
     }
     print_node(&tree, explain_root(plan), depth);
+    const struct exec_context *context = execution->context;
+    if (context->measures != NULL && context->waiter != NULL)
+        print_waits(&tree, &context->waiter->waits);
     print_rules(&tree, plan->rules_used);
     buffer_append_byte(&tree.out, '\n');
     return explain_send(execution, buffer_slice(&tree.out), result);

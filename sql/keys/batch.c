@@ -206,7 +206,8 @@ static enum status run_attempts(struct key_run *run) {
             return status;
         transaction_roll_back(session);
         /* The winner of a deadlock is going on already, so its victim only has to queue again. */
-        status = status == STATUS_DEADLOCK ? STATUS_OK : query_wait_before_repeat(session);
+        status =
+            status == STATUS_DEADLOCK ? STATUS_OK : query_wait_before_repeat(session, WAIT_RETRY);
         run->batch->error = NULL;
         if (status != STATUS_OK) return fail_batch(run, status);
         arena_release(run->arena, &mark);

@@ -350,11 +350,11 @@ static enum status query_attempt(struct session *session, const struct query *qu
     return status;
 }
 
-enum status query_wait_before_repeat(struct session *session) {
+enum status query_wait_before_repeat(struct session *session, enum wait_reason reason) {
     struct waiter *waiter = session->waiter;
     uint64_t before = waiter->deadline_us;
     waiter->deadline_us = waiter->now_us + REPEAT_US;
-    enum wait_result result = waiter_wait(waiter, WAIT_DEADLINE);
+    enum wait_result result = waiter_wait(waiter, reason);
     waiter->deadline_us = before;
     return result == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
@@ -478,9 +478,8 @@ static enum status query_attempts(struct session *session, const struct query *q
                        : status;
         transaction_repeat(session);
         diagnostics_clear(session->frame->diagnostics);
-        if (status == STATUS_OLD_SCHEMA) session->wait_state = WAITING_FOR_TABLE;
-        status = query_wait_before_repeat(session);
-        session->wait_state = NULL;
+        status = query_wait_before_repeat(session, status == STATUS_OLD_SCHEMA ? WAIT_METADATA_LOCK
+                                                                               : WAIT_RETRY);
         if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
         session_renew_schema(session);
     }

@@ -102,7 +102,7 @@ MUST_USE enum status query_parse_error(struct session *session, enum status stat
 
 /* Sleeps briefly before a retry, so that a newer dictionary or a new primary has time to arrive.
  * Returns OK or CANCELLED. */
-MUST_USE enum status query_wait_before_repeat(struct session *session);
+MUST_USE enum status query_wait_before_repeat(struct session *session, enum wait_reason reason);
 
 /* ---- entry.c ---- */
 

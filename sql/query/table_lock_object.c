@@ -173,7 +173,7 @@ enum status table_wait_sleep(struct session *session, struct table_wait *wait, c
     if (waiter->now_us >= wait->search_us && holds_something(session))
         metadata_deadlock_search(session->server, waiter);
     uint64_t until_us = MIN(wait->until_us, waiter->now_us + wait->sleep_us);
-    enum status status = cluster_wait_change(cluster, waiter, until_us);
+    enum status status = cluster_wait_change(cluster, waiter, WAIT_METADATA_LOCK, until_us);
     wait->sleep_us = MIN(2 * wait->sleep_us, (uint64_t)SLEEP_US_MAX);
     if (renews) session->schema = schema_hold(cluster);
     bool is_victim = session->metadata_wait->verdict == VERDICT_VICTIM;

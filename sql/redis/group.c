@@ -229,7 +229,8 @@ static bool prepares_repeat(struct redis_group *group) {
     case REDIS_RUN_ALONE: return true;
     case REDIS_NO_REMEDY: break;
     }
-    return group->error->is_transient && query_wait_before_repeat(group->session) == STATUS_OK;
+    return group->error->is_transient &&
+           query_wait_before_repeat(group->session, WAIT_RETRY) == STATUS_OK;
 }
 
 /* Leaves either the replies or the error in the group, and no transaction (REDIS-GROUP-1). */

@@ -114,7 +114,7 @@ static void wait_while_queued(struct redis_group *group) {
         waiter->now_us + (uint64_t)group->session->settings->lock_wait_ms * 1000;
     while (ticket->state == QUEUED && waiter->now_us < until_us) {
         waiter->deadline_us = until_us;
-        if (waiter_wait(waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
+        if (waiter_wait(waiter, WAIT_GROUP_COMMIT) == WAIT_CANCELLED) break;
     }
     waiter->deadline_us = UINT64_MAX;
     if (ticket->state != QUEUED) return;
@@ -128,7 +128,7 @@ static void wait_while_taken(struct redis_ticket *ticket, struct waiter *waiter)
     while (ticket->state == TAKEN && waiter->cancel != CANCEL_SHUTDOWN) {
         cause = MAX(cause, waiter->cancel);
         waiter_clear_cancel(waiter);
-        if (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_CANCELLED) continue;
+        if (waiter_wait(waiter, WAIT_GROUP_COMMIT) == WAIT_CANCELLED) continue;
     }
     waiter->cancel = MAX(cause, waiter->cancel);
 }

@@ -21,6 +21,7 @@ struct limit_list;
 struct persisted_list;
 struct plan_cache;
 struct purger;
+struct query_logs;
 struct routine_cache;
 struct routine_call;
 struct trigger_row;
@@ -66,6 +67,8 @@ struct sql_server {
     /* The counts of sessions that have ended or reset their counters. */
     struct work_counts flushed_counts;
     struct quotas quotas;
+    struct wait_total wait_totals[WAIT_REASON_COUNT]; /* The waits of all finished statements. */
+    struct query_logs *logs; /* The slow, general and audit logs (sql/session/query_log.c). */
 
     /* The global variables that differ from their defaults (settings.c). */
     struct variable_store globals;

@@ -69,8 +69,8 @@ static enum status snapshot_take(struct session *session, uint32_t lease_ms,
         if (status != STATUS_OLD_SCHEMA) return status;
         const struct schema *newest = schema_current(cluster);
         if (newest != NULL && schema_version(newest) != schema_version(session->schema)) continue;
-        status =
-            cluster_wait_change(cluster, session->waiter, session->waiter->now_us + TAKE_PAUSE_US);
+        status = cluster_wait_change(cluster, session->waiter, WAIT_METADATA_LOCK,
+                                     session->waiter->now_us + TAKE_PAUSE_US);
         if (status != STATUS_OK) return status;
     }
     return STATUS_UNAVAILABLE;

@@ -111,7 +111,8 @@ static void wait_for_turn(struct event_guard *guard) {
     struct waiter *waiter = guard->waiter;
     enum status status = STATUS_OK;
     while (status == STATUS_OK && waiter->now_us < guard->turn->until_us)
-        status = cluster_wait_change(cluster_of(guard), waiter, waiter->now_us + ALONE_LOOK_US);
+        status = cluster_wait_change(cluster_of(guard), waiter, WAIT_THROTTLE,
+                                     waiter->now_us + ALONE_LOOK_US);
     *guard->turn = (struct event_turn){guard->attempt.token, waiter->now_us + ALONE_US};
 }
 

@@ -392,7 +392,8 @@ static enum status sleep_until_due(struct event_scheduler *scheduler, struct wai
         until_us = waiter->now_us + MIN(left_us, (uint64_t)SLEEP_US_MAX);
     }
     server->events_waiter = waiter;
-    enum status status = cluster_wait_change(server->options.cluster, waiter, until_us);
+    enum status status =
+        cluster_wait_change(server->options.cluster, waiter, WAIT_DEADLINE, until_us);
     server->events_waiter = NULL;
     return status;
 }
@@ -420,7 +421,8 @@ struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waite
         plan_renew(scheduler);
         if (!check_tables(scheduler, waiter)) {
             uint64_t until_us = waiter->now_us + RETRY_US;
-            if (cluster_wait_change(server->options.cluster, waiter, until_us) != STATUS_OK)
+            if (cluster_wait_change(server->options.cluster, waiter, WAIT_RETRY, until_us) !=
+                STATUS_OK)
                 return NULL;
             continue;
         }

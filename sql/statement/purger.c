@@ -288,7 +288,7 @@ void sql_server_purge(struct sql_server *server, struct waiter *waiter) {
         }
         session_end(purger);
         const uint64_t until_us = is_ready ? deadline_earliest_us(&purger->due) : DEADLINE_NEVER;
-        const enum status status = cluster_wait_change(cluster, waiter, until_us);
+        const enum status status = cluster_wait_change(cluster, waiter, WAIT_DEADLINE, until_us);
         CHECK(status == STATUS_OK || waiter->cancel != CANCEL_NOT);
     }
     session_end(purger);

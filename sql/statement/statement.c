@@ -290,6 +290,7 @@ void statement_begin(struct session *session, struct result_sink *client, struct
                                     .since_wall_us = wall_us,
                                     .now_us = fixed_us != 0 ? fixed_us : (int64_t)wall_us};
     own->answer = (struct answer){0};
+    wait_times_clear(&waiter->waits);
     own->arena.budget_bytes = frame_budget_bytes(session);
     session->server->counters.questions++;
     session->counts.questions++;
@@ -329,6 +330,7 @@ void statement_end_keeping(struct session *session) {
     uint64_t slow_at_us = session->command->since_wall_us + session->settings->long_query_us;
     if (session->server->wall_us > slow_at_us && session->command->kind != COMMAND_SLEEPS)
         session->server->counters.slow_queries++;
+    wait_totals_add(session->server->wait_totals, &session->waiter->waits);
     CHECK(session->frame == &session->lowest);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
     session->schema = NULL;

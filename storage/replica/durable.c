@@ -54,7 +54,7 @@ void durable_hasten(struct shard *shard) {
 
 /* Copies the only field of variable size that these kinds of message have. */
 static void message_copy_list(struct message *message, struct arena *arena) {
-    struct slice *list = NULL;
+    struct slice *list = message_waits(message);
     if (message->header.kind == MESSAGE_RANGE_OWNERS_ENDED)
         list = &message->range_owners_ended.owners;
     if (message->header.kind == MESSAGE_INQUIRED) list = &message->inquired.participants;

@@ -16,6 +16,7 @@
 #include "base/list.h"
 #include "base/pool.h"
 #include "storage/rows/version.h"
+#include "storage/rows/wait_clock.h"
 #include "wire/step.h"
 
 enum request_wait {
@@ -51,6 +52,7 @@ struct request {
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),
      * or WRITER_NONE. */
     uint32_t queued_slot;
+    struct wait_clock waits;
 };
 
 struct request_queue {

@@ -149,11 +149,23 @@ uint64_t shard_log_common(const struct shard *shard, struct slice history, uint6
     return common;
 }
 
+/* Notes the time in the waiters whose records the disk has just stored. The search begins at the
+ * end, because any number of earlier ones may be waiting for a backup. */
+static void waiters_note_kept(struct shard_log *log, uint64_t now_us) {
+    for (struct list_link *link = log->waiters.head.previous; link != &log->waiters.head;
+         link = link->previous) {
+        struct log_waiter *waiter = CONTAINER_OF(link, struct log_waiter, link);
+        if (waiter->kept_us != 0) return;
+        if (waiter->position <= log->kept) waiter->kept_us = now_us;
+    }
+}
+
 void shard_log_keep(struct shard *shard, uint64_t kept, uint64_t synced) {
     struct shard_log *log = &shard->log;
     CHECK(synced <= kept || shard->configured.durability == DURABILITY_REPLICATED);
     log->kept = MAX(log->kept, MIN(kept, log->fed));
     log->synced = MAX(log->synced, MIN(synced, log->fed));
+    waiters_note_kept(log, shard->store->now_us);
 }
 
 void shard_log_confirm(struct shard *shard, uint64_t position) {
@@ -168,6 +180,7 @@ void shard_log_confirm(struct shard *shard, uint64_t position) {
 
 void shard_wait_for_log(struct shard *shard, struct log_waiter *waiter, enum log_waiter_kind kind) {
     waiter->position = shard->log.appended;
+    waiter->kept_us = 0;
     waiter->kind = kind;
     CHECK(waiter->position > shard->log.confirmed || shard->log.confirmed == 0);
     list_push_last(&shard->log.waiters, &waiter->link);

@@ -40,6 +40,7 @@ enum log_waiter_kind {
 struct log_waiter {
     struct list_link link; /* in log.waiters */
     uint64_t position;
+    uint64_t kept_us; /* when the local disk stored the record, or 0 until then */
     enum log_waiter_kind kind;
 };
 

@@ -456,17 +456,26 @@ static void run_hold(const struct run *run, struct request *request) {
         request_wait_until(&participants->requests, request, run->held_until_us);
 }
 
+static const enum listed_wait_kind wait_kinds[] = {
+    [RUN_WAIT_LOCK] = LISTED_WAIT_HOLDER,      [RUN_WAIT_OUTCOME] = LISTED_WAIT_OUTCOME,
+    [RUN_WAIT_TRANSACTION] = LISTED_WAIT_NONE, [RUN_WAIT_MEMORY] = LISTED_WAIT_MEMORY,
+    [RUN_WAIT_BUCKET] = LISTED_WAIT_BUCKET,    [RUN_AGAIN] = LISTED_WAIT_NONE,
+};
+
 /* Copies the request and puts it into the queue of the event that it waits for (REQUEST-QUEUE-1).
  */
 static void run_suspend(struct run *run, const struct run_end *end) {
     struct participants *participants = run->shard->participants;
     struct request *request = run->request;
+    const struct wait_clock *earlier = run_waits(run);
     if (request == NULL) request = request_take(&participants->requests, run->message);
     if (request == NULL) {
         if (run->txn != NULL) participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
         shard_refuse(run->shard, run->message, STATUS_BUSY, run->out);
         return;
     }
+    if (run->request == NULL && earlier != NULL) request->waits = *earlier;
+    wait_clock_switch(&request->waits, wait_kinds[end->result], run->shard->store->now_us);
     participants->wait_count += end->result != RUN_AGAIN;
     if (run->txn != NULL && end->result != RUN_WAIT_TRANSACTION) {
         run->txn->suspended = request;
@@ -532,6 +541,7 @@ static void run_request(struct shard *shard, const struct message *message, stru
     if (request != NULL && slot == WRITER_NONE) slot = request->queued_slot;
     struct shard_txn *txn = request_transaction(shard, slot);
     if (txn != NULL && txn->suspended == request) txn->suspended = NULL;
+    if (request != NULL) wait_clock_switch(&request->waits, LISTED_WAIT_NONE, shard->store->now_us);
     struct run_end end = run_dispatch(&run);
     if (end.result != RUN_DONE)
         run_suspend(&run, &end);

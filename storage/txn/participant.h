@@ -115,6 +115,7 @@ struct shard_txn {
     uint8_t reply_kind;
     struct written reply_written; /* the row counts for a pending WRITTEN reply */
     struct log_waiter waiter;
+    struct wait_clock waits; /* the waits of the request whose reply is pending */
     /* The key of the gate lock that the transaction last requested, or 0. A transaction with range
      * locks holds one gate lock, and writers that its ranges block wait on it (RANGE-LOCK-2). */
     uint64_t gate;
@@ -192,6 +193,8 @@ struct participants {
     struct list held;              /* requests that wait for buckets to arrive or to be opened */
     struct bucket_use *bucket_use; /* NULL unless a move watches the transactions (E5) */
     struct request_queue requests;
+    /* While a request that a failover has held enters the shard again, its clock. */
+    struct wait_clock *released_waits;
     struct deadline_heap finish_deadlines;
     /* After this replica has stepped down as primary, the list of transaction slots whose row
      * versions and locks still need cleanup. It is linked by next_free (PARTICIPANT-REPLICA-1). */

@@ -237,10 +237,16 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
     return WAITER_PREPARE;
 }
 
+/* Times the wait that the commit has just begun. */
+static void txn_time_wait(const struct shard *shard, struct shard_txn *txn) {
+    wait_clock_switch(&txn->waits, wait_list_commit_kind(shard, txn), shard->store->now_us);
+}
+
 /* Queues a commit that cannot append its next record now. participant_log_waiting retries it. */
 static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
                              enum transaction_state wait) {
     if (txn->machine.state != wait) machine_move(&txn->machine, (uint8_t)wait);
+    txn_time_wait(shard, txn);
     CHECK(!list_holds(&txn->work_link));
     list_push_last(&shard->participants->awaiting_log, &txn->work_link);
 }
@@ -325,6 +331,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     enum log_waiter_kind kind = txn_append(shard, txn, part.ops, part.op_count, out);
     machine_move(&txn->machine, txn->is_for_prepare ? TXN_PREPARING : TXN_COMMITTING);
     shard_wait_for_log(shard, &txn->waiter, kind);
+    txn_time_wait(shard, txn);
 }
 
 /* Gives each commit that waits for the log one attempt to append a record. A long transaction that
@@ -365,6 +372,7 @@ static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struc
         txn_log(shard, txn, out);
     } else {
         machine_move(&txn->machine, TXN_AWAIT_TIMESTAMP);
+        txn_time_wait(shard, txn);
         list_push_last(&shard->participants->floor_next, &txn->work_link);
         store_want_turn_end(shard->store);
     }
@@ -402,6 +410,7 @@ static void txn_commit_without_writes(struct shard *shard, struct shard_txn *txn
                                       struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->write_count == 0);
     machine_move(&txn->machine, TXN_AWAIT_LEADER_CHECK);
+    txn_time_wait(shard, txn);
     if (leader_check_is_trivial(shard))
         txn_on_leader_checked(shard, txn, out);
     else
@@ -419,6 +428,7 @@ void participant_commit(struct run *run) {
     CHECK(txn->machine.state == TXN_ACTIVE);
     txn->reply = run->message->header;
     txn->is_for_prepare = false;
+    if (run_waits(run) != NULL) txn->waits = *run_waits(run);
     if (writer_at(run->shard->writers, txn->slot)->write_count == 0)
         txn_commit_without_writes(run->shard, txn, run->out);
     else
@@ -466,8 +476,10 @@ static void answer_prepared(struct run *run, enum status status, uint64_t timest
     shard_answer_open(run->shard, run->message, MESSAGE_PREPARED, &answer);
     /* Only a repeated PREPARE succeeds here, which is rare enough to wait for the sync. */
     uint64_t position = status == STATUS_OK ? run->shard->log.applied : 0;
-    answer.prepared = (struct prepared){(uint8_t)status, run->message->prepare.txn_number,
-                                        timestamp, status == STATUS_OK};
+    answer.prepared = (struct prepared){.status = (uint8_t)status,
+                                        .txn_number = run->message->prepare.txn_number,
+                                        .timestamp = timestamp,
+                                        .is_durable = status == STATUS_OK};
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, timestamp);
     durable_send(run->shard, &answer, position, ANSWER_NOW, run->out);
 }
@@ -498,6 +510,7 @@ struct run_end participant_on_prepare(struct run *run) {
     txn->reply = run->message->header;
     txn->reply_kind = MESSAGE_PREPARED;
     txn->is_for_prepare = true;
+    if (run_waits(run) != NULL) txn->waits = *run_waits(run);
     txn->first_shard = prepare->first_shard;
     txn->origin = prepare->origin;
     txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
@@ -524,6 +537,7 @@ void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t t
     orphan_resolver_forget(shard, txn);
     machine_move(&txn->machine, TXN_COMPLETING);
     shard_wait_for_log(shard, &txn->waiter, WAITER_COMPLETE);
+    txn_time_wait(shard, txn);
 }
 
 struct run_end participant_on_complete(struct run *run) {
@@ -613,6 +627,10 @@ static void on_complete_confirmed(struct shard *shard, struct shard_txn *txn, st
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out) {
     struct shard_txn *txn = CONTAINER_OF(waiter, struct shard_txn, waiter);
     CHECK(!list_holds(&waiter->link));
+    if (waiter->kept_us != 0) /* Since then, only the backups have been missing. */
+        wait_clock_switch(&txn->waits,
+                          replica_is_alone(shard) ? LISTED_WAIT_NONE : LISTED_WAIT_BACKUP,
+                          waiter->kept_us);
     switch (waiter->kind) {
     case WAITER_COMMIT: on_commit_confirmed(shard, txn, out); return;
     case WAITER_PREPARE: on_prepare_confirmed(shard, txn, out); return;

@@ -40,14 +40,18 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
         answer.written.timestamp = txn->timestamp;
         break;
     case MESSAGE_PREPARED:
-        answer.prepared = (struct prepared){(uint8_t)status, txn->id.txn_number, txn->timestamp,
-                                            durable_covers(shard, txn->position)};
+        answer.prepared = (struct prepared){.status = (uint8_t)status,
+                                            .txn_number = txn->id.txn_number,
+                                            .timestamp = txn->timestamp,
+                                            .is_durable = durable_covers(shard, txn->position)};
         break;
     default:
         answer.done = (struct done){.status = (uint8_t)status,
                                     .txn_number = txn->id.txn_number,
                                     .timestamp = txn->timestamp};
     }
+    *message_waits(&answer) = wait_list_encode(shard, &txn->waits, out->arena);
+    txn->waits = (struct wait_clock){0};
     uint64_t position = status == STATUS_OK ? txn_reply_position(shard, txn) : 0;
     txn->reply_kind = 0;
     durable_send(shard, &answer, position, ANSWER_NOW, out);
@@ -126,7 +130,7 @@ void txn_refuse_suspended(struct shard *shard, struct shard_txn *txn, enum statu
     struct request *request = txn->suspended;
     txn->suspended = NULL;
     lock_cancel(shard->locks, txn->slot);
-    shard_refuse(shard, request->message, status, out);
+    wait_list_refuse(shard, request, status, out);
     request_give(&shard->participants->requests, request);
 }
 

@@ -47,6 +47,7 @@ static void read_refuse(struct run *run, enum status status, uint32_t detail) {
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     answer.rows.status = (uint8_t)status;
     answer.rows.error_detail = detail;
+    answer.rows.waits = run_waits_encoded(run);
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
@@ -326,7 +327,8 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
                                 .has_stubs = rows->has_stubs,
                                 .row_count = rows->row_count,
                                 .rows = buffer_slice(&rows->rows),
-                                .locked_rows = buffer_slice(&scan->locked_rows.packed)};
+                                .locked_rows = buffer_slice(&scan->locked_rows.packed),
+                                .waits = run_waits_encoded(run)};
     if (read->cache_bytes_max > 0)
         answer.rows.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
     if (more != ROWS_MORE_NONE) answer.rows.resume = position_scan_resume(scan);

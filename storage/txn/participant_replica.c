@@ -428,7 +428,7 @@ static void participant_time_out(struct shard *shard, struct request *request,
     struct participants *participants = shard->participants;
     uint32_t slot = request->writer_slot;
     struct shard_txn *txn = slot == WRITER_NONE ? NULL : participants->by_slot[slot];
-    shard_refuse(shard, request->message, STATUS_LOCK_TIMEOUT, out);
+    wait_list_refuse(shard, request, STATUS_LOCK_TIMEOUT, out);
     request_give(&participants->requests, request);
     if (txn == NULL) return;
     txn->suspended = NULL;

@@ -7,6 +7,7 @@
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"
+#include "storage/txn/wait_list.h"
 
 /* The limit of open transactions in a shard. Transactions that wait for a lock count too, so the
  * limit exceeds the number of connections. The writer slots start few and double as needed. */
@@ -55,6 +56,16 @@ static inline struct run_end run_held(void) {
 static inline uint64_t run_held_since_us(const struct run *run) {
     bool was_held = run->request != NULL && run->request->held_us != 0;
     return was_held ? run->request->held_us : run->shard->store->now_us;
+}
+
+/* Returns the clock of the request's earlier waits, or NULL if it has not waited. */
+static inline struct wait_clock *run_waits(const struct run *run) {
+    return run->request != NULL ? &run->request->waits : run->shard->participants->released_waits;
+}
+/* Returns the field `waits` for the request's reply. */
+static inline struct slice run_waits_encoded(const struct run *run) {
+    struct wait_clock *clock = run_waits(run);
+    return clock == NULL ? SLICE_EMPTY : wait_list_encode(run->shard, clock, run->out->arena);
 }
 
 /* Returns this shard's proposal for the commit timestamp (T3). The caller must append the record in

@@ -1,11 +1,12 @@
-/* wait_list.c: a shard's list of the requests that wait for a lock.
+/* wait_list.c: a shard's list of its waiting requests, and the waits that a reply reports.
  *
- * SHOW PROCESSLIST asks for the list (cluster/txn/lock_wait.c). The shard builds it on demand from
- * its open transactions, so a lock wait costs nothing extra until an administrator looks. The reply
- * needs no leader check, because no decision depends on it.
+ * SHOW PROCESSLIST asks for the list (cluster/txn/lock_wait.c). The shard builds it on demand, so a
+ * wait costs no message until an administrator looks. The list needs no leader check, because no
+ * decision depends on it.
  */
 #include "storage/txn/wait_list.h"
 
+#include "storage/state/refusal.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/run.h"
 #include "wire/pack.h"
@@ -26,11 +27,67 @@ static bool awaits_release(const struct shard *shard, const struct shard_txn *wa
     return count == 0; /* the lock is granted, and the request is about to run */
 }
 
-static void entry_append(struct buffer *list, const struct request *request,
-                         enum listed_wait_kind kind) {
-    pack_u16(list, request->message->header.from_node);
-    pack_u64(list, request->message->header.request_id);
+static bool names_all_waits(const struct shard *shard) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    return configuration != NULL && configuration->format_level >= FORMAT_LEVEL_KEYS;
+}
+
+/* Returns what keeps the log record at `position` from being confirmed. */
+static enum listed_wait_kind record_wait_kind(const struct shard *shard, uint64_t position) {
+    if (shard->log.kept < position) return LISTED_WAIT_LOG_SYNC;
+    return shard->log.confirmed < position ? LISTED_WAIT_BACKUP : LISTED_WAIT_NONE;
+}
+
+enum listed_wait_kind wait_list_commit_kind(const struct shard *shard,
+                                            const struct shard_txn *txn) {
+    switch ((enum transaction_state)txn->machine.state) {
+    case TXN_AWAIT_TIMESTAMP: return LISTED_WAIT_TIMESTAMP;
+    case TXN_AWAIT_LOG_SPACE: return LISTED_WAIT_LOG_SYNC;
+    case TXN_AWAIT_BACKUPS: return record_wait_kind(shard, txn->position);
+    case TXN_AWAIT_LEADER_CHECK: return LISTED_WAIT_BACKUP;
+    case TXN_COMMITTING:
+    case TXN_PREPARING:
+    case TXN_COMPLETING: return record_wait_kind(shard, txn->waiter.position);
+    case TXN_ACTIVE:
+    case TXN_AWAIT_NEXT_TURN:
+    case TXN_PREPARED:
+    case TXN_STAMPING: break;
+    }
+    return LISTED_WAIT_NONE;
+}
+
+static enum listed_wait_kind request_wait_kind(const struct shard *shard,
+                                               const struct request *request) {
+    const struct participants *participants = shard->participants;
+    /* Later requests of a transaction queue behind the one that waits (PARTICIPANT-2). */
+    if (request->wait == REQUEST_TRANSACTION)
+        request = participants->by_slot[request->queued_slot]->suspended;
+    switch (request == NULL ? REQUEST_READY : request->wait) {
+    case REQUEST_LOCK:
+        return awaits_release(shard, participants->by_slot[request->writer_slot])
+                   ? LISTED_WAIT_RELEASE
+                   : LISTED_WAIT_HOLDER;
+    case REQUEST_OUTCOME: return LISTED_WAIT_OUTCOME;
+    case REQUEST_MEMORY: return LISTED_WAIT_MEMORY;
+    case REQUEST_BUCKET: return LISTED_WAIT_BUCKET;
+    case REQUEST_ROLE: return LISTED_WAIT_FAILOVER;
+    case REQUEST_READY:
+    case REQUEST_TRANSACTION:
+    case REQUEST_COVER:
+    case REQUEST_RUNNING: break;
+    }
+    return LISTED_WAIT_NONE;
+}
+
+/* Lists a request if it waits, and returns the number of entries added. */
+static uint32_t entry_append(const struct shard *shard, const struct message_header *request,
+                             enum listed_wait_kind kind, struct buffer *list) {
+    if (kind == LISTED_WAIT_NONE || (kind > LISTED_WAIT_CHANGE && !names_all_waits(shard)))
+        return 0;
+    pack_u16(list, request->from_node);
+    pack_u64(list, request->request_id);
     buffer_append_byte(list, (uint8_t)kind);
+    return 1;
 }
 
 static void name_append(struct buffer *list, const struct shard_txn *txn) {
@@ -59,20 +116,17 @@ static void edges_append(const struct shard *shard, uint32_t count_max, struct b
 
 static void requests_append(const struct shard *shard, uint32_t count_max, struct buffer *list) {
     uint32_t left = MIN(count_max, (uint32_t)TXN_COUNT_MAX);
+    LIST_EACH(link, &shard->participants->requests.all) {
+        const struct request *request = CONTAINER_OF(link, struct request, all_link);
+        if (left == 0) return;
+        left -=
+            entry_append(shard, &request->message->header, request_wait_kind(shard, request), list);
+    }
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (left == 0) break;
-        if (txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK) continue;
-        enum listed_wait_kind kind =
-            awaits_release(shard, txn) ? LISTED_WAIT_RELEASE : LISTED_WAIT_HOLDER;
-        entry_append(list, txn->suspended, kind);
-        left--;
-        /* Later requests of the transaction queue behind the one that waits (PARTICIPANT-2). */
-        LIST_EACH(queued, &txn->queued) {
-            if (left == 0) break;
-            entry_append(list, CONTAINER_OF(queued, struct request, link), kind);
-            left--;
-        }
+        if (left == 0) return;
+        if (txn->reply_kind != 0)
+            left -= entry_append(shard, &txn->reply, wait_list_commit_kind(shard, txn), list);
     }
 }
 
@@ -84,4 +138,32 @@ void wait_list_on_request(struct shard *shard, const struct message *message, st
         requests_append(shard, message->lock_waits.count_max, &list);
     struct message *answer = shard_answer(shard, message, MESSAGE_LOCK_WAIT_LIST, out);
     answer->lock_wait_list = (struct lock_wait_list){buffer_slice(&list), buffer_slice(&edges)};
+}
+
+/* ---- the waits in a reply ---- */
+
+#define ENTRY_BYTES_MAX 11
+
+struct slice wait_list_encode(const struct shard *shard, struct wait_clock *clock,
+                              struct arena *arena) {
+    if (!names_all_waits(shard)) return SLICE_EMPTY;
+    wait_clock_switch(clock, LISTED_WAIT_NONE, shard->store->now_us);
+    const size_t size = ARRAY_COUNT(clock->us) * ENTRY_BYTES_MAX;
+    struct writer writer = writer_of(arena_alloc(arena, size), size);
+    for (size_t kind = 0; kind < ARRAY_COUNT(clock->us); kind++) {
+        if (clock->us[kind] == 0) continue;
+        writer_u8(&writer, (uint8_t)kind);
+        writer_varint(&writer, clock->us[kind]);
+    }
+    return writer_written(&writer);
+}
+
+void wait_list_refuse(struct shard *shard, struct request *request, enum status status,
+                      struct effects *out) {
+    enum message_kind kind = (enum message_kind)refusal_kind_of(request->message);
+    if (kind == 0) return;
+    struct message *answer = shard_answer(shard, request->message, kind, out);
+    struct slice *waits = message_waits(answer);
+    refusal_set(answer, status);
+    if (waits != NULL) *waits = wait_list_encode(shard, &request->waits, out->arena);
 }

@@ -1,12 +1,19 @@
-/* storage/txn/wait_list.h: a shard's list of the requests that wait for a lock. */
+/* storage/txn/wait_list.h: tells SQL daemons why their requests wait in this shard. */
 #ifndef STORAGE_TXN_WAIT_LIST_H
 #define STORAGE_TXN_WAIT_LIST_H
 
-#include "storage/state/state.h"
-#include "wire/step.h"
+#include "storage/txn/participant.h"
 
-/* Answers LOCK_WAITS (wire/request.h) with the list of this shard's requests that wait for a lock,
- * for SHOW PROCESSLIST. */
+/* Answers LOCK_WAITS. */
 void wait_list_on_request(struct shard *shard, const struct message *message, struct effects *out);
+
+/* Returns the reason for which the transaction's commit waits now. */
+enum listed_wait_kind wait_list_commit_kind(const struct shard *shard, const struct shard_txn *txn);
+/* Stops the clock, and returns its times as the field `waits` of a reply, in `arena`. */
+struct slice wait_list_encode(const struct shard *shard, struct wait_clock *clock,
+                              struct arena *arena);
+/* Refuses a suspended request like shard_refuse, and tells how long it has waited. */
+void wait_list_refuse(struct shard *shard, struct request *request, enum status status,
+                      struct effects *out);
 
 #endif

@@ -446,7 +446,7 @@ static void pause_after(struct follower *follower, enum ending ending) {
     follower->host_number += ending == ENDING_RETRY_LINK;
     waiter->deadline_us = waiter->now_us + MIN(follower->pause_us, most_us);
     while (!must_stop(follower) && waiter->now_us < waiter->deadline_us &&
-           waiter_wait(waiter, WAIT_DEADLINE) == WAIT_WOKEN) {}
+           waiter_wait(waiter, WAIT_RETRY) == WAIT_WOKEN) {}
     waiter->deadline_us = UINT64_MAX;
     follower->pause_us = MIN(MAX(2 * follower->pause_us, (uint64_t)PAUSE_US_FIRST), most_us);
 }

@@ -89,7 +89,7 @@ struct sql_channel *sql_channel_next(struct sql_server *server, struct waiter *w
         arena_close(&scratch);
         schema_release(cluster, schema);
         if (run != NULL) return run;
-        if (cluster_wait_change(cluster, waiter, next_us) != STATUS_OK) return NULL;
+        if (cluster_wait_change(cluster, waiter, WAIT_DEADLINE, next_us) != STATUS_OK) return NULL;
     }
 }
 

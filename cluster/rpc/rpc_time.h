@@ -1,0 +1,24 @@
+/* cluster/rpc/rpc_time.h: charges the time of a request to the reasons for which it waited.
+ *
+ * A fiber knows only whom it has asked. The reply, or its loss, tells afterwards what the request
+ * waited for (WAIT-8).
+ */
+#ifndef CLUSTER_RPC_RPC_TIME_H
+#define CLUSTER_RPC_RPC_TIME_H
+
+#include "cluster/rpc/rpc.h"
+
+/* Returns the reason for which a fiber waits for this request, as long as nothing more is known. */
+enum wait_reason rpc_time_reason(const struct rpc *rpc);
+/* Returns the reason that a shard's enum listed_wait_kind stands for. */
+enum wait_reason rpc_time_reason_of(uint8_t listed_kind);
+/* Returns the waiter of the statement that needs the reply, or NULL if there is no single one. */
+struct waiter *rpc_time_waiter(const struct rpc *rpc);
+
+/* Notes that the request has waited for `reason` during the `us` before `now_us`. */
+void rpc_time_refine(const struct rpc *rpc, enum wait_reason reason, uint64_t us, uint64_t now_us);
+/* Notes the waits that a reply reports in its field `waits`. */
+void rpc_time_on_waits(const struct rpc *rpc, struct slice waits, uint64_t now_us);
+void rpc_time_on_lost(const struct rpc *rpc, uint64_t now_us);
+
+#endif
