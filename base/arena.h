@@ -123,6 +123,15 @@ static inline void buffer_append_byte(struct buffer *buffer, uint8_t byte) {
     buffer_reserve(buffer, 1);
     buffer->data[buffer->size++] = byte;
 }
+static inline void buffer_append_varint(struct buffer *buffer, uint64_t number) {
+    buffer_reserve(buffer, varint_size(number));
+    buffer->size = (size_t)(varint_write(buffer->data + buffer->size, number) - buffer->data);
+}
+/* Appends a varint size and then the bytes, for reader_slice. */
+static inline void buffer_append_sized(struct buffer *buffer, struct slice bytes) {
+    buffer_append_varint(buffer, bytes.size);
+    buffer_append(buffer, bytes);
+}
 void buffer_printf(struct buffer *buffer, const char *format, ...) PRINTF_LIKE(2, 3);
 static inline struct slice buffer_slice(const struct buffer *buffer) {
     return (struct slice){buffer->data, buffer->size};

@@ -29,6 +29,8 @@
 #include "cluster/expiry/expiry.h"
 #include "cluster/fault.h"
 #include "cluster/kept/kept.h"
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/txn/work.h"
 #include "row/format/row.h"
 #include "row/program/program.h"
 #include "row/table/partition.h"
@@ -326,6 +328,7 @@ struct txn_options {
     /* If not NULL, this counter is raised for each request that reads or writes rows in a shard. It
      * must outlive the transaction's last read or write. */
     uint64_t *request_count;
+    struct txn_work *work; /* If not NULL, the work is added here. It has the same lifetime. */
 };
 
 struct txn;
@@ -769,6 +772,7 @@ struct change_spec {
 };
 struct change_result {
     uint64_t matched, changed;
+    uint64_t examined; /* The rows that the shards have looked at, before the filter. */
 };
 /* Pushes an UPDATE or DELETE down to the shards, so that the rows need not be fetched. Returns
  * UNSUPPORTED, and changes nothing, if the change affects a unique index or needs values that are
@@ -896,55 +900,6 @@ MUST_USE enum status cluster_statistics_refresh(struct cluster *cluster, struct 
  * answer or has not yet finished an earlier writer. */
 MUST_USE enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
                                         const struct table *table, uint64_t *count_out);
-
-/* ---- other SQL daemons ---- */
-
-/* A query to the other SQL daemons. Clients see the cluster as one server, so statements such as
- * KILL and SHOW PROCESSLIST must reach the sessions of all daemons. sql/catalog/sql_peer.h defines
- * the topics and their payloads. */
-struct peer_query_spec {
-    uint8_t topic;
-    uint16_t node; /* The daemon to ask, or 0 for all other live daemons. */
-    struct slice text;
-    uint32_t timeout_ms;
-};
-struct peer_query_answer {
-    enum status status;
-    struct slice text;
-};
-struct peer_query_answers {
-    struct peer_query_answer *items; /* The items and their payloads are in the caller's arena. */
-    uint32_t count;
-    /* The number of daemons that were queried, including those that did not answer. */
-    uint32_t asked_count;
-};
-/* Sends a query to other SQL daemons and collects their answers. A daemon that is unreachable or
- * silent for timeout_ms is left out. Returns OK or CANCELLED. */
-MUST_USE enum status cluster_query_peers(struct cluster *cluster, struct waiter *waiter,
-                                         const struct peer_query_spec *spec, struct arena *arena,
-                                         struct peer_query_answers *answers_out);
-
-/* Returns the number of SQL daemons that the controller considers live, including this one. */
-uint32_t cluster_sql_daemon_count(const struct cluster *cluster);
-/* Suspends the fiber until this daemon is connected to all live SQL daemons, or for at most
- * timeout_ms. Returns OK in both cases, or CANCELLED. */
-MUST_USE enum status cluster_wait_sql_peers(struct cluster *cluster, struct waiter *waiter,
-                                            uint32_t timeout_ms);
-
-/* A query that another SQL daemon has sent to this one. */
-struct incoming_query {
-    uint8_t topic;
-    struct slice text;
-    struct list_link link; /* This field and the following ones are private to sql_peer.c. */
-    struct call_arena *memory;
-    const struct message *message;
-};
-/* Suspends the fiber until a query from another SQL daemon arrives. Returns NULL if the fiber is
- * cancelled. Only one fiber in a daemon may call this. */
-struct incoming_query *cluster_next_peer_query(struct cluster *cluster, struct waiter *waiter);
-/* Sends the answer to a query from another SQL daemon, and frees `incoming_query`. */
-void cluster_answer(struct cluster *cluster, struct incoming_query *incoming_query,
-                    enum status status, struct slice text);
 
 /* ---- statements that wait in a shard, for the process list ---- */
 

@@ -64,8 +64,8 @@ struct sql_server_options {
      * pointer is NULL, ALTER INSTANCE RELOAD TLS is not supported. */
     const char *(*tls_reload)(void *context);
     void *tls_context;
-    /* A precise clock, used only by EXPLAIN ANALYZE. If it is NULL, the time at which the current
-     * turn of the event loop began is used. */
+    /* A precise clock for timing statements and EXPLAIN ANALYZE. If it is NULL, the time at which
+     * the current turn of the event loop began is used. */
     uint64_t (*clock_ns)(void);
     /* Temporary files for spilling. If this is NULL, a statement fails when its rows exceed its
      * memory. */

@@ -115,6 +115,14 @@ enum read_lock_flags {
  * `waits` is a u8 enum listed_wait_kind and a varint of microseconds, and the kinds ascend. */
 #define WAITS_FIELD(F) F(bytes, waits, FORMAT_LEVEL_KEYS)
 
+/* In the reply to a READ or CHANGE, `examined` is 1 more than the number of rows that the scan has
+ * looked at. It is 0 if that is the number of rows returned or matched, so that the reply to a key
+ * lookup does not grow. */
+#define EXAMINED_FIELD(F) F(u32, examined, FORMAT_LEVEL_KEYS)
+static inline uint32_t examined_decode(uint32_t examined, uint32_t row_count) {
+    return examined == 0 ? row_count : examined - 1;
+}
+
 /* The fields that READ and CHANGE gain at FORMAT_LEVEL_KEYS. */
 #define LEVEL_KEYS_FIELDS(F) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
 
@@ -179,7 +187,8 @@ enum rows_more {
     F(u8, more)                                                                                    \
     F(u8, has_stubs)                                                                               \
     F(u32, row_count)                                                                              \
-    F(bytes, rows) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) WAITS_FIELD(F)
+    F(bytes, rows)                                                                                 \
+    F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F)
 
 enum write_kind {
     WRITE_INSERT = 1, /* Fails with DUPLICATE if the key exists. */
@@ -270,7 +279,8 @@ enum met_range {
     F(u32, matched)                                                                                \
     F(u32, changed)                                                                                \
     F(u8, more)                                                                                    \
-    F(u64, timestamp) F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) WAITS_FIELD(F)
+    F(u64, timestamp)                                                                              \
+    F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F)
 
 /* ROLL_BACK: undoes all statements of the transaction from statement_number on. As in InnoDB, their
  * locks stay. Requests of the transaction that still wait in the shard end with CANCELLED, so that

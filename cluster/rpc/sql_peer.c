@@ -87,8 +87,8 @@ enum status cluster_query_peers(struct cluster *cluster, struct waiter *waiter,
     for (uint32_t i = 0; i < round.count; i++) {
         struct rpc *rpc = &round.rpcs[i];
         if (rpc->state == RPC_ANSWERED)
-            answers_out->items[answers_out->count++] =
-                (struct peer_query_answer){rpc_status(rpc), rpc->answer.peer_answer.text};
+            answers_out->items[answers_out->count++] = (struct peer_query_answer){
+                rpc_status(rpc), rpc->answer.peer_answer.text, rpc->answer.header.from_node};
         rpc_forget(cluster, rpc);
     }
     return status;

@@ -51,6 +51,7 @@ static enum status scan_fill(struct scan *scan) {
     for (uint32_t i = 0; i < spec->position_count && unpack_point(&points, &key); i++) {
         const struct slice row = row_cache_find(scan->txn, cached, key)->row;
         bool accepts;
+        scan_note_examined(scan, row.size > 0);
         status = cached_run_filter(&run, row, &accepts);
         if (status == STATUS_OK && accepts) status = scan_add_row(scan, &run, i, row);
         if (status != STATUS_OK) return status;

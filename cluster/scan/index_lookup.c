@@ -353,6 +353,7 @@ static enum status entry_read_newest(const struct lookup *lookup, enum entry_vie
     message->read.positions = buffer_slice(&point);
     txn->read_count++;
     txn_count_request(txn);
+    txn_note_request(txn, rpc.shard);
     enum status status = rpc_wait(cluster, &rpc);
     if (status != STATUS_OK) return status;
     const struct rows *rows = &rpc.answer.rows;

@@ -70,6 +70,7 @@ static enum part_source part_request(const struct overflow *overflow, struct sli
     };
     txn->read_count++;
     txn_count_request(txn);
+    txn_note_request(txn, map->shards[place]);
     return is_at_backup ? FROM_NEAREST : FROM_PRIMARY;
 }
 

@@ -72,6 +72,7 @@ static struct scan *scan_take(struct txn *txn, const struct scan_spec *spec) {
     scan->copy = NULL;
     scan->expiry = spec->expiry != NULL ? *spec->expiry : expiry_filter_of(txn, spec->table);
     scan->is_cached = false;
+    scan->examined = 0;
     return scan;
 }
 
@@ -664,6 +665,7 @@ static enum status part_absorb(struct scan_part *part) {
     CHECK(part->state == PART_REQUESTED && part->rpc.state != RPC_SENT);
     bool is_rows = part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_ROWS;
     enum status status = txn_request_status(scan->txn, &part->rpc);
+    txn_note_request(scan->txn, part->shard);
     if (scan->is_newest && status == STATUS_TOO_LARGE) return scan_repeat_at_snapshot(scan);
     if (status != STATUS_OK) return part_refused(part, status);
     if (!is_rows) return scan_fail(scan, STATUS_CORRUPT);
@@ -683,6 +685,8 @@ static enum status part_absorb(struct scan_part *part) {
     part->rows = reader_of(rows->rows);
     part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;
+    if (scan->entries_of == NULL)
+        scan_note_examined(scan, examined_decode(rows->examined, rows->row_count));
     part->has_more =
         rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
     if (scan->spec.resume_out != NULL && part->has_more) {

@@ -168,6 +168,7 @@ struct scan {
      * reply is returned next. */
     uint32_t turn;
     uint32_t rows_given;
+    uint64_t examined; /* The rows that the scan has looked at, before any filter. */
     /* The size of the last batch, which the caller has processed by its next call. */
     uint32_t rows_in_use;
     /* Range scans skip the transaction's own writes from this statement number on. */
@@ -401,5 +402,10 @@ static inline bool scan_spec_may_be_newest(const struct txn *txn, const struct s
  * since the statement was planned. Otherwise it returns `status`. */
 MUST_USE enum status scan_plan_status(const struct cluster *cluster, const struct table *table,
                                       enum status status);
+
+static inline void scan_note_examined(struct scan *scan, uint64_t row_count) {
+    scan->examined += row_count;
+    txn_note_examined(scan->txn, row_count);
+}
 
 #endif

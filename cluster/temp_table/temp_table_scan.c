@@ -237,6 +237,7 @@ enum status temp_scan_next(struct scan *scan, struct scan_batch *batch_out) {
             return status;
         }
         scan->rows_given += batch.count;
+        scan_note_examined(scan, batch.examined);
         *batch_out = (struct scan_batch){.rows = batch.rows, .count = batch.count};
         if (batch.count > 0) return STATUS_OK;
         if (!temp->is_over && waiter_wait(scan->txn->waiter, WAIT_YIELD) == WAIT_CANCELLED)

@@ -99,6 +99,7 @@ static enum status part_send(struct table_change *change, struct change_part *pa
     struct arena *out = txn->cluster->out->arena;
     struct message *message = rpc_to_shard(txn->cluster, &part->rpc, MESSAGE_CHANGE, shard);
     txn_count_request(txn);
+    txn_note_request(txn, shard);
     message->header.schema_version = (uint32_t)spec->table->definition->schema_version;
     const struct expiry_filter expiry = expiry_filter_of(txn, spec->table);
     message->change = (struct change){
@@ -147,7 +148,9 @@ static enum status change_fail(struct table_change *change, const struct change_
 static void change_count_rows(struct table_change *change, struct change_result rows) {
     change->result.matched += rows.matched;
     change->result.changed += rows.changed;
+    change->result.examined += rows.examined;
     change->txn->rows_written += rows.changed;
+    txn_note_examined(change->txn, rows.examined);
 }
 
 /* Handles a CHANGE request that a shard refused or that was lost. Returns OK if it is to be sent
@@ -192,7 +195,9 @@ static enum status part_absorb(struct table_change *change, struct change_part *
         return change_fail(change, part, STATUS_CORRUPT);
     struct txn_shard *entry = txn_shard_find(change->txn, part->split.shard);
     if (entry != NULL) entry->is_answered = true;
-    change_count_rows(change, (struct change_result){written->matched, written->changed});
+    change_count_rows(change,
+                      (struct change_result){written->matched, written->changed,
+                                             examined_decode(written->examined, written->matched)});
     row_cache_absorb(change->txn, change->spec->table, part->split.partition, &change->cache,
                      &part->rpc);
     part->resume = written->resume;

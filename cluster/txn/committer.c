@@ -427,7 +427,8 @@ static void on_outcome(struct committer *committer, struct committer_shard *shar
     if (is_outcome && outcome->state == OUTCOME_COMMITTED) {
         shard->is_acknowledged = true;
         if (committer->result != NULL)
-            committer->result->rows = (struct change_result){outcome->matched, outcome->changed};
+            committer->result->rows =
+                (struct change_result){outcome->matched, outcome->changed, outcome->matched};
         committer_committed(committer, MAX(outcome->timestamp, (uint64_t)1));
     } else if (is_outcome && outcome->state == OUTCOME_ABORTED) {
         shard->is_acknowledged = true;

@@ -230,6 +230,8 @@ bool deferred_change_try(struct txn *txn, const struct change_spec *spec, struct
     const struct arena_mark mark = arena_mark(arena);
     const bool is_deferred = change_rows(&change);
     arena_release(arena, &mark);
-    if (is_deferred) *result_out = (struct change_result){change.matched, change.batch.count};
-    return is_deferred;
+    if (!is_deferred) return false;
+    *result_out = (struct change_result){change.matched, change.batch.count, change.matched};
+    txn_note_examined(txn, change.matched);
+    return true;
 }

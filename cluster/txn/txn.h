@@ -285,4 +285,19 @@ static inline void txn_count_request(struct txn *txn) {
     if (txn->options.request_count != NULL) ++*txn->options.request_count;
 }
 
+/* These add a request to a shard, and examined rows, to txn_options.work. */
+static inline void txn_note_request(struct txn *txn, uint16_t shard) {
+    struct txn_work *work = txn->options.work;
+    if (work == NULL) return;
+    const uint32_t word = shard / 64u;
+    const uint64_t bit = UINT64_C(1) << shard % 64;
+    work->request_count++;
+    work->shard_count += (work->shards[word] & bit) == 0;
+    work->shards[word] |= bit;
+    work->word_last = MAX(work->word_last, word);
+}
+static inline void txn_note_examined(struct txn *txn, uint64_t row_count) {
+    if (txn->options.work != NULL) txn->options.work->examined_count += row_count;
+}
+
 #endif

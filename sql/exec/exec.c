@@ -414,6 +414,7 @@ static void count_reads(struct exec_counts *counts, const struct plan_reads *rea
     counts->ranges += reads->ranges;
     counts->full_joins += reads->full_joins;
     counts->range_joins += reads->range_joins;
+    counts->table_scans += reads->table_scans;
     counts->kept_tables += reads->kept_tables;
 }
 

@@ -25,11 +25,13 @@ struct trigger_row {
     struct arena *arena;
 };
 
-/* The server-wide counters behind SHOW STATUS, such as Select_scan and Sort_rows. */
+/* The server-wide counters behind SHOW STATUS, such as Select_scan and Sort_rows. A statement's
+ * record (sql/session/statement_record.h) takes those before keys_read. */
 struct exec_counts {
     uint64_t scans, ranges, full_joins, range_joins;
     uint64_t sort_scans, sort_ranges, sort_rows, sort_merges;
     uint64_t kept_tables, tables_on_disk, files;
+    uint64_t table_scans;            /* as in struct plan_reads */
     uint64_t keys_read, whole_reads; /* keys and ranges requested, and full index scans */
     uint64_t rows_inserted, rows_updated, rows_deleted;
 };

@@ -201,6 +201,7 @@ struct session_facts {
     uint64_t connection_id, last_insert_id, found_rows;
     int64_t row_count; /* rows affected by the previous statement */
     struct slice role;
+    uint32_t parse_mode; /* enum parse_mode, for functions that take SQL text */
 };
 
 /* A call of a function that blocks (EXPR_WAITS), with its evaluated arguments. The session runs it.

@@ -3,7 +3,10 @@
 
 #include <unicode/uversion.h>
 
+#include "sql/common/redact.h"
 #include "sql/function/private.h"
+#include "sql/parse/parse.h"
+#include "sql/parse/statement_digest.h"
 
 /* ---- human-readable sizes and durations ---- */
 
@@ -134,6 +137,64 @@ static enum status eval_quote_identifier(const struct expr *expr, struct eval_co
     return STATUS_OK;
 }
 
+/* ---- digests of statements ---- */
+
+/* Like MySQL, this quotes the parser's message only for a literal. Another argument may come from
+ * a view, whose reader must not see it. */
+static enum status refuse_statement(const struct expr *expr, struct eval_context *context,
+                                    const char *message) {
+    if (expr->args[0]->kind != EXPR_CONSTANT && expr->args[0]->kind != EXPR_PARAMETER)
+        return diagnostics_error(context->diagnostics, ER_UNDISCLOSED_PARSE_ERROR_IN_DIGEST_FN);
+    const struct slice shown = redact_passwords(slice_of_text(message), context->arena);
+    return diagnostics_error(context->diagnostics, ER_PARSE_ERROR_IN_DIGEST_FN,
+                             arena_text(context->arena, shown));
+}
+
+static enum status resolve_digest_text(struct function_call *call) {
+    enum status status = coerce_texts(call, 0, 1);
+    function_set_text(call, UINT16_MAX, COLLATION_UTF8MB4_GENERAL_CI, COERCE_LITERAL);
+    return status;
+}
+
+static enum status eval_digest_text(const struct expr *expr, struct eval_context *context,
+                                    struct value *out) {
+    struct function_input in;
+    enum status status = function_read(expr, context, "t", &in, out);
+    if (status != STATUS_OK || in.is_null) return status;
+    struct parse_input input = {.text = in.args[0].text,
+                                .mode = context->facts->parse_mode | PARSE_NO_PARAMETERS,
+                                .waiter = context->waiter};
+    const uint8_t charset = function_charset(expr->args[0]);
+    const struct charset_work work = {context->arena, context->waiter};
+    if (charset != CHARSET_BINARY && !charset_is_part_of_utf8mb4(charset) &&
+        charset_convert_yielding(charset, CHARSET_UTF8MB4, input.text, work, &input.text) !=
+            STATUS_OK)
+        return diagnostics_error(context->diagnostics, ER_UNDISCLOSED_PARSE_ERROR_IN_DIGEST_FN);
+    struct parse_result parsed;
+    status = parse_single_statement(context->arena, &input, &parsed);
+    if (status == STATUS_CANCELLED) return diagnostics_status(context->diagnostics, status);
+    if (status != STATUS_OK) return refuse_statement(expr, context, parsed.error.text);
+    *out = function_text_result(
+        expr, statement_digest_text(parsed.statement, input.mode, context->waiter, context->arena));
+    return STATUS_OK;
+}
+
+static enum status resolve_digest(struct function_call *call) {
+    enum status status = coerce_texts(call, 0, 1);
+    function_type_ascii(call, STATEMENT_DIGEST_HASH_CHARS);
+    return status;
+}
+
+static enum status eval_digest(const struct expr *expr, struct eval_context *context,
+                               struct value *out) {
+    enum status status = eval_digest_text(expr, context, out);
+    if (status != STATUS_OK || value_is_null(out)) return status;
+    char *hash = arena_alloc(context->arena, STATEMENT_DIGEST_HASH_CHARS);
+    statement_digest_hash(value_slice(out), hash);
+    *out = function_text_result(expr, slice_of(hash, STATEMENT_DIGEST_HASH_CHARS));
+    return STATUS_OK;
+}
+
 /* ---- others ---- */
 
 static enum status eval_icu_version(const struct expr *expr, struct eval_context *context,
@@ -201,6 +262,10 @@ static const struct function functions[] = {
     {"SYS.FORMAT_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_shown, eval_format_time, 0},
     {"SYS.QUOTE_IDENTIFIER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_utf8_text,
      eval_quote_identifier, 0},
+    {"STATEMENT_DIGEST", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION, resolve_digest,
+     eval_digest, 0},
+    {"STATEMENT_DIGEST_TEXT", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION,
+     resolve_digest_text, eval_digest_text, 0},
     {"VALIDATE_PASSWORD_STRENGTH", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int,
      eval_password_strength, 0},
 };

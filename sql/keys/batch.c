@@ -18,6 +18,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/limit.h"
 #include "sql/query/transaction.h"
+#include "sql/session/digest_table.h"
 #include "sql/statement/statement.h"
 
 #define ATTEMPTS_MAX 20
@@ -223,6 +224,46 @@ static enum status admit(struct session *session, uint32_t query_count) {
     return status;
 }
 
+/* ---- the record of the batch ---- */
+
+/* Gives the batch a digest, whose text is the batch's description without a final number, such as
+ * the length of a pipeline. Keys and values are not recorded. */
+static void record_identify(struct session *session, const struct key_batch *batch) {
+    struct arena *arena = session->frame->arena;
+    const struct slice name = batch->description;
+    struct buffer text = buffer_of(arena);
+    size_t size = name.size;
+    while (size > 0 && name.data[size - 1] >= '0' && name.data[size - 1] <= '9') size--;
+    const bool has_number = size > 0 && size < name.size && name.data[size - 1] == ' ';
+    buffer_reserve(&text, MIN(name.size, (size_t)STATEMENT_TEXT_BYTES_MAX) + 32);
+    buffer_append(&text, SLICE_LITERAL("KEY BATCH "));
+    buffer_append(
+        &text,
+        slice_part(name, 0, MIN(has_number ? size : name.size, (size_t)STATEMENT_TEXT_BYTES_MAX)));
+    if (has_number) buffer_append_byte(&text, '?');
+    if (batch->is_counted) buffer_append(&text, SLICE_LITERAL(" (continued)"));
+    struct statement_digest *digest =
+        digest_acquire(session->server->digests, SLICE_EMPTY, buffer_slice(&text), arena);
+    statement_record_describe(session, STATEMENT_KEYS, name);
+    statement_record_identify(session, digest);
+    digest_release(digest);
+}
+
+static void record_outcome(struct session *session, const struct key_batch *batch) {
+    const struct key_error *error = batch->error;
+    for (uint32_t i = 0; i < batch->count && batch->error == NULL; i++) {
+        const struct key_operation *operation = &batch->operations[i];
+        const bool is_read = operation->columns != NULL;
+        session->record->counts[is_read ? STATEMENT_ROWS_SENT : STATEMENT_ROWS_AFFECTED] +=
+            operation->row_count;
+        if (error == NULL) error = operation->error;
+    }
+    if (error != NULL)
+        statement_record_fail(session, error->number, error->sqlstate, error->message);
+}
+
+/* ---- batches ---- */
+
 static void run_open(struct key_run *run, struct session *session, struct key_batch *batch) {
     *run =
         (struct key_run){.session = session,
@@ -237,10 +278,12 @@ static void run_open(struct key_run *run, struct session *session, struct key_ba
 bool session_run_keys(struct session *session, struct key_batch *batch) {
     struct key_run run;
     run_open(&run, session, batch);
+    record_identify(session, batch);
     fix_settings(session);
     enum status status = batch->is_counted ? STATUS_OK : admit(session, batch->query_count);
     status = status == STATUS_OK ? run_attempts(&run) : fail_batch(&run, status);
     if (status != STATUS_OK) transaction_roll_back(session);
+    record_outcome(session, batch);
     statement_end(session);
     return status == STATUS_OK;
 }

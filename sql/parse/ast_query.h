@@ -155,6 +155,7 @@ struct ast_packed_run {
     struct ast_packed_literal *literals; /* The literals in row-major order. */
     uint32_t first_row; /* The position of the first row among all rows of the VALUES list. */
     uint32_t row_count, literal_count; /* `literal_count` is the number of literals per row. */
+    struct slice source;               /* The SQL text of the rows. */
 };
 
 struct ast_packed_runs {

@@ -39,10 +39,14 @@ const struct keyword *keyword_find(const uint8_t *data, size_t size, uint32_t ha
     return keyword;
 }
 
-bool keyword_is_unreserved(struct slice word) {
+const struct keyword *keyword_of(struct slice word) {
     uint32_t hash = KEYWORD_HASH_START;
     for (size_t i = 0; i < word.size; i++) hash = keyword_hash_step(hash, word.data[i]);
-    const struct keyword *keyword = keyword_find(word.data, word.size, hash);
+    return keyword_find(word.data, word.size, hash);
+}
+
+bool keyword_is_unreserved(struct slice word) {
+    const struct keyword *keyword = keyword_of(word);
     return keyword != NULL && (keyword->class == KEYWORD_OPEN || keyword->class == KEYWORD_OWN);
 }
 

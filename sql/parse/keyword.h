@@ -36,6 +36,8 @@ static inline uint32_t keyword_hash_step(uint32_t hash, uint8_t byte) {
 /* Returns the keyword that matches these bytes in any letter case, or NULL. `hash` must be the
  * result of keyword_hash_step over all the bytes. */
 const struct keyword *keyword_find(const uint8_t *data, size_t size, uint32_t hash);
+/* Works like keyword_find, and computes the hash itself. */
+const struct keyword *keyword_of(struct slice word);
 /* Returns whether the word is a non-reserved keyword, which may be used as an identifier without
  * quotes. */
 bool keyword_is_unreserved(struct slice word);

@@ -18,6 +18,7 @@ sources = files(
     'normalise.c',
     'packed_rows.c',
     'parse.c',
+    'statement_digest.c',
     'steps/body.c',
     'steps/declare.c',
     'steps/event.c',

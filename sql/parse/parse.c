@@ -131,6 +131,7 @@ static bool take_rows(struct parser *p, struct token *token_out) {
     struct ast_packed_run run;
     const uint8_t *from = p->lexer.at;
     if (!packed_rows_take(p->arena, &p->packed_walk, &p->lexer, &run)) return false;
+    run.source = slice_of(from, (size_t)(p->lexer.at - from));
     *(struct ast_packed_run *)build_push(p, &p->packed, sizeof run) = run;
     p->token_count += run.row_count * (2 * run.literal_count + 2);
     *token_out = (struct token){

@@ -29,6 +29,11 @@ static void note_scan(const struct access_path *path, enum place place, struct p
     if (is_range && place == PLACE_JOINED) reads->range_joins++;
 }
 
+static bool scans_table(const struct plan_scan *scan) {
+    return scan->path->kind == ACCESS_FULL && scan->path->index == 0 && scan->path->match == NULL &&
+           scan->order != SCAN_INDEX_ORDER;
+}
+
 static bool keeps_table(const struct plan_node *node) {
     switch ((int)node->kind) {
     case PLAN_GROUP: return node->group->key_count > 0;
@@ -55,6 +60,7 @@ static void note_node(const struct plan_node *node, enum place place, struct pla
     reads->kept_tables += keeps_table(node);
     note_parts(node, reads);
     if (node->kind == PLAN_SCAN) note_scan(node->scan->path, place, reads);
+    reads->table_scans += node->kind == PLAN_SCAN && scans_table(node->scan);
     if (node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED || node->kind == PLAN_CTE_REUSE)
         note_whole(place, reads);
     if (node->input != NULL) note_node(node->input, place, reads);

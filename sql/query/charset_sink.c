@@ -134,6 +134,7 @@ static struct value converted(struct charset_sink *self, const struct value *val
 
 static enum status sink_row(struct result_sink *sink, const struct value *values, uint32_t count) {
     struct charset_sink *self = sink_of(sink);
+    self->session->record->counts[STATEMENT_ROWS_SENT]++;
     if (!self->converts) return self->client->row(self->client, values, count);
     if (self->row_arena.used_bytes > 0) arena_reset(&self->row_arena);
     struct value *row = arena_array(&self->row_arena, struct value, count);

@@ -33,6 +33,7 @@
 #include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
+#include "sql/session/digest_table.h"
 
 #define NORMALISED_TEXT_MAX  (16 * KIB)
 #define NORMALISED_COUNT_MAX 2048
@@ -376,6 +377,22 @@ static struct plan_entry *entry_for_values(struct session *session, const struct
     return entry_find(session, *key);
 }
 
+/* Gives the record of a client's text the digest of its parsed entry (STATEMENT-RECORD-3). */
+static inline void entry_identify(struct session *session, const struct query *query,
+                                  struct plan_entry *entry) {
+    if (!query->may_overlap || session->record->digest != NULL || entry->ast == NULL) return;
+    if (entry->digest == NULL) {
+        struct plan_entry *outer = session->frame->entry;
+        session->frame->entry = entry; /* The fiber may yield (FRAME-2). */
+        struct statement_digest *digest =
+            statement_record_digest_of(session, entry->ast, query->parse_mode);
+        session->frame->entry = outer;
+        digest_release(entry->digest); /* Another session may have set it meanwhile. */
+        entry->digest = digest;
+    }
+    statement_record_identify(session, entry->digest);
+}
+
 static enum status entry_acquire(struct session *session, const struct query *query,
                                  struct plan_entry **entry_out) {
     struct plan_cache *cache = session->server->plans;
@@ -403,6 +420,7 @@ static enum status entry_acquire(struct session *session, const struct query *qu
     enum status status = entry_compile(session, query, entry, &is_cacheable);
     session->frame->entry = outer;
     if (status != STATUS_OK) {
+        entry_identify(session, query, entry);
         plan_cache_release(cache, entry);
         return status;
     }
@@ -466,6 +484,7 @@ enum status entry_open(struct session *session, const struct query *query,
             (status = table_lock_pass_missing(session, status)) == STATUS_OLD_SCHEMA)
             continue;
         if (status != STATUS_OK) return status;
+        entry_identify(session, query, *entry_out);
         status = entry_check(session, query, *entry_out);
         if (status == STATUS_OK) status = pin_accesses(session, (*entry_out)->bound);
         if (status == STATUS_OK) return STATUS_OK;

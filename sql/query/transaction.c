@@ -105,6 +105,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
         .read_floor = &transaction->read_floor,
         .fault_out = &transaction->fault,
         .request_count = &session->counts.shard_requests,
+        .work = session->work,
     };
     transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);

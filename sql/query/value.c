@@ -40,6 +40,7 @@ static const struct session_facts *facts_of(struct session *session, struct aren
         .last_insert_id = recall->last_insert_id,
         .found_rows = recall->found_rows,
         .row_count = recall->row_count,
+        .parse_mode = session->settings->parse_mode,
     };
     return facts;
 }

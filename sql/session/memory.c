@@ -93,6 +93,7 @@ static bool has_room(struct meter_owner *owner, size_t size) {
 static void on_change(struct meter_owner *owner, enum meter_change change) {
     struct session *session = CONTAINER_OF(owner, struct session, memory.owner);
     struct meter *meter = session->memory.meter;
+    session->record->memory_bytes = MAX(session->record->memory_bytes, meter->reported_bytes);
     /* The meter is charged to the account's quota (MEMORY-1). */
     set_charge(&session->quota, QUOTA_MEMORY_BYTES, meter->reported_bytes);
     /* Memory is short when the account could not double its use. Operators spill earlier then. */

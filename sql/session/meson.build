@@ -1,5 +1,7 @@
 sources = files(
+    'digest_table.c',
     'frame.c',
+    'latency.c',
     'memory.c',
     'metadata_wait.c',
     'named_lock.c',
@@ -9,6 +11,8 @@ sources = files(
     'settings.c',
     'spill_quota.c',
     'stage.c',
+    'statement_event.c',
+    'statement_record.c',
     'switch.c',
     'table_access.c',
     'table_use.c',

@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/meter.h"
 #include "base/slice_map.h"
+#include "sql/session/digest_table.h"
 
 #define PLAN_BYTES_MAX (16 * MIB)
 /* An eviction gives up after skipping this many entries that are in use. */
@@ -38,6 +39,7 @@ struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache) {
 
 static void entry_free(struct plan_cache *cache, struct plan_entry *entry) {
     cache->counts.bytes -= entry->cached_bytes;
+    digest_release(entry->digest);
     arena_close(&entry->sets);
     struct arena arena = entry->arena; /* A copy, because the entry lives in its own arena. */
     arena_close(&arena);

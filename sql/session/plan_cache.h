@@ -19,6 +19,8 @@ struct plan_entry {
     const struct ast_statement *ast;
     struct bound_statement *bound;
     struct plan *plan;
+    /* The digest of the statement. It is NULL until a client's text has used the entry. */
+    struct statement_digest *digest;
 };
 
 struct plan_cache;

@@ -15,6 +15,7 @@
 #define SYSTEM_DATABASE SLICE_LITERAL("mysql")
 
 struct account_list;
+struct digest_table;
 struct event_scheduler;
 struct info_schema;
 struct limit_list;
@@ -76,6 +77,9 @@ struct sql_server {
     bool is_read_only, is_super_read_only; /* The variables, for sql/query/read_only.h. */
     struct list channel_runs;              /* sql/statement/replica/supervisor.c */
     struct plan_cache *plans;
+    struct digest_table *digests;
+    uint64_t opened_ns;      /* The value of options.clock_ns when the server opened. */
+    uint64_t session_serial; /* The number of sessions that have been opened. */
     struct account_list *accounts;
     struct limit_list *limits; /* The counters of accounts with limits (sql/catalog/limit.c). */
     /* The cluster's table locks, decoded (sql/query/table_lock_object.c). */

@@ -36,4 +36,5 @@ void work_counts_add(struct work_counts *sum, const struct work_counts *more) {
 void session_flush_counts(struct session *session) {
     work_counts_add(&session->server->flushed_counts, &session->counts);
     session->counts = (struct work_counts){0};
+    statement_record_rebase(session);
 }

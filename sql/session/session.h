@@ -19,6 +19,7 @@
 #include "sql/session/memory.h"
 #include "sql/session/server.h"
 #include "sql/session/settings.h"
+#include "sql/session/statement_record.h"
 #include "sql/session/table_use.h"
 
 /* The capability flags of the MySQL protocol that the session tests. */
@@ -156,7 +157,11 @@ struct session {
     /* Precedes the running statement in the dictionary's history (sql/statement/replica/ddl.c). */
     struct slice history_tag;
     struct gtid_next *gtid_next; /* NULL while gtid_next is AUTOMATIC (sql/query/gtid_next.c). */
-    struct work_counts counts;   /* The counters of SHOW STATUS, which any file may raise. */
+    /* The record of the running statement, or of the last one (statement_record.c). Other files add
+     * to its rows sent and affected, and to its memory. */
+    struct statement_record *record;
+    struct txn_work *work;     /* That statement's work in the shards. */
+    struct work_counts counts; /* The counters of SHOW STATUS, which any file may raise. */
 };
 
 /* Returns the principal of the running statement, which is never NULL. */

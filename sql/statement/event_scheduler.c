@@ -499,6 +499,7 @@ static enum status run_body(struct sql_event *event, const struct stored_routine
     recorder_open(&discard, &event->arena, 0);
     discard.sink.columns = ignore_columns;
     statement_begin(session, &discard.sink, stored->body, COMMAND_QUERY);
+    statement_record_describe(session, STATEMENT_SCHEDULED, stored->body);
     enum status status = settings_put(session, VARIABLE_time_zone, &zone);
     if (status == STATUS_OK) status = routine_event_run(session, event->database, stored, bytes);
     log_outcome(&log, session->frame->diagnostics, status);

@@ -98,10 +98,15 @@ bool session_has_queued(const struct session *session) {
 
 void session_run_queued(struct session *session, struct result_sink *sink) {
     const struct queued_read *read = read_group_take(session);
-    if (read->prepared != NULL)
+    const struct query *query = &read->query;
+    if (read->prepared != NULL) {
         prepared_begin_execution(session, read->prepared, sink);
-    else
+        statement_record_set_parameters(session, query->parameters + query->literal_count,
+                                        query->parameter_count);
+    } else {
         statement_begin(session, sink, read->sent_text, COMMAND_QUERY);
+        statement_record_describe(session, STATEMENT_QUERY, query->text);
+    }
     enum status status = statement_admit(session);
     if (status == STATUS_OK) status = run_read(session, read);
     answer_send(session, status);
@@ -125,7 +130,10 @@ bool pipeline_run_in_text(struct session *session, struct slice text, size_t *of
         if (!is_queued) return false;
     }
     const struct queued_read *read = read_group_take(session);
+    const size_t start = *offset_io;
     *offset_io = text.size - read->rest_size;
+    statement_record_describe(session, STATEMENT_QUERY,
+                              slice_part(text, start, *offset_io - start));
     statement_announce_more(session, read->rest_size > 0 ? MORE_RESULTS : LAST_RESULT);
     group->rest = slice_part(text, *offset_io, read->rest_size);
     *status_out = run_read(session, read);

@@ -18,6 +18,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/read_group.h"
+#include "sql/session/digest_table.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/statement.h"
 
@@ -34,6 +35,7 @@ struct prepared_statement {
     /* The query's normalised text and the literals that were taken out of it, without the client's
      * parameter values (PREPARED-1). */
     struct query query;
+    struct statement_digest *digest; /* It is NULL until the first COM_STMT_EXECUTE. */
     struct arena cursor_arena;
     struct recorder cursor;
     uint64_t cursor_at;
@@ -54,6 +56,7 @@ void prepared_open_all(struct session *session) {
 }
 
 static void prepared_free(struct prepared_statement *prepared) {
+    digest_release(prepared->digest);
     arena_close(&prepared->cursor_arena);
     struct arena arena = prepared->arena;
     arena_close(&arena);
@@ -233,7 +236,9 @@ enum status session_prepare(struct session *session, struct slice text, struct r
     arena_reset(session->frame->arena);
     statement_begin(session, sink, text, COMMAND_PREPARE);
     *describe_out = (struct prepared_describe){0};
-    enum status status = prepared_new(session, statement_in_utf8(session, text), &prepared);
+    text = statement_in_utf8(session, text);
+    statement_record_describe(session, STATEMENT_PREPARE, text);
+    enum status status = prepared_new(session, text, &prepared);
     if (status == STATUS_OK) {
         status = prepared_describe(session, prepared, describe_out);
         if (status != STATUS_OK) prepared_close(session, prepared);
@@ -337,6 +342,7 @@ static enum status cursor_run(struct session *session, struct prepared_statement
     }
     prepared->has_cursor = 1;
     prepared->cursor_at = 0;
+    session->record->counts[STATEMENT_ROWS_SENT] = prepared->cursor.row_count;
     session->frame->answer->end_flags = RESULT_CURSOR_EXISTS;
     sink->columns(sink, prepared->cursor.columns, prepared->cursor.column_count);
     return STATUS_OK;
@@ -374,6 +380,13 @@ void prepared_begin_execution(struct session *session, struct prepared_statement
                               struct result_sink *sink) {
     session->counts.tallies[TALLY_stmt_execute]++;
     statement_begin(session, sink, prepared->text, COMMAND_EXECUTE);
+    statement_record_describe(session, STATEMENT_EXECUTE, prepared->text);
+    if (prepared->digest == NULL) {
+        frame_push(session)->database = prepared->database; /* PREPARED-3 */
+        prepared->digest = statement_record_digest_of(session, prepared->ast, prepared->parse_mode);
+        frame_pop(session);
+    }
+    statement_record_identify(session, prepared->digest);
     cursor_close(prepared);
 }
 
@@ -394,6 +407,7 @@ void session_execute(struct session *session, struct prepared_statement *prepare
                      struct result_sink *sink) {
     prepared_begin_execution(session, prepared, sink);
     const struct value *kept = sent_values(session, prepared, values);
+    statement_record_set_parameters(session, kept, prepared->ast->parameter_count);
     bool may_have_cursor = cursor == CURSOR_READ && prepared->ast->kind == AST_SELECT;
     enum status status = statement_check_password(session, prepared->ast->kind);
     if (status == STATUS_OK) status = statement_admit(session);

@@ -14,6 +14,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/query/table_lock.h"
+#include "sql/session/digest_table.h"
 #include "sql/session/plan_cache.h"
 #include "sql/statement/purger.h"
 #include "sql/statement/replica/replica.h"
@@ -83,6 +84,8 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->persisted = persisted_list_open(&server->arena);
     server->table_locks = table_lock_list_open(&server->arena, options->source, options->seed);
     server->plans = plan_cache_open(&server->arena, options->source, random_u64(&server->random));
+    server->digests = digest_table_open(&server->arena, options->source, options->seed);
+    server->opened_ns = options->clock_ns != NULL ? options->clock_ns() : 0;
     server->accounts = account_list_open(&server->arena, options->source);
     server->limits = limit_list_open(&server->arena, options->source, random_u64(&server->random));
     server->info = info_schema_open(&server->arena);
@@ -111,6 +114,7 @@ void sql_server_close(struct sql_server *server) {
     channel_runs_close(server);
     plan_cache_close(server->plans);
     routine_cache_close(server->routines);
+    digest_table_close(server->digests);
     table_lock_list_close(server->table_locks);
     quotas_close(&server->quotas);
     limit_list_close(server->limits);

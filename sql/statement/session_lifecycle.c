@@ -235,6 +235,9 @@ static enum status run_parsed(struct session *session, struct slice text, size_t
     enum status status = parse_statement(session->frame->arena, &input, &result);
     *offset = text.size;
     if (status != STATUS_OK) return query_parse_error(session, status, &result.error);
+    statement_record_describe(session, STATEMENT_QUERY,
+                              slice_part(text, input.offset, result.next_offset - input.offset));
+    statement_record_identify_parsed(session, result.statement, input.mode);
     *offset = result.next_offset;
     bool has_more = !statement_is_blank(text, result.next_offset);
     if (has_more && (session->capabilities & CLIENT_MULTI_STATEMENTS) == 0)
@@ -270,6 +273,7 @@ void session_query(struct session *session, struct slice query_text, struct resu
     do {
         statement_begin(session, sink, query_text, COMMAND_QUERY);
         struct slice text = statement_in_utf8(session, query_text);
+        statement_record_describe(session, STATEMENT_QUERY, slice_part(text, offset, text.size));
         enum status status = statement_admit(session);
         if (status == STATUS_OK) status = run_next(session, text, &offset);
         if (status != STATUS_OK) {

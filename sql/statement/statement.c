@@ -215,6 +215,7 @@ void statement_open(struct session *session) {
     struct sql_server *server = session->server;
     session->command = &own->command;
     own->command.since_wall_us = server->wall_us;
+    statement_record_open(session);
     arena_open(&own->arena, session_source(session), server->statement_bytes_max);
     for (size_t i = 0; i < ARRAY_COUNT(own->diagnostics_arenas); i++)
         arena_open(&own->diagnostics_arenas[i], session_source(session), DIAGNOSTICS_BYTES_MAX);
@@ -246,6 +247,7 @@ void statement_close(struct session *session) {
     for (size_t i = 0; i < ARRAY_COUNT(own->diagnostics_arenas); i++)
         arena_close(&own->diagnostics_arenas[i]);
     arena_close(&own->arena);
+    statement_record_close(session);
 }
 
 bool statement_keeps_diagnostics(const struct ast_statement *statement) {
@@ -299,6 +301,7 @@ void statement_begin(struct session *session, struct result_sink *client, struct
     diagnostics_renew(session);
     frame_open(session);
     session->frame->sink = charset_sink_for(session, client);
+    statement_record_begin(session);
 }
 
 void statement_show(struct session *session, enum command_kind kind, struct slice text) {
@@ -332,6 +335,7 @@ void statement_end_keeping(struct session *session) {
         session->server->counters.slow_queries++;
     wait_totals_add(session->server->wait_totals, &session->waiter->waits);
     CHECK(session->frame == &session->lowest);
+    statement_record_finish(session);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
     session->schema = NULL;
     session->frame->sink = NULL;

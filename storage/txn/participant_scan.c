@@ -89,6 +89,15 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
     return positions_skip(scan, scan->position) ? STATUS_OK : STATUS_CORRUPT;
 }
 
+uint32_t position_scan_examined(const struct position_scan *scan, uint32_t row_count) {
+    /* The locking read that follows a probe examines the same rows. */
+    const uint32_t examined = (scan->lock_flags & READ_PROBE) != 0 ? 0 : scan->examined;
+    if (examined == row_count) return 0;
+    const struct cluster_configuration *configuration = scan->run->shard->store->configuration;
+    const bool may_tell = configuration != NULL && configuration->format_level >= FORMAT_LEVEL_KEYS;
+    return may_tell ? examined + 1 : 0;
+}
+
 struct slice position_scan_resume(const struct position_scan *scan) {
     struct buffer resume = buffer_of(scan->run->out->arena);
     uint8_t position[4];
@@ -118,7 +127,6 @@ static inline bool scan_is_over_work_budget(const struct position_scan *scan) {
 /* Charges one row to the step's budget. Returns whether the scan must stop before that row. */
 static bool scan_is_spent(struct position_scan *scan) {
     if (scan_is_over_work_budget(scan)) return true;
-    scan->examined++;
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (*left > 0) {
         (*left)--;
@@ -138,6 +146,13 @@ static inline bool scan_expiry_rejects(const struct position_scan *scan, struct 
            (row_is_part(row) || expiry_rejects(&scan->expiry, scan->table->layout->row, row));
 }
 
+static inline enum scan_stop scan_accept(struct position_scan *scan, struct slice key,
+                                         struct slice row) {
+    const enum scan_stop stop = scan->accept(scan, key, row);
+    if (stop != SCAN_STOP_NONE) scan->examined--; /* The next request meets the row again. */
+    return stop;
+}
+
 /* Applies the filter to a visible row, and passes the row to `accept` if it qualifies. A row that
  * the filter cannot evaluate is passed on too, but does not count towards the row limit. */
 static inline enum scan_stop scan_filter_row(struct position_scan *scan, struct slice key,
@@ -145,16 +160,17 @@ static inline enum scan_stop scan_filter_row(struct position_scan *scan, struct 
     CHECK(key.size > 0);
     *kept_out = !scan_expiry_rejects(scan, row);
     if (!*kept_out) return SCAN_STOP_NONE;
+    scan->examined++;
     if (scan->has_filter) {
         enum status status = scan_cannot_filter(scan, row)
                                  ? STATUS_BUSY
                                  : program_accepts(scan->program_run, row, kept_out);
         scan->is_unfiltered = status == STATUS_BUSY;
-        if (scan->is_unfiltered) return scan->accept(scan, key, row);
+        if (scan->is_unfiltered) return scan_accept(scan, key, row);
         if (status != STATUS_OK) return scan_fail(scan, status);
         if (!*kept_out) return SCAN_STOP_NONE;
     }
-    enum scan_stop stop = scan->accept(scan, key, row);
+    enum scan_stop stop = scan_accept(scan, key, row);
     if (stop != SCAN_STOP_NONE) return stop;
     scan->accepted++;
     scan->has_enough = (scan->flags & READ_ONE_OF_EACH) != 0;
@@ -447,6 +463,7 @@ static enum scan_stop scan_count_rows(struct position_scan *scan,
                                       const struct fragment_batch *batch) {
     program_count(scan->program_run, batch->row_count);
     scan->accepted += batch->row_count;
+    scan->examined += batch->row_count;
     scan->has_progress |= batch->row_count > 0;
     return SCAN_STOP_NONE;
 }
@@ -509,7 +526,6 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
     enum scan_result result = fragment_scan_next(&fragment_scan, &batch);
     CHECK(batch.row_count <= batch.row_capacity);
     *left -= MIN(*left, batch.examined + batch.chain_work);
-    scan->examined += batch.examined;
     if (scan->run->scope != NULL) scope_filter_batch(scan->run, scan->table, &batch);
     enum scan_stop stop =
         scan->only_counts ? scan_count_rows(scan, &batch) : scan_batch_rows(scan, &batch);

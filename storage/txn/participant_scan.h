@@ -64,7 +64,8 @@ struct position_scan {
     struct reader reader;         /* reads the request's keys or ranges after the current one */
     struct pack_range range;      /* the current range */
     bool is_inverted; /* whether the index has several entries for a row (FRAGMENT-INVERTED-2) */
-    uint32_t accepted, examined;
+    uint32_t accepted;
+    uint32_t examined;  /* the visible rows that have reached the filter */
     bool is_unfiltered; /* the filter needs a long value of this row, or exceeded its work budget */
     /* Whether the current key or range had a row, even one that the filter rejected. */
     bool has_met;
@@ -103,6 +104,8 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
  * SCAN_STOP_NONE. Returns FULL if memory is lacking. It is defined in participant_range.c. */
 MUST_USE enum status position_scan_lock_range(struct position_scan *scan,
                                               const struct pack_range *range, enum scan_stop stop);
+/* Returns the field `examined` for a reply that has or has matched `row_count` rows. */
+uint32_t position_scan_examined(const struct position_scan *scan, uint32_t row_count);
 /* Returns the cursor at which the scan stopped, allocated in the effects' arena
  * (PARTICIPANT-SCAN-1). */
 struct slice position_scan_resume(const struct position_scan *scan);

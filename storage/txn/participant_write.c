@@ -490,6 +490,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
     }
     struct written written = {
         .status = STATUS_OK, .matched = work->matched, .changed = work->changed, .more = has_more};
+    written.examined = position_scan_examined(scan, work->matched);
     if (has_more) written.resume = position_scan_resume(scan);
     /* The reply to a commit is sent in a later step, when the rows would be freed. */
     if (change->cache_bytes_max > 0 && change->commit_mode == COMMIT_NO) {

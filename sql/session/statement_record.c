@@ -1,0 +1,457 @@
+/* statement_record.c: measures a client's statement, and keeps the session's last statements.
+ *
+ * Every statement passes through here, so the usual path only copies and adds. Text is redacted and
+ * formatted when it becomes a sample or when somebody reads it. The counters of the plan are the
+ * change of the session's status counters, which one comparison shows to be nil for a key lookup.
+ */
+#include "sql/session/statement_record.h"
+
+#include "base/utf8.h"
+#include "sql/common/quote.h"
+#include "sql/common/redact.h"
+#include "sql/parse/grammar.h"
+#include "sql/parse/lexer.h"
+#include "sql/session/digest_table.h"
+#include "sql/session/session.h"
+
+#define RECENT_COUNT      10 /* performance_schema_events_statements_history_size */
+#define MESSAGE_CHARS_MAX 128
+#define WAITS_SHOWN       4
+/* A run counts as slow from this time on, or from long_query_time if that is shorter. */
+#define SLOW_RUN_US       100000
+#define SHORT_TEXT_BYTES  1024 /* Lexing a text up to this size does not yield. */
+#define CUT_MARK          SLICE_LITERAL("...")
+#define PLAN_COUNTS_BYTES offsetof(struct exec_counts, keys_read)
+
+struct recent_statement {
+    struct statement_record record; /* It has a use of its digest. */
+    uint64_t event_id;
+    size_t size; /* The size of this allocation. */
+    uint16_t text_size, database_size, message_size;
+    char sqlstate[6];
+    uint8_t bytes[]; /* The text, the database and the message. */
+};
+
+struct statement_history {
+    struct statement_record record;
+    bool is_running;
+    struct slice text;
+    const struct value *parameters;
+    uint32_t parameter_count;
+    /* SHOW WARNINGS replaces the frame's diagnostics by those of the statement before it. */
+    const struct diagnostics *diagnostics;
+    const struct condition *error; /* The error from statement_record_fail, or NULL. */
+    struct exec_counts counts_before;
+    uint64_t session_serial;
+    uint64_t finished_count;
+    /* For each enum statement_list, the last event that TRUNCATE TABLE has removed. */
+    uint64_t forgotten_ids[2];
+    uint32_t newest; /* The index of the last finished statement in `recent`. */
+    struct recent_statement *recent[RECENT_COUNT];
+};
+
+static struct statement_history *history_of(const struct session *session) {
+    return CONTAINER_OF(session->record, struct statement_history, record);
+}
+
+static uint64_t clock_ns(const struct session *session) {
+    const struct sql_server *server = session->server;
+    return server->options.clock_ns != NULL ? server->options.clock_ns() - server->opened_ns
+                                            : session->waiter->now_us * 1000;
+}
+
+void statement_record_open(struct session *session) {
+    struct statement_history *history = arena_new(&session->arena, struct statement_history);
+    history->session_serial = ++session->server->session_serial;
+    session->record = &history->record;
+    session->work = arena_new(&session->arena, struct txn_work);
+}
+
+void statement_record_close(struct session *session) {
+    struct statement_history *history = history_of(session);
+    struct chunk_source *source = session_source(session);
+    if (history->is_running) digest_release(history->record.digest);
+    for (uint32_t i = 0; i < RECENT_COUNT; i++) {
+        if (history->recent[i] == NULL) continue;
+        digest_release(history->recent[i]->record.digest);
+        source->give(source, history->recent[i], history->recent[i]->size);
+    }
+}
+
+/* ---- the running statement ---- */
+
+void statement_record_begin(struct session *session) {
+    struct statement_history *history = history_of(session);
+    struct statement_record *record = &history->record;
+    record->origin = STATEMENT_INTERNAL;
+    record->digest = NULL;
+    record->started_wall_us = session->server->wall_us;
+    record->started_ns = clock_ns(session);
+    record->memory_bytes = session->memory.meter->reported_bytes;
+    record->counts[STATEMENT_ROWS_SENT] = record->counts[STATEMENT_ROWS_AFFECTED] = 0;
+    history->is_running = true;
+    history->text = SLICE_EMPTY;
+    history->parameter_count = 0;
+    history->diagnostics = session->frame->diagnostics;
+    history->error = NULL;
+    txn_work_clear(session->work);
+}
+
+void statement_record_describe(struct session *session, enum statement_origin origin,
+                               struct slice text) {
+    session->record->origin = origin;
+    history_of(session)->text = text;
+}
+
+void statement_record_set_parameters(struct session *session, const struct value *values,
+                                     uint32_t count) {
+    history_of(session)->parameters = values;
+    history_of(session)->parameter_count = count;
+}
+
+struct statement_digest *statement_record_digest_of(struct session *session,
+                                                    const struct ast_statement *statement,
+                                                    uint32_t mode) {
+    struct arena *arena = session->frame->arena;
+    struct waiter *waiter = statement->source.size > SHORT_TEXT_BYTES ? session->waiter : NULL;
+    const struct arena_mark mark = arena_mark(arena);
+    const struct slice text = statement_digest_text(statement, mode, waiter, arena);
+    struct statement_digest *digest =
+        digest_acquire(session->server->digests, session->frame->database, text, arena);
+    arena_release(arena, &mark);
+    const bool explains = statement->kind == AST_EXPLAIN && statement->explain->statement != NULL;
+    digest->tally = tally_of(explains ? statement->explain->statement : statement);
+    return digest;
+}
+
+void statement_record_identify(struct session *session, struct statement_digest *digest) {
+    if (session->record->digest != NULL) return;
+    session->record->digest = digest;
+    digest->use_count++;
+}
+
+void statement_record_identify_parsed(struct session *session,
+                                      const struct ast_statement *statement, uint32_t mode) {
+    struct statement_digest *digest = statement_record_digest_of(session, statement, mode);
+    statement_record_identify(session, digest);
+    digest_release(digest);
+}
+
+void statement_record_fail(struct session *session, uint16_t number, const char *sqlstate,
+                           struct slice message) {
+    struct condition *error = arena_new(session->frame->arena, struct condition);
+    *error = (struct condition){.level = CONDITION_ERROR, .number = number, .message = message};
+    memcpy(error->sqlstate, sqlstate, sizeof error->sqlstate - 1);
+    history_of(session)->error = error;
+}
+
+void statement_record_rebase(struct session *session) {
+    history_of(session)->counts_before = (struct exec_counts){0};
+}
+
+static const struct condition *error_of(const struct statement_history *history) {
+    return history->error != NULL ? history->error : &history->diagnostics->error;
+}
+
+static void measure_plan(const struct exec_counts *now, const struct exec_counts *before,
+                         uint64_t *counts) {
+    counts[STATEMENT_TMP_DISK_TABLES] = now->tables_on_disk - before->tables_on_disk;
+    counts[STATEMENT_TMP_TABLES] = now->kept_tables - before->kept_tables;
+    counts[STATEMENT_FULL_JOINS] = now->full_joins - before->full_joins;
+    counts[STATEMENT_FULL_RANGE_JOINS] = now->range_joins - before->range_joins;
+    counts[STATEMENT_RANGES] = now->ranges - before->ranges;
+    counts[STATEMENT_SCANS] = now->scans - before->scans;
+    counts[STATEMENT_SORT_MERGE_PASSES] = now->sort_merges - before->sort_merges;
+    counts[STATEMENT_SORT_RANGES] = now->sort_ranges - before->sort_ranges;
+    counts[STATEMENT_SORT_ROWS] = now->sort_rows - before->sort_rows;
+    counts[STATEMENT_SORT_SCANS] = now->sort_scans - before->sort_scans;
+    counts[STATEMENT_NO_INDEX_USED] = now->table_scans != before->table_scans;
+}
+
+/* Fills in what the running statement has done so far. `record` is its record or a copy of it. */
+static inline void measure(const struct session *session, struct statement_record *record) {
+    const struct statement_history *history = history_of(session);
+    const struct diagnostics *diagnostics = history->diagnostics;
+    const bool had_plan_counts = record->has_plan_counts;
+    uint64_t *counts = record->counts;
+    record->duration_ns = clock_ns(session) - record->started_ns;
+    counts[STATEMENT_LOCK_NS] =
+        MIN(wait_times_lock_us(&session->waiter->waits) * 1000, record->duration_ns);
+    counts[STATEMENT_WARNINGS] = diagnostics->warning_count - diagnostics->error_count;
+    counts[STATEMENT_ROWS_EXAMINED] = session->work->examined_count;
+    counts[STATEMENT_SHARDS] = session->work->shard_count;
+    counts[STATEMENT_REQUESTS] = session->work->request_count;
+    record->has_plan_counts =
+        memcmp(&session->counts.executed, &history->counts_before, PLAN_COUNTS_BYTES) != 0;
+    if (record->has_plan_counts || had_plan_counts)
+        measure_plan(&session->counts.executed, &history->counts_before, counts);
+}
+
+/* ---- text ---- */
+
+static bool is_blank(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
+
+/* Removes the white space around a statement and its semicolon, as MySQL does. */
+static struct slice trimmed(struct slice text) {
+    while (text.size > 0 && is_blank(text.data[0])) text = slice_of(text.data + 1, text.size - 1);
+    while (text.size > 0 && (is_blank(text.data[text.size - 1]) || text.data[text.size - 1] == ';'))
+        text.size--;
+    return text;
+}
+
+/* Returns at most `bytes_max` bytes of the text, without splitting a character. */
+static struct slice start_of(struct slice text, size_t bytes_max) {
+    size_t size = MIN(text.size, bytes_max);
+    for (int i = 1; i < UTF8_BYTES_MAX && size > 0 && size < text.size; i++)
+        size -= (text.data[size] & 0xC0) == 0x80;
+    return slice_of(text.data, size);
+}
+
+/* Returns the text as it may be shown (STATEMENT-RECORD-2), and whether that is all of it. */
+static struct slice text_shown(struct slice text, size_t bytes_max, struct arena *arena,
+                               bool *is_complete_out) {
+    const bool is_cut = text.size > bytes_max;
+    const struct slice start = trimmed(is_cut ? start_of(text, bytes_max - CUT_MARK.size) : text);
+    const struct slice redacted = redact_passwords(start, arena);
+    *is_complete_out = !is_cut && redacted.data == start.data;
+    if (!is_cut || redacted.data != start.data) return redacted;
+    struct buffer shown = buffer_of(arena);
+    buffer_append(&shown, start);
+    buffer_append(&shown, CUT_MARK);
+    return buffer_slice(&shown);
+}
+
+/* Appends a parameter as a literal. Of a string it takes at most `bytes_max` bytes. */
+static void append_literal(struct buffer *out, const struct value *value, size_t bytes_max) {
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    if (value_is_null(value)) {
+        buffer_append(out, SLICE_LITERAL("NULL"));
+        return;
+    }
+    const struct slice text = start_of(value_text(value, memory), bytes_max);
+    if (value->kind < VALUE_STRING) {
+        buffer_append(out, text);
+    } else if (utf8_is_valid(text)) {
+        quote_string(out, text);
+    } else {
+        buffer_append(out, SLICE_LITERAL("0x"));
+        for (size_t i = 0; i < text.size; i++) {
+            buffer_append_byte(out, (uint8_t) "0123456789ABCDEF"[text.data[i] >> 4]);
+            buffer_append_byte(out, (uint8_t) "0123456789ABCDEF"[text.data[i] & 15]);
+        }
+    }
+}
+
+/* Returns the text with its parameters. If that exceeds `bytes_max`, the result is some start of it
+ * that exceeds `bytes_max` too. */
+static struct slice text_with_parameters(const struct session *session, size_t bytes_max,
+                                         struct arena *arena) {
+    const struct statement_history *history = history_of(session);
+    if (history->parameter_count == 0) return history->text;
+    const size_t enough = bytes_max + UTF8_BYTES_MAX;
+    const struct slice text = slice_part(history->text, 0, enough);
+    struct lexer lexer = lexer_of(text, 0, session->settings->parse_mode);
+    struct buffer out = buffer_of(arena);
+    const uint8_t *copied = text.data;
+    for (uint32_t count = 0; count < history->parameter_count && out.size <= bytes_max;) {
+        const struct token token = lexer_next(&lexer);
+        if (token.kind == TOKEN_END_OF_INPUT || token.kind == TOKEN_ILLEGAL) break;
+        if (token.kind != TOKEN_PARAMETER) continue;
+        buffer_append(&out, slice_of(copied, (size_t)(token.data - copied)));
+        append_literal(&out, &history->parameters[count++], enough);
+        copied = token.data + token.size;
+    }
+    buffer_append(&out, slice_of(copied, (size_t)(text.data + text.size - copied)));
+    return buffer_slice(&out);
+}
+
+static struct slice full_text(const struct session *session, size_t bytes_max, struct arena *arena,
+                              bool *is_complete_out) {
+    const struct slice text = text_shown(text_with_parameters(session, bytes_max, arena), bytes_max,
+                                         arena, is_complete_out);
+    *is_complete_out = *is_complete_out && session->record->origin != STATEMENT_KEYS;
+    return text;
+}
+
+struct slice statement_record_text(const struct session *session, size_t bytes_max,
+                                   struct arena *arena) {
+    bool is_complete;
+    return full_text(session, bytes_max, arena, &is_complete);
+}
+
+/* ---- events ---- */
+
+/* Returns the event of a record, without its text and outcome. */
+static struct statement_event event_of(const struct session *session,
+                                       const struct statement_record *record, struct arena *arena) {
+    struct statement_event event = {
+        .connection_id = session->id,
+        .record = *record,
+        .instrument = statement_instrument_name(statement_instrument_of(record), arena),
+        .database = session_database(session)};
+    if (record->digest == NULL) return event;
+    event.database = record->digest->database;
+    event.digest_hash = slice_of(record->digest->hash, sizeof record->digest->hash);
+    event.digest_text = record->digest->text;
+    return event;
+}
+
+static void encode_running(const struct session *session, struct buffer *out) {
+    const struct statement_history *history = history_of(session);
+    struct statement_event event = event_of(session, &history->record, out->arena);
+    measure(session, &event.record);
+    event.record.error_number = 0;
+    event.record.counts[STATEMENT_ERRORS] = 0;
+    event.event_id = history->finished_count + 1;
+    event.is_running = true;
+    event.text = full_text(session, STATEMENT_TEXT_BYTES_MAX, out->arena, &event.is_complete);
+    statement_event_encode(&event, out);
+}
+
+static void encode_recent(const struct session *session, const struct recent_statement *recent,
+                          struct buffer *out) {
+    struct statement_event event = event_of(session, &recent->record, out->arena);
+    const uint8_t *database = recent->bytes + recent->text_size;
+    event.event_id = recent->event_id;
+    event.text = text_shown(slice_of(recent->bytes, recent->text_size), STATEMENT_TEXT_BYTES_MAX,
+                            out->arena, &event.is_complete);
+    if (recent->record.digest == NULL) event.database = slice_of(database, recent->database_size);
+    event.message = redact_passwords(
+        slice_of(database + recent->database_size, recent->message_size), out->arena);
+    event.sqlstate = slice_of_text(recent->sqlstate);
+    statement_event_encode(&event, out);
+}
+
+uint64_t statement_record_session_serial(const struct session *session) {
+    return history_of(session)->session_serial;
+}
+
+void statement_record_encode(const struct session *session, enum statement_list list,
+                             struct buffer *out) {
+    const struct statement_history *history = history_of(session);
+    if (list == STATEMENTS_CURRENT && history->is_running &&
+        history->record.origin != STATEMENT_INTERNAL) {
+        encode_running(session, out);
+        return;
+    }
+    for (uint32_t i = list == STATEMENTS_CURRENT ? RECENT_COUNT : 1; i <= RECENT_COUNT; i++) {
+        const struct recent_statement *recent =
+            history->recent[(history->newest + i) % RECENT_COUNT];
+        if (recent != NULL && recent->event_id > history->forgotten_ids[list])
+            encode_recent(session, recent, out);
+    }
+}
+
+void statement_record_forget(struct session *session, enum statement_list list) {
+    struct statement_history *history = history_of(session);
+    history->forgotten_ids[list] = history->finished_count;
+}
+
+/* ---- the finished statement ---- */
+
+/* Returns the place of the oldest recent statement, with room for `bytes` of texts. */
+static struct recent_statement *recent_reuse(struct session *session, size_t bytes) {
+    struct statement_history *history = history_of(session);
+    struct chunk_source *source = session_source(session);
+    history->newest = history->newest + 1 < RECENT_COUNT ? history->newest + 1 : 0;
+    struct recent_statement **place = &history->recent[history->newest];
+    if (*place != NULL) {
+        digest_release((*place)->record.digest);
+        if (sizeof **place + bytes <= (*place)->size) return *place;
+        source->give(source, *place, (*place)->size);
+    }
+    const size_t size = sizeof **place + (bytes | 127);
+    *place = source->take(source, size);
+    (*place)->size = size;
+    return *place;
+}
+
+/* Adds the statement to the recent ones, which take over its use of the digest. */
+static void keep_recent(struct session *session) {
+    struct statement_history *history = history_of(session);
+    const struct statement_record *record = &history->record;
+    const struct answer *answer = session->lowest.answer;
+    const struct condition *error = record->error_number != 0 ? error_of(history) : NULL;
+    /* One more byte shows later that the text was cut. */
+    const size_t text_size = MIN(history->text.size, (size_t)STATEMENT_TEXT_BYTES_MAX + 1);
+    const struct slice database = record->digest == NULL ? session_database(session) : SLICE_EMPTY;
+    struct slice message = error != NULL ? error->message : answer->info;
+    if (message.size > MESSAGE_CHARS_MAX) message = start_of(message, MESSAGE_CHARS_MAX);
+    struct recent_statement *recent =
+        recent_reuse(session, text_size + database.size + message.size);
+    recent->record = *record;
+    recent->event_id = ++history->finished_count;
+    recent->text_size = (uint16_t)text_size;
+    recent->database_size = (uint16_t)database.size;
+    recent->message_size = (uint16_t)message.size;
+    /* MySQL shows no SQLSTATE after a result set. */
+    memcpy(recent->sqlstate, error != NULL ? error->sqlstate : "00000", sizeof recent->sqlstate);
+    if (error == NULL && answer->has_rows) recent->sqlstate[0] = 0;
+    if (text_size > 0) memcpy(recent->bytes, history->text.data, text_size);
+    if (database.size > 0) memcpy(recent->bytes + text_size, database.data, database.size);
+    if (message.size > 0)
+        memcpy(recent->bytes + text_size + database.size, message.data, message.size);
+}
+
+static void keep_sample(struct session *session, struct digest_summary *summary) {
+    struct digest_sample sample = {.seen_wall_us = session->server->wall_us,
+                                   .duration_ns = session->record->duration_ns};
+    sample.text =
+        full_text(session, STATEMENT_TEXT_BYTES_MAX, session->frame->arena, &sample.is_complete);
+    digest_keep_sample(session->server->digests, summary, &sample);
+}
+
+/* Returns a text such as "row_lock 1.204 s, log_sync 0.003 s", with the longest wait first. */
+static struct slice longest_waits(struct wait_times times, struct arena *arena) {
+    struct buffer text = buffer_of(arena);
+    for (uint32_t count = 0; count < WAITS_SHOWN; count++) {
+        enum wait_reason longest = WAIT_CLUSTER;
+        for (enum wait_reason reason = WAIT_CLUSTER; reason < WAIT_REASON_COUNT; reason++)
+            if (times.us[reason] > times.us[longest]) longest = reason;
+        const unsigned long long ms = (times.us[longest] + 500) / 1000;
+        if (ms == 0) break;
+        buffer_printf(&text, "%s%s %llu.%03llu s", count > 0 ? ", " : "", wait_reason_name(longest),
+                      ms / 1000, ms % 1000);
+        times.us[longest] = 0;
+    }
+    return buffer_slice(&text);
+}
+
+static void keep_slow_run(struct session *session, struct digest_summary *summary) {
+    struct arena *arena = session->frame->arena;
+    struct statement_event event = event_of(session, session->record, arena);
+    struct buffer encoded = buffer_of(arena);
+    event.event_id = history_of(session)->finished_count;
+    event.user = session->identity->user;
+    event.host = session->identity->host;
+    event.digest_text = SLICE_EMPTY;
+    event.waits = longest_waits(session->waiter->waits, arena);
+    event.text = full_text(session, STATEMENT_TEXT_BYTES_MAX, arena, &event.is_complete);
+    statement_event_encode(&event, &encoded);
+    digest_keep_slow_run(session->server->digests, summary, buffer_slice(&encoded));
+}
+
+void statement_record_finish(struct session *session) {
+    struct statement_history *history = history_of(session);
+    struct statement_record *record = &history->record;
+    struct sql_server *server = session->server;
+    measure(session, record);
+    if (record->has_plan_counts) history->counts_before = session->counts.executed;
+    record->error_number = error_of(history)->number;
+    record->counts[STATEMENT_ERRORS] = record->error_number != 0;
+    if (record->error_number == 0 && !session->lowest.answer->has_rows)
+        record->counts[STATEMENT_ROWS_AFFECTED] += session->lowest.answer->affected_rows;
+    history->is_running = false;
+    if (record->origin == STATEMENT_INTERNAL) {
+        digest_release(record->digest);
+        record->digest = NULL;
+        return;
+    }
+    keep_recent(session);
+    struct digest_summary *summary = digest_table_add(server->digests, record, server->wall_us);
+    if (summary == NULL) return;
+    if (digest_wants_sample(summary, record->duration_ns, server->wall_us))
+        keep_sample(session, summary);
+    if (record->duration_ns >= MIN(session->settings->long_query_us, (uint64_t)SLOW_RUN_US) * 1000)
+        keep_slow_run(session, summary);
+}
