@@ -1,6 +1,7 @@
 lint_tests = {
     'tidy': files('tidy.py'),
     'tidy-self-test': [files('tidy.py'), '--self-test'],
+    'pages': files('pages.py'),
     'recursion': files('recursion.py'),
     'symbols-self-test': [files('symbols.py'), '--self-test'],
     'registration': [files('registration.py'), meson.project_build_root()],

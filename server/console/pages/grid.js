@@ -1,0 +1,59 @@
+/* grid.js: a table of rows that the reader can sort.
+ *
+ * A column is { title, cell(row), hint, kind, sort }. Its kind is `number` for figures, `wide` for
+ * the text that takes the remaining width, and `action` for a button that must stay in view. A
+ * column with a `sort` key has a button in its header, which stores that key in the address. The
+ * page sorts, usually in SQL, because only the first rows of many are fetched.
+ */
+import { h } from './dom.js';
+import * as format from './format.js';
+import { currentRoute, setParameters } from './route.js';
+
+const ROWS_STEP = 50;
+const ROWS_MAX = 500;
+
+/* Returns the key of `orders` that the address names, or else the first. */
+export function chosenOrder(orders) {
+    const { sort } = currentRoute().parameters;
+    return Object.hasOwn(orders, sort) ? sort : Object.keys(orders)[0];
+}
+
+/* Returns how many rows the reader wants to see of the page's long list. */
+export function chosenRowCount() {
+    const asked = Math.floor(currentRoute().parameters.rows);
+    return Math.min(asked > 0 ? asked : ROWS_STEP, ROWS_MAX);
+}
+
+export const numberColumn = (title, cell, sort, hint) =>
+    ({ title, cell, sort, hint, kind: 'number' });
+
+function headerCell({ title, hint, kind, sort }, order) {
+    const direction = kind === 'number' ? 'descending' : 'ascending';
+    const sorting = sort !== undefined && sort === order ? direction : null;
+    return h('th', { scope: 'col', class: kind, title: hint, 'aria-sort': sorting },
+        sort ? h('button', { onclick: () => setParameters({ sort }) }, title) : title);
+}
+
+export function grid({ columns, rows, keyOf, order }) {
+    const shown = columns.filter(Boolean);
+    const rowView = (row) => h('tr', { key: keyOf?.(row) },
+        shown.map(({ cell, kind }) => h('td', { class: kind }, cell(row))));
+    return h('div.scroll', h('table',
+        h('thead', h('tr', shown.map((column) => headerCell(column, order)))),
+        h('tbody', rows.map(rowView))));
+}
+
+/* Returns a view of rows, which shows `empty` if there are none. */
+export const listOr = (empty, columns, keyOf) => (rows) =>
+    (rows.length === 0 ? empty : grid({ columns, rows, keyOf }));
+
+/* Says that a list shows only its first rows, and offers more if it is the page's long list. */
+export function gridFooter(shownCount, totalCount) {
+    if (!(totalCount > shownCount)) return null;
+    const more = () => setParameters({ rows: shownCount + ROWS_STEP });
+    return h('footer',
+        h('span.muted', `The first ${shownCount} of ${format.integer(totalCount)}`),
+        shownCount === chosenRowCount() && (shownCount < ROWS_MAX
+            ? h('button', { onclick: more }, 'Show more')
+            : h('span.muted', 'Search to find the others.')));
+}

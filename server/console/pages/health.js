@@ -1,0 +1,155 @@
+/* health.js: the Health page, and the cluster's verdict on all other pages.
+ *
+ * The page runs no SQL. Its data comes from the console's own survey of the daemons, so it works
+ * while storage, the SQL daemons or etcd are down.
+ */
+import { session } from './api.js';
+import { lineChart } from './chart.js';
+import { command } from './code.js';
+import { h } from './dom.js';
+import { eventsView } from './events.js';
+import { resource } from './feeds.js';
+import * as format from './format.js';
+import { grid } from './grid.js';
+import { icon } from './icons.js';
+import { hostsCard, nodesCard, shardsCard } from './nodes.js';
+import { link } from './route.js';
+import { content, feedCard } from './states.js';
+import { badge, banner, card, figures, muted } from './widgets.js';
+
+const EVERY_MS = 2000;
+const EVENTS_MAX = 12;
+const VERDICT_TONES = { healthy: 'good', degraded: 'warning', unavailable: 'bad' };
+
+export const healthFeed = () => resource('health', EVERY_MS);
+
+/* A verdict that could not be refreshed must not look like good news. */
+export function healthBadge({ data, error }) {
+    const label = error ? badge('neutral', 'unknown')
+        : data && badge(VERDICT_TONES[data.health] ?? 'neutral', data.health);
+    return h('a', { href: link('health'), 'aria-live': 'polite' }, label);
+}
+
+export function healthBanner({ data, error }) {
+    if (!data || error || data.health === 'healthy') return null;
+    return banner(VERDICT_TONES[data.health] ?? 'neutral',
+        h('strong', `The cluster is ${data.health}: `), `${data.reason}. `,
+        h('a', { href: link('health') }, 'See Health'));
+}
+
+function verdict({ health, reason, next }, isStale) {
+    const tone = isStale ? 'neutral' : VERDICT_TONES[health] ?? 'neutral';
+    const sentence = /^[a-z]+\d/.test(reason) ? reason : format.capitalized(reason);
+    return h('section.verdict', { class: tone }, icon(tone),
+        h('div.grow', h('h1', { tabindex: -1 }, sentence),
+            h('p.muted', isStale ? `The cluster was ${health} when the console last answered.`
+                : `The cluster is ${health}.`)),
+        next && h('div.row', muted('Next:'), next.startsWith('tessera ') ? command(next) : next));
+}
+
+function backupFigure(backups) {
+    const label = 'Last backup';
+    if (!backups) return { label, value: format.UNKNOWN, note: 'no schedule on this host' };
+    const { last_backup_age_seconds: age, every_seconds: every, warnings = [] } = backups;
+    return {
+        label,
+        value: age == null ? 'none yet' : `${format.age(age)} ago`,
+        note: `every ${format.age(every)}`,
+        tone: warnings.length > 0 || age > 2 * every ? 'warning' : null,
+    };
+}
+
+function lagFigure(followers = []) {
+    const lags = followers.map(({ lag_seconds: lag }) => lag);
+    const isKnown = lags.length > 0 && lags.every((lag) => lag != null);
+    return {
+        label: 'Follower lag',
+        value: format.age(isKnown ? Math.max(...lags) : null),
+        note: lags.length > 0 ? format.plural(lags.length, 'channel') : 'follows no source',
+        tone: lags.length > 0 && !isKnown ? 'warning' : null,
+    };
+}
+
+function shareFigure(label, items, isGood, note) {
+    const goodCount = items.filter(isGood).length;
+    if (items.length === 0) return { label, value: format.UNKNOWN, note: 'no daemon answers' };
+    const tone = goodCount < items.length ? 'bad' : null;
+    return { label, value: `${goodCount} of ${items.length}`, note, tone };
+}
+
+function memoryFigure(nodes) {
+    const stores = nodes.filter((node) => node.memory_bytes > 0);
+    const fullest = Math.max(...stores.map((node) => node.memory_used / node.memory_bytes));
+    return {
+        label: 'Row memory',
+        value: format.bytes(format.sumIfKnown(stores, (node) => node.memory_used)),
+        note: stores.length > 0 ? `fullest node at ${format.percent(fullest)}` : 'no store answers',
+    };
+}
+
+function summary({ nodes, shards, replicas, backups, followers }) {
+    return figures([
+        shareFigure('Nodes', nodes, ({ state }) => ['serving', 'spare'].includes(state), 'serving'),
+        shareFigure('Shards', shards, ({ copies }) => copies > 0,
+            `available, ${format.plural(replicas, 'replica')} wanted`),
+        memoryFigure(nodes),
+        backupFigure(backups),
+        lagFigure(followers),
+    ]);
+}
+
+function charts(history) {
+    const series = (name, tone, values, scale = 1) =>
+        ({ name, tone, values: values.map((value) => (value === null ? null : value * scale)) });
+    const chart = (title, valueFormat, ...list) =>
+        lineChart({ title, times: history.time_ms, format: valueFormat, series: list });
+    return h('div.charts',
+        chart('Statements', format.compact, series('per second', 'accent', history.statements)),
+        chart('Latency', format.seconds, series('p99', 'warning', history.p99_us, 1e-6),
+            series('p50', 'accent', history.p50_us, 1e-6)),
+        chart('Errors', format.compact, series('per second', 'bad', history.errors)),
+        chart('Connections', format.compact, series('open', 'teal', history.connections)),
+        chart('Row memory', format.bytes, series('in use', 'accent', history.memory_used)));
+}
+
+function followersCard({ followers = [] }) {
+    return followers.length > 0 && card({ title: 'Replication channels' }, grid({
+        rows: followers,
+        columns: [
+            { title: 'Channel', cell: ({ channel }) => (channel === '' ? 'default' : channel) },
+            { title: 'Node', cell: (follower) => follower.node },
+            { title: 'State', kind: 'wide', cell: (follower) => follower.state },
+            { title: 'Lag', kind: 'number', cell: (follower) => format.age(follower.lag_seconds) },
+        ],
+    }));
+}
+
+function remarks({ is_reduced: isReduced, upgrade, backups }) {
+    const reduced = session.user === null
+        ? 'This host cannot check passwords right now, so it shows this summary without a login.'
+        : 'Addresses and notes are hidden, because your account lacks the PROCESS privilege.';
+    return [
+        isReduced && banner('neutral', reduced),
+        upgrade && banner('neutral', upgrade),
+        backups?.warnings?.map((warning) => banner('warning', h('strong', 'Backups: '), warning)),
+    ].filter(Boolean);
+}
+
+export function healthPage() {
+    const feed = healthFeed();
+    const history = resource('history');
+    const health = feed.data;
+    if (health === null) return card({ title: 'Health' }, content(feed));
+    return [
+        verdict(health, feed.error !== null),
+        remarks(health),
+        summary(health),
+        content(history, charts),
+        nodesCard(feed),
+        hostsCard(feed),
+        followersCard(health),
+        h('div.halves', shardsCard(feed),
+            feedCard({ title: 'Recent events', note: 'as this console saw them' }, feed,
+                ({ events }) => eventsView(events.slice(0, EVENTS_MAX)))),
+    ];
+}
