@@ -79,6 +79,8 @@ doc_dir = get_option('datadir') / 'doc' / 'tessera'
 install_data('README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md',
     install_dir: doc_dir)
 install_data('etc/tessera.cnf', 'etc/sample.sql', install_dir: doc_dir / 'etc')
+# Prometheus reads the rules from there, so they must exist even where documents are not installed.
+install_subdir('etc/monitoring', install_dir: get_option('datadir') / 'tessera')
 install_subdir('docs', install_dir: doc_dir)
 install_data('etc/tessera.bash', install_dir: get_option('datadir') / 'bash-completion' / 'completions',
     rename: 'tessera')

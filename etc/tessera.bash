@@ -13,7 +13,7 @@ _tessera() {
     done
     case $COMP_CWORD:$previous:$current in
     1:*) words=$("$tool" --help | sed -n 's/^  \([a-z][a-z-]*\)  .*/\1/p') ;;
-    *:--data:* | *:--secret-file:* | *:--socket:* | *:--defaults-file:* | *:--etcd-ca:* | *:--etcd-cert:* | *:--etcd-key:*)
+    *:--data:* | *:--output:* | *:--secret-file:* | *:--socket:* | *:--defaults-file:* | *:--etcd-ca:* | *:--etcd-cert:* | *:--etcd-key:*)
         compopt -o default 2>/dev/null
         return
         ;;

@@ -29,6 +29,7 @@ static const char usage[] =
     "  import       Move a running MySQL server into the cluster.\n"
     "  bench        Run a benchmark against the cluster, MySQL or Redis, and check its results.\n"
     "  logs         Print the daemons' logs, merged by time.\n"
+    "  diagnose     Write an archive of logs, status and settings for a bug report.\n"
     "  restart      Stop one daemon or all of them, and start them again.\n"
     "  upgrade      Restart the daemons into the installed programs, while the cluster serves.\n"
     "  start        Start one daemon, or all that are down, and wait until they serve.\n"
@@ -60,6 +61,7 @@ static const struct {
     {"status", tool_status},
     {"sql", tool_sql},
     {"logs", tool_logs},
+    {"diagnose", tool_diagnose},
     {"restart", tool_restart},
     {"start", tool_start},
     {"stop", tool_node},

@@ -17,6 +17,7 @@ int tool_start(int argument_count, char **arguments);
 int tool_restart(int argument_count, char **arguments);
 int tool_sql(int argument_count, char **arguments);
 int tool_logs(int argument_count, char **arguments);
+int tool_diagnose(int argument_count, char **arguments);
 int tool_demo(int argument_count, char **arguments);
 int tool_reset_root(int argument_count, char **arguments);
 int tool_recover(int argument_count, char **arguments);

@@ -445,7 +445,7 @@ struct event_log {
     const struct account_name *definer;
 };
 
-static void log_line(const struct event_log *log, const char *what, struct slice message) {
+static void log_line(const struct event_log *log, const char *message) {
     const struct sql_server *server = log->event->scheduler->server;
     struct arena *arena = &log->event->arena;
     if (server->options.log == NULL) return;
@@ -453,17 +453,22 @@ static void log_line(const struct event_log *log, const char *what, struct slice
         arena_printf(arena, "[%s@%s][%s.%s]", arena_text(arena, log->definer->user),
                      arena_text(arena, log->definer->host), arena_text(arena, log->event->database),
                      arena_text(arena, log->event->name));
-    server->options.log(
-        arena_printf(arena, "Event Scheduler: %s %s%s", who, what, arena_text(arena, message)));
+    server->options.log(arena_printf(arena, "Event Scheduler: %s %s", who, message));
+}
+
+/* The number comes last, where `tessera diagnose` keeps it when it removes the message. */
+static void log_condition(const struct event_log *log, const struct condition *condition) {
+    struct arena *arena = &log->event->arena;
+    log_line(log, arena_printf(arena, "%s (error %u)", arena_text(arena, condition->message),
+                               condition->number));
 }
 
 static void log_outcome(const struct event_log *log, const struct diagnostics *diagnostics,
                         enum status status) {
     uint32_t count = MIN(diagnostics->count, (uint32_t)LOG_LINES_MAX);
-    for (uint32_t i = 0; i < count; i++) log_line(log, "", diagnostics->conditions[i].message);
-    if (diagnostics->count == 0 && status != STATUS_OK)
-        log_line(log, "", diagnostics->error.message);
-    if (status != STATUS_OK) log_line(log, "event execution failed.", SLICE_EMPTY);
+    for (uint32_t i = 0; i < count; i++) log_condition(log, &diagnostics->conditions[i]);
+    if (diagnostics->count == 0 && status != STATUS_OK) log_condition(log, &diagnostics->error);
+    if (status != STATUS_OK) log_line(log, "event execution failed.");
 }
 
 /* Discards the columns of a result set, because an event has no client. */

@@ -81,6 +81,11 @@ struct sql_counters *sql_server_counters(struct sql_server *server) {
     return &server->counters;
 }
 
+void sql_server_describe(const struct sql_server *server, struct json_builder *json) {
+    (void)server;
+    (void)json;
+}
+
 /* Waits until it is cancelled, because the fake has no scheduled events. */
 struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waiter) {
     (void)server;

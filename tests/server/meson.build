@@ -4,7 +4,7 @@ server_tests = {
     'driver': ['config_store', 'disk_files', 'driver', 'peer_auth', 'peers'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
-    'tool': ['backup_format', 'etcd_admission', 'etcd_turnover'],
+    'tool': ['backup_format', 'etcd_admission', 'etcd_turnover', 'redact'],
 }
 
 # server/ is tested without the state machines that it runs.

@@ -71,18 +71,21 @@ static bool must_stop(const struct follower *follower) {
     return follower->run->stop_by_us != 0 || waiter->cancel == CANCEL_SHUTDOWN;
 }
 
-static void log_line(const struct follower *follower, const char *what, const char *detail) {
+/* The number comes last, where `tessera diagnose` keeps it when it removes the message. */
+static void log_error_line(const struct follower *follower, const char *what, const char *detail,
+                           uint32_t number) {
     const struct sql_server *server = follower->run->server;
     const struct slice name = follower->run->channel.name;
     char line[3 * MYSQL_ERROR_TEXT_MAX];
-    (void)snprintf(line, sizeof line, "Replica for channel '%.*s': %s%s", (int)name.size,
-                   (const char *)name.data, what, detail);
+    (void)snprintf(line, sizeof line, "Replica for channel '%.*s': %s%s (error %u)", (int)name.size,
+                   (const char *)name.data, what, detail, number);
     if (server->options.log != NULL) server->options.log(line);
 }
 
 static void set_error(struct follower *follower, struct channel_error *error, uint32_t number,
                       const char *text) {
-    if (error->number != number || strcmp(error->text, text) != 0) log_line(follower, "", text);
+    if (error->number != number || strcmp(error->text, text) != 0)
+        log_error_line(follower, "", text, number);
     error->number = number;
     error->time_s = follower->run->server->wall_us / US_PER_SECOND;
     (void)snprintf(error->text, sizeof error->text, "%s", text);
@@ -202,8 +205,9 @@ static enum ending on_local_failure(struct follower *follower, enum status statu
     if (error->number == 0) status = diagnostics_status(session->frame->diagnostics, status);
     if (is_temporary(session, status)) {
         if (!must_stop(follower))
-            log_line(follower,
-                     "will try again: ", arena_text(session->frame->arena, error->message));
+            log_error_line(follower,
+                           "will try again: ", arena_text(session->frame->arena, error->message),
+                           error->number);
         return ENDING_RETRY_LOCAL;
     }
     if (follower->single_count == 0 && report->batch_count > 0) { /* REPLICA-RUN-3 */
