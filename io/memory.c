@@ -40,6 +40,7 @@ static size_t large_size(size_t size) {
 }
 
 static void heap_count_taken(struct heap *heap, size_t size) {
+    heap->take_count++;
     heap->out_bytes += size;
     heap->peak_bytes = MAX(heap->peak_bytes, heap->out_bytes);
 }
@@ -68,6 +69,8 @@ static void heap_trim(struct heap *heap) {
 static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
     struct heap *heap = CONTAINER_OF(source, struct heap, source);
     CHECK(heap->out_bytes >= size);
+    heap->give_count++;
+    heap->given_bytes += size;
     heap->out_bytes -= size;
     if (is_large(size)) {
         memory_release(chunk, large_size(size));

@@ -10,7 +10,8 @@ struct heap {
     struct chunk_source source;
     void *free; /* The cached chunks, linked through their first word. */
     uint32_t free_count;
-    size_t out_bytes;  /* The bytes that are currently allocated. */
+    size_t out_bytes;                             /* The bytes that are currently allocated. */
+    uint64_t take_count, give_count, given_bytes; /* The totals since the heap was opened. */
     size_t peak_bytes; /* The maximum of out_bytes since memory was last returned to the kernel. */
 };
 

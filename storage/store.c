@@ -699,6 +699,15 @@ static bool store_is_spare(const struct store *store) {
            configuration_is_spare(configuration, store->common.options.node);
 }
 
+static void describe_allocations(const struct memory *memory, struct json_builder *json) {
+    struct json_builder totals = json_build_object(json->arena);
+    json_add_number(&totals, "used_count", memory->allocation_count);
+    json_add_number(&totals, "used_bytes", memory->used_bytes);
+    json_add_number(&totals, "freed_count", (memory->touch_count - memory->allocation_count) / 2);
+    json_add_number(&totals, "freed_bytes", memory->freed_bytes);
+    json_add(json, "allocations", &totals.value);
+}
+
 void store_describe(const struct store *store, struct json_builder *json) {
     struct json_builder shards = json_build_array(json->arena);
     for (uint32_t i = 0; i < store->shard_count; i++) shard_describe(store->shards[i], &shards);
@@ -712,6 +721,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
     json_add_number(json, "memory_bytes", store->agent.memory_bytes);
+    describe_allocations(&store->common.memory, json);
     if (store->recovery != NULL) {
         struct recovery_totals totals = recovery_totals(store->recovery);
         json_add_number(json, "recovery_read_bytes", totals.read_bytes);

@@ -275,6 +275,15 @@ static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daem
     return liveness_hold(path);
 }
 
+static void heap_describe(const struct heap *heap, struct json_builder *json) {
+    struct json_builder totals = json_build_object(json->arena);
+    json_add_number(&totals, "used_count", heap->take_count - heap->give_count);
+    json_add_number(&totals, "used_bytes", heap->out_bytes);
+    json_add_number(&totals, "freed_count", heap->give_count);
+    json_add_number(&totals, "freed_bytes", heap->given_bytes);
+    json_add(json, "allocations", &totals.value);
+}
+
 static void daemon_describe(void *process, struct json_builder *json) {
     const struct daemon *daemon = process;
     struct statvfs disk;
@@ -291,6 +300,7 @@ static void daemon_describe(void *process, struct json_builder *json) {
     if (daemon->may_stop) json_add_bool(json, "may_stop", true);
     json_add_number(json, "uptime_seconds", (clock_monotonic_us() - daemon->started_us) / 1000000);
     json_add_number(json, "resident_bytes", memory_resident_bytes());
+    heap_describe(&daemon->heap, json);
     json_add_number(json, "started_wall_us", daemon->started_wall_us);
     if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu) == 0)
         json_add_number(json, "cpu_us", (uint64_t)(cpu.tv_sec * 1000000 + cpu.tv_nsec / 1000));

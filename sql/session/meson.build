@@ -12,6 +12,7 @@ sources = files(
     'spill_quota.c',
     'stage.c',
     'statement_event.c',
+    'statement_metrics.c',
     'statement_record.c',
     'switch.c',
     'table_access.c',

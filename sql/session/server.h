@@ -17,6 +17,7 @@
 struct account_list;
 struct digest_table;
 struct event_scheduler;
+struct info_row;
 struct info_schema;
 struct limit_list;
 struct persisted_list;
@@ -25,6 +26,7 @@ struct purger;
 struct query_logs;
 struct routine_cache;
 struct routine_call;
+struct statement_metrics;
 struct trigger_row;
 struct routine_host;
 struct table_lock_list;
@@ -78,6 +80,7 @@ struct sql_server {
     struct list channel_runs;              /* sql/statement/replica/supervisor.c */
     struct plan_cache *plans;
     struct digest_table *digests;
+    struct statement_metrics *metrics;
     uint64_t opened_ns;      /* The value of options.clock_ns when the server opened. */
     uint64_t session_serial; /* The number of sessions that have been opened. */
     struct account_list *accounts;
@@ -89,6 +92,8 @@ struct sql_server {
     uint64_t deadlock_search_us;
     struct slice_map redis_leaders; /* The queues of writers (sql/redis/group_commit.c). */
     struct info_schema *info;
+    /* Generates replication_applier_status_by_worker (sql/statement/replica/status.c). */
+    enum status (*applier_rows)(struct info_row *row);
     /* Calls a stored function from an expression (sql/routine/function.c). */
     enum status (*call_routine)(void *session, const struct routine_call *call, struct value *out);
     /* Fires the triggers of one row. It becomes exec_context.fire. */

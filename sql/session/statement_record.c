@@ -13,6 +13,7 @@
 #include "sql/parse/lexer.h"
 #include "sql/session/digest_table.h"
 #include "sql/session/session.h"
+#include "sql/session/statement_metrics.h"
 
 #define RECENT_COUNT      10 /* performance_schema_events_statements_history_size */
 #define MESSAGE_CHARS_MAX 128
@@ -447,6 +448,7 @@ void statement_record_finish(struct session *session) {
         record->digest = NULL;
         return;
     }
+    statement_metrics_add(server->metrics, record);
     keep_recent(session);
     struct digest_summary *summary = digest_table_add(server->digests, record, server->wall_us);
     if (summary == NULL) return;

@@ -4,7 +4,22 @@
  */
 #include "row/json/json_build.h"
 #include "sql/session/plan_cache.h"
+#include "sql/session/statement_metrics.h"
 #include "sql/statement/replica/replica.h"
+
+static void waits_describe(const struct sql_server *server, struct json_builder *json) {
+    struct json_builder waits = json_build_object(json->arena);
+    for (enum wait_reason reason = WAIT_CLUSTER; reason < WAIT_REASON_COUNT; reason++) {
+        const struct wait_total *total = &server->wait_totals[reason];
+        struct json_builder wait = json_build_object(json->arena);
+        json_add_number(&wait, "count", total->count);
+        json_add_number(&wait, "sum_us", total->sum_us);
+        json_add_number(&wait, "min_us", total->min_us);
+        json_add_number(&wait, "max_us", total->max_us);
+        json_add(&waits, wait_reason_name(reason), &wait.value);
+    }
+    json_add(json, "waits", &waits.value);
+}
 
 void sql_server_describe(const struct sql_server *server, struct json_builder *json) {
     const struct sql_counters *counters = &server->counters;
@@ -21,5 +36,7 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
     json_add_number(json, "plan_cache_hits", plans.hits);
     json_add_number(json, "plan_cache_misses", plans.misses);
     json_add_number(json, "purged_rows", server->purge_counts.rows);
+    statement_metrics_describe(server->metrics, json);
+    waits_describe(server, json);
     channel_runs_describe(server, json);
 }

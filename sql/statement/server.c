@@ -16,6 +16,7 @@
 #include "sql/query/table_lock.h"
 #include "sql/session/digest_table.h"
 #include "sql/session/plan_cache.h"
+#include "sql/session/statement_metrics.h"
 #include "sql/statement/purger.h"
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
@@ -91,6 +92,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->info = info_schema_open(&server->arena);
     server->routines =
         routine_cache_open(&server->arena, options->source, random_u64(&server->random));
+    server->metrics = statement_metrics_open(&server->arena);
     server->routine_host = &statement_routine_host;
     server->call_routine = routine_function;
     server->events = event_scheduler_open(server);

@@ -364,6 +364,7 @@ static void memory_give_run(struct memory *memory, uint32_t first, size_t size) 
     for (uint32_t page = first; page < first + count; page++) page_mark_free(memory, page);
     sanitize_poison(page_address(memory, first), (size_t)count * MEMORY_PAGE_BYTES);
     memory->used_bytes -= (uint64_t)count * MEMORY_PAGE_BYTES;
+    memory->freed_bytes += (uint64_t)count * MEMORY_PAGE_BYTES;
     memory->allocation_count--;
     memory->touch_count++;
 }
@@ -397,6 +398,7 @@ void memory_give(struct memory *memory, uint32_t handle, size_t size) {
     CHECK(offset % bytes == 0 && entry->used_count > 0);
     bool was_full = page_is_full(entry, bytes);
     memory->used_bytes -= bytes;
+    memory->freed_bytes += bytes;
     memory->allocation_count--;
     memory->touch_count++;
     entry->used_count--;

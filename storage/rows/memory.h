@@ -63,6 +63,7 @@ struct memory {
      * because short-lived allocations use separate pages (ROWS-MEMORY-5). */
     uint32_t partial[MEMORY_LIST_COUNT];
     uint64_t used_bytes;       /* allocated bytes, rounded up to the size classes */
+    uint64_t freed_bytes;      /* the bytes of all allocations that have been freed so far */
     uint64_t allocation_count; /* live allocations */
     uint64_t touch_count;      /* allocations plus frees so far, as a measure of work */
     /* Memory of uncommitted transactions, which the other replicas do not hold yet (ROWS-MEMORY-6).

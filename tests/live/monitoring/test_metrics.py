@@ -1,0 +1,92 @@
+"""Tests the values of /metrics, its reference page, and that it works while the cluster does not."""
+import concurrent.futures
+import pathlib
+import re
+
+import pytest
+
+from live import ROOT, Cluster, wait_until
+from prometheus import SHIPPED, scrape, target_of
+from queries import error_of, run
+
+pytestmark = pytest.mark.usefixtures("tessera_only")
+DEFINITIONS = re.findall(r'^METRIC\("(\w+)", (\w+), \w+, "[^"]+", (?:NULL|"(\w+)"), "(.+)"\)$',
+                         pathlib.Path(ROOT, "server/tool/metrics/metrics.def").read_text(), re.M)
+# These need a binlog, a backup schedule, a replication channel or etcd. test_prometheus.py has them.
+OPTIONAL = ("binlog_", "backup_", "replication_", "controller_etcd_")
+
+
+def scrape_after(target, condition):
+    """Returns the first scrape that meets the condition. The console keeps each one for a moment."""
+    assert wait_until(lambda: condition(scrape(target)))
+    return scrape(target)
+
+
+def test_the_reference_has_each_metric_and_the_shipped_files_use_no_other():
+    rows = re.findall(r"^\| `tessera_(\w+)` \| (\w+) \| (?:`(\w+)` )?\| (.+) \|$",
+                      pathlib.Path(ROOT, "docs/reference/metrics.md").read_text(), re.M)
+    assert len(DEFINITIONS) > 50
+    assert rows == [(name, kind.lower(), label, text) for name, kind, label, text in DEFINITIONS]
+    for path in SHIPPED.iterdir():
+        used = {re.sub("_(bucket|count|sum)$", "", name) for name in re.findall(r"tessera_(\w+)", path.read_text())}
+        assert used <= {name for name, *_ in DEFINITIONS}, path
+
+
+def test_the_page_on_monitoring_explains_each_alert():
+    page = pathlib.Path(ROOT, "docs/operating/monitoring.md").read_text()
+    assert re.findall(r"^\| `(Tessera\w+)` \|", page, re.M) == re.findall(r"alert: (\w+)", (SHIPPED / "alerts.yml").read_text())
+
+
+def test_a_known_workload_is_counted_exactly(scene):
+    first, second, target = scene.connect(0), scene.connect(1), target_of(scene.cluster)
+    run(first, "CREATE TABLE canary_table (id INT PRIMARY KEY, n INT)")
+    run(first, "INSERT INTO canary_table VALUES " + ", ".join(f"({key}, 0)" for key in range(40)))
+    before = scrape_after(target, lambda samples: samples.sum("tessera_statement_rows_total", use="affected") >= 40)
+    for key in range(37):
+        run(second, f"SELECT n AS canary_{key} FROM canary_table WHERE id = {key}")
+    run(first, "UPDATE canary_table SET n = 1 WHERE id = 1")
+    run(first, "BEGIN")
+    run(first, "UPDATE canary_table SET n = 2")
+    run(second, "SET innodb_lock_wait_timeout = 1")
+    assert error_of(second, "DELETE FROM canary_table WHERE id = 1") == 1205
+    run(first, "COMMIT")
+    assert error_of(first, "INSERT INTO canary_table VALUES (1, 1)") == 1062
+    after = scrape_after(target, lambda samples: samples.sum("tessera_statement_errors_total", reason="other") >
+                         before.sum("tessera_statement_errors_total", reason="other"))
+
+    def growth(name, **labels):
+        return after.sum("tessera_" + name, **labels) - before.sum("tessera_" + name, **labels)
+
+    assert growth("statement_duration_seconds_count", type="select", node="sql2") == 37
+    assert growth("statement_duration_seconds_count", type="select", node="sql1") == 0
+    assert [growth("statement_duration_seconds_count", type=kind) for kind in ("insert", "update", "delete", "transaction")] == [1, 2, 1, 2]
+    assert (growth("statement_rows_total", use="sent"), growth("statement_rows_total", use="affected")) == (37, 41)
+    assert (growth("statement_errors_total", reason="lock_timeout"), growth("statement_errors_total")) == (1, 2)
+    assert growth("commit_duration_seconds_count", path="with_write") == growth("commit_duration_seconds_count", path="two_phase") == 1
+    assert growth("statement_lock_wait_seconds_count") == 1
+    assert growth("statement_lock_wait_seconds_bucket", le="0.524288") == 0
+    assert 0.9 < growth("statement_wait_seconds_total", wait="row_lock") <= growth("statement_duration_seconds_sum", type="delete")
+    assert growth("redo_sync_duration_seconds_count") >= 4
+    assert growth("storage_written_bytes_total", file="redo") > 0
+    assert after.sum("tessera_connections") == len(scene.connections)
+    assert after.sum("tessera_replica_primary") == 4
+    assert after.values("tessera_shard_replicas_in_sync") == [2] * 4
+    assert [(name, labels) for name, labels, _ in before.all] == [(name, labels) for name, labels, _ in after.all]
+    assert "canary" not in after.text and "scene" not in after.text
+    present = set(re.findall(r"^# TYPE tessera_(\w+)", after.text, re.M))
+    assert present == {name for name, *_ in DEFINITIONS if not name.startswith(OPTIONAL)}
+
+
+def test_scrapes_go_on_while_storage_is_down_and_a_daemon_hangs():
+    with Cluster() as cluster:
+        target = target_of(cluster)
+        cluster.tool("kill", "store1")
+        cluster.tool("kill", "store2")
+        cluster.tool("pause", "meta1")
+        scrape_after(target, lambda samples: samples.sum("tessera_daemon_up") == 1)
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            for samples in pool.map(scrape, [target] * 8):
+                assert samples.values("tessera_daemon_up") == [0, 0, 0, 1]
+                assert samples.values("tessera_connections") == [0]
+                assert samples.values("tessera_storage_memory_used_bytes") == []
+        cluster.tool("resume", "meta1")
