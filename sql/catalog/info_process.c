@@ -12,6 +12,7 @@
 #include "sql/common/redact.h"
 #include "sql/session/metadata_wait.h"
 #include "sql/session/stage.h"
+#include "sql/session/statement_event.h"
 
 /* The length of the process list's column INFO, which shows a connection's statement. Longer
  * statements are cut before they are searched for passwords to hide. */
@@ -275,12 +276,16 @@ enum status info_setup_instruments(struct info_row *row) {
         bool reads_rows = kind == STAGE_BUILD_INDEX || kind == STAGE_VALIDATE || kind == STAGE_COPY;
         status = emit_instrument(row, stage_instrument(kind), reads_rows ? "progress" : "");
     }
+    for (uint32_t i = 0; i < STATEMENT_INSTRUMENT_COUNT && status == STATUS_OK; i++)
+        status = emit_instrument(
+            row, arena_text(row->arena, statement_instrument_name(i, row->arena)), "");
     return status;
 }
 
 enum status info_setup_consumers(struct info_row *row) {
-    static const char *const names[] = {"events_stages_current", "global_instrumentation",
-                                        "thread_instrumentation"};
+    static const char *const names[] = {"events_stages_current",     "events_statements_current",
+                                        "events_statements_history", "global_instrumentation",
+                                        "thread_instrumentation",    "statements_digest"};
     enum status status = STATUS_OK;
     for (size_t i = 0; i < ARRAY_COUNT(names) && status == STATUS_OK; i++) {
         info_literal(row, names[i]);

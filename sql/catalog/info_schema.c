@@ -70,6 +70,10 @@ static struct column_type column_type_of(const struct info_column *column) {
     if (column_kind_is_text(column->kind)) type.collation = COLLATION_UTF8MB3_GENERAL_CI;
     if (column_kind_is_integer(column->kind)) type.length = 0;
     if (column_kind_is_real(column->kind)) type.scale = SCALE_NOT_FIXED;
+    if (column_kind_is_temporal(column->kind)) { /* The length is the digits of the fraction. */
+        type.scale = (uint8_t)column->length;
+        type.length = 0;
+    }
     return type;
 }
 
@@ -222,17 +226,20 @@ void info_nulls(struct info_row *row, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) info_null(row);
 }
 
-void info_time(struct info_row *row, uint64_t wall_us) {
+static void add_time(struct info_row *row, uint64_t wall_us, uint8_t digit_count) {
     int64_t packed;
     int64_t local = time_zone_from_utc(row->session->settings->zone, (int64_t)wall_us);
-    local -= local % US_PER_SECOND;
+    if (digit_count == 0) local -= local % US_PER_SECOND;
     if (wall_us == 0 || temporal_from_epoch_us(local, &packed) != STATUS_OK) {
         info_null(row);
         return;
     }
-    struct value value = value_of_temporal(VALUE_DATETIME, packed, 0);
+    struct value value = value_of_temporal(VALUE_DATETIME, packed, digit_count);
     info_value(row, &value);
 }
+
+void info_time(struct info_row *row, uint64_t wall_us) { add_time(row, wall_us, 0); }
+void info_precise_time(struct info_row *row, uint64_t wall_us) { add_time(row, wall_us, 6); }
 
 static void put_known(struct info_row *row, uint64_t known, struct slice text) {
     for (uint32_t i = 0; i < row->count; i++)

@@ -67,6 +67,8 @@ void info_nulls(struct info_row *row, uint32_t count);
 void info_definer(struct info_row *row, const struct account_name *definer);
 /* Adds microseconds since 1970 as a DATETIME in the session's time zone. 0 becomes NULL. */
 void info_time(struct info_row *row, uint64_t wall_us);
+/* Does the same with the microseconds, for a DATETIME column that has the length 6. */
+void info_precise_time(struct info_row *row, uint64_t wall_us);
 /* Adds the columns from CHARACTER_MAXIMUM_LENGTH to COLLATION_NAME for a type. */
 void info_type(struct info_row *row, const struct column_type *type);
 void info_value(struct info_row *row, const struct value *value);

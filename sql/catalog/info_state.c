@@ -5,6 +5,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/sql_peer.h"
+#include "sql/session/digest_table.h"
 #include "sql/session/plan_cache.h"
 
 enum status info_nothing(struct info_row *row) {
@@ -180,6 +181,8 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
     count += put_tables(server, work, out + count);
     count += put_server(server, out + count);
     count += put_expiry(server, out + count);
+    out[count++] = (struct counter){"Performance_schema_digest_lost",
+                                    digest_table_lost_count(server->digests), COUNTER_ADDS};
     CHECK(count <= COUNTERS_MAX);
     return count;
 }

@@ -12,11 +12,11 @@
 #include "sql/catalog/consumer.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/monitor/statement_pages.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
 
-#define ANSWER_TIMEOUT_MS 1000
 /* How long a starting SQL daemon waits for the others' global variables. It is short, because
  * daemons that start together cannot answer each other yet. */
 #define JOIN_TIMEOUT_MS 300
@@ -26,9 +26,20 @@
 enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, struct slice text,
                             struct peer_query_answers *answers_out) {
     const struct peer_query_spec spec = {
-        .topic = (uint8_t)topic, .text = text, .timeout_ms = ANSWER_TIMEOUT_MS};
+        .topic = (uint8_t)topic, .text = text, .timeout_ms = SQL_PEER_TIMEOUT_MS};
     return cluster_query_peers(session_cluster(session), session->waiter, &spec,
                                session->frame->arena, answers_out);
+}
+
+void sql_peers_warn(struct session *session, const struct peer_query_answers *answers) {
+    uint32_t missing_count = answers->asked_count;
+    for (uint32_t i = 0; i < answers->count; i++)
+        missing_count -= answers->items[i].status == STATUS_OK;
+    if (missing_count == 0) return;
+    diagnostics_warn_text(session->frame->diagnostics, ER_UNKNOWN_ERROR,
+                          "%u of %u SQL daemons did not answer, so this statement does not cover "
+                          "them; run 'tessera status' to check them",
+                          missing_count, answers->asked_count + 1);
 }
 
 /* ---- the account that looks at other sessions ---- */
@@ -130,7 +141,7 @@ enum status sql_peer_kill(struct session *killer, const struct kill_order *order
     const struct peer_query_spec spec = {.topic = SQL_PEER_KILL,
                                          .node = (uint16_t)(NODE_SQL_FIRST + place),
                                          .text = buffer_slice(&text),
-                                         .timeout_ms = ANSWER_TIMEOUT_MS};
+                                         .timeout_ms = SQL_PEER_TIMEOUT_MS};
     struct peer_query_answers answers;
     enum status status = cluster_query_peers(session_cluster(killer), killer->waiter, &spec,
                                              killer->frame->arena, &answers);
@@ -269,6 +280,10 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         consumers_supersede_answer(server, &reader, &arena);
     } else if (question->topic == SQL_PEER_INSERT_LIMIT) {
         status = insert_limit_answer(server, &reader);
+    } else if (question->topic == SQL_PEER_STATEMENTS) {
+        status = statement_pages_answer(server, &reader, &text);
+    } else if (question->topic == SQL_PEER_RESET_STATEMENTS) {
+        status = statement_pages_answer_reset(server, &reader);
     } else if (question->topic == SQL_PEER_FORGET_USE) {
         limit_forget_all(server);
     } else {

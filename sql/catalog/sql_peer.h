@@ -33,12 +33,19 @@ enum sql_peer_topic {
     SQL_PEER_REPLICAS,     /* Requests a daemon's rows of SHOW REPLICAS (consumer.c). */
     SQL_PEER_SUPERSEDE,    /* Ends the earlier dumps of a reconnected consumer (consumer.c). */
     SQL_PEER_INSERT_LIMIT, /* Sends a struct insert_limit of the purge (sql_peer.c). */
+    /* These request a page of statement statistics, and reset them (monitor/statement_pages.c). */
+    SQL_PEER_STATEMENTS = 50,
+    SQL_PEER_RESET_STATEMENTS,
 };
+
+#define SQL_PEER_TIMEOUT_MS 1000
 
 /* Sends a request to all other SQL daemons and suspends the fiber. The replies are in the frame's
  * arena. A daemon that does not answer within a second is left out. */
 MUST_USE enum status sql_peers_query(struct session *session, enum sql_peer_topic topic,
                                      struct slice text, struct peer_query_answers *answers_out);
+/* Adds a warning if a daemon has not answered, or has answered with a status other than OK. */
+void sql_peers_warn(struct session *session, const struct peer_query_answers *answers);
 
 /* Returns the bytes of a value that another daemon sent, or an empty slice if it is not a string.
  */

@@ -226,6 +226,12 @@ bool digest_wants_sample(const struct digest_summary *summary, uint64_t duration
            wall_us > summary->sample.seen_wall_us + SAMPLE_AGE_US_MAX;
 }
 
+bool digest_sample_replaces(const struct digest_sample *sample, const struct digest_sample *other) {
+    if (other->seen_wall_us > sample->seen_wall_us + SAMPLE_AGE_US_MAX) return false;
+    return sample->duration_ns > other->duration_ns ||
+           sample->seen_wall_us > other->seen_wall_us + SAMPLE_AGE_US_MAX;
+}
+
 static void sample_free(struct digest_table *table, struct digest_sample *sample) {
     if (sample->text.size > 0)
         table->source->give(table->source, (void *)sample->text.data, sample->text.size);

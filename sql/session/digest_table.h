@@ -56,6 +56,8 @@ struct digest_sample {
 /* Returns whether a run should replace the sample, because it was slower or the sample is old. */
 bool digest_wants_sample(const struct digest_summary *summary, uint64_t duration_ns,
                          uint64_t wall_us);
+/* Applies the same rule to the samples of two daemons. */
+bool digest_sample_replaces(const struct digest_sample *sample, const struct digest_sample *other);
 void digest_keep_sample(struct digest_table *table, struct digest_summary *summary,
                         const struct digest_sample *sample);
 /* Keeps a copy of an encoded statement_event as one of the last slow runs of its summary. */
