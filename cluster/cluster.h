@@ -30,6 +30,7 @@
 #include "cluster/fault.h"
 #include "cluster/kept/kept.h"
 #include "cluster/rpc/sql_peer.h"
+#include "cluster/txn/lock_report.h"
 #include "cluster/txn/work.h"
 #include "row/format/row.h"
 #include "row/program/program.h"
@@ -316,6 +317,7 @@ struct txn_options {
     enum isolation isolation;
     enum txn_kind kind;
     enum txn_access access;
+    bool is_of_client; /* It is a session's transaction, and not one that a statement opens. */
     uint32_t lock_wait_ms;
     /* The largest timestamp that the session has seen, as returned by its last txn_commit or
      * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */

@@ -37,6 +37,7 @@ cluster_sources = files(
     'txn/lock_order.c',
     'scan/index_lookup.c',
     'scan/lock_scan.c',
+    'txn/lock_report.c',
     'txn/lock_wait.c',
     'txn/low_watermark.c',
     'txn/named_lock.c',

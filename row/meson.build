@@ -10,6 +10,7 @@ row_sources = files(
     'json/json_tags.c',
     'format/branch_name.c',
     'format/key.c',
+    'format/key_print.c',
     'format/key_list.c',
     'mysql_error.c',
     'type/number_text.c',

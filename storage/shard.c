@@ -26,6 +26,7 @@
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
 #include "storage/txn/inherited_range.h"
+#include "storage/txn/lock_report.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_list.h"
@@ -231,6 +232,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_READ_INDEX: backup_read_on_read_index(shard, message, out); return;
     case MESSAGE_LOG_COVER: feed_on_cover(shard, message, out); return;
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
+    case MESSAGE_LOCK_REPORT: lock_report_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
     case MESSAGE_DICTIONARY_WRITE: shard_dictionary_on_write(shard, message, out); return;
@@ -270,6 +272,7 @@ static bool kind_needs_primary(uint8_t kind) {
     switch (kind) {
     case MESSAGE_QUERY_UNDECIDED:
     case MESSAGE_LOCK_WAITS:
+    case MESSAGE_LOCK_REPORT:
     case MESSAGE_READ_INDEX:
     case MESSAGE_LOG_COVER:
     case MESSAGE_WRITE:

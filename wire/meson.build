@@ -6,6 +6,7 @@ wire_sources = files(
     'join.c',
     'leader.c',
     'link_plan.c',
+    'lock_report.c',
     'member.c',
     'message.c',
     'pack.c',

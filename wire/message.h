@@ -19,6 +19,7 @@
 #include "wire/bucket_move.h"
 #include "wire/bucket_transfer.h"
 #include "wire/hand_over.h"
+#include "wire/lock_report.h"
 #include "wire/log_feed.h"
 #include "wire/member.h"
 #include "wire/meta.h"
@@ -126,6 +127,9 @@
     M(223, BINLOG_REPORT, binlog_report, BINLOG_REPORT_FIELDS)                                     \
     M(224, BINLOG_COPY, binlog_copy, BINLOG_COPY_FIELDS)                                           \
     M(225, BINLOG_COPIED, binlog_copied, BINLOG_COPIED_FIELDS)                                     \
+    M(236, LOCK_REPORT, lock_report, LOCK_REPORT_FIELDS)                                           \
+    M(237, LOCK_REPORTED, lock_reported, LOCK_REPORTED_FIELDS)                                     \
+    M(238, DEADLOCK_SIDE, deadlock_side, DEADLOCK_SIDE_FIELDS)                                     \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \

@@ -88,6 +88,7 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
     case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
     case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
+    case MESSAGE_LOCK_REPORT: return MESSAGE_LOCK_REPORTED;
     case MESSAGE_DDL: return MESSAGE_DDL_DONE;
     case MESSAGE_DICTIONARY_USE: return MESSAGE_DICTIONARY_USED;
     case MESSAGE_PEER_QUERY: return MESSAGE_PEER_ANSWER;
@@ -218,6 +219,12 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
             arena == NULL ? none : arena_copy(arena, message->lock_wait_list.list);
         rpc->answer.lock_wait_list.edges =
             arena == NULL ? none : arena_copy(arena, message->lock_wait_list.edges);
+        return;
+    case MESSAGE_LOCK_REPORTED:
+        rpc->answer.lock_reported.items =
+            arena == NULL ? none : arena_copy(arena, message->lock_reported.items);
+        rpc->answer.lock_reported.resume =
+            arena == NULL ? none : arena_copy(arena, message->lock_reported.resume);
         return;
     case MESSAGE_DICTIONARY_USED:
         rpc->answer.dictionary_used.list =

@@ -43,6 +43,7 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
     *txn = (struct txn){.cluster = cluster,
                         .waiter = waiter,
                         .options = *options,
+                        .opened_us = cluster->now_us,
                         .incarnation = cluster->incarnation,
                         .shard_capacity = ARRAY_COUNT(txn->shards_inline),
                         .txn_arena = arena};
@@ -244,6 +245,7 @@ struct txn *txn_open_reader(struct txn *from) {
     options.isolation = ISOLATION_REPEATABLE_READ;
     options.kind = TXN_AUTOCOMMIT;
     options.access = TXN_READ_ONLY;
+    options.is_of_client = false;
     struct txn *txn = txn_open(from->cluster, from->waiter, &options);
     txn->incarnation = from->incarnation;
     txn_begin_statement(txn);

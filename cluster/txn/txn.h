@@ -75,6 +75,7 @@ struct txn {
     struct waiter *waiter;
     struct txn_options options;
     enum txn_phase phase;
+    uint64_t opened_us;
     /* The daemon's registration number when the transaction began. It changes if the daemon is
      * declared dead, and the transaction must then abort. */
     uint32_t incarnation;

@@ -338,6 +338,21 @@ enum version_found fragment_read(const struct fragment *fragment, const struct f
     return version_find(&fragment->owner->writers, newest, view, read_out);
 }
 
+bool fragment_find_hashed(const struct fragment *fragment, uint64_t hash,
+                          struct fragment_hashed *found_out) {
+    const struct memory *memory = fragment_memory(fragment);
+    const uint32_t row =
+        fragment->hash.group_count == 0 ? MEMORY_NONE : hash_index_find_hash(&fragment->hash, hash);
+    if (row == MEMORY_NONE || anchor_is_part(row_at(memory, row))) return false;
+    uint32_t version = row_at(memory, row)->newest;
+    *found_out = (struct fragment_hashed){.key = row_key(row_at(memory, row)),
+                                          .is_vacant = version_is_absent_row(memory, version)};
+    if (version != MEMORY_NONE && version_is_tombstone(version_at(memory, version)))
+        version = version_older(version_at(memory, version));
+    if (version != MEMORY_NONE) found_out->row = version_row(version_at(memory, version));
+    return true;
+}
+
 bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);

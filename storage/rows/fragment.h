@@ -171,6 +171,14 @@ static inline struct fragment_key fragment_key_of(struct slice bytes) {
 
 /* Returns whether the key has no row and no pending write. */
 bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key);
+/* A key that was found by its hash. `row` is a recent version that is no tombstone, or empty. */
+struct fragment_hashed {
+    struct slice key, row;
+    bool is_vacant; /* as for fragment_key_is_vacant */
+};
+/* Finds the key of a lock, which has only its hash. Returns false if no row has that hash. */
+bool fragment_find_hashed(const struct fragment *fragment, uint64_t hash,
+                          struct fragment_hashed *found_out);
 /* Finds the version of a row that `view` sees. The result and read_out are as for version_find. */
 MUST_USE enum version_found fragment_read(const struct fragment *fragment,
                                           const struct fragment_key *key,

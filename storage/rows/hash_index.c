@@ -212,6 +212,19 @@ uint32_t hash_index_find(const struct row_hash_index *index, struct slice key, u
     return MEMORY_NONE;
 }
 
+uint32_t hash_index_find_hash(const struct row_hash_index *index, uint64_t hash) {
+    CHECK(index->group_count > 0);
+    const struct hash_group *group = group_at(index, group_of(index, hash));
+    for (; group != NULL; group = group_overflow(index, group)) {
+        for (uint32_t i = 0; i < GROUP_ENTRIES; i++) {
+            if (group->tags[i] == tag_of(hash) &&
+                hash_bytes(row_key(row_at(index->memory, group->rows[i]))) == hash)
+                return group->rows[i];
+        }
+    }
+    return MEMORY_NONE;
+}
+
 void hash_index_fetch(const struct row_hash_index *index, uint64_t hash) {
     CHECK(index->group_count > 0);
     __builtin_prefetch(group_at(index, group_of(index, hash)));

@@ -31,6 +31,8 @@ MUST_USE bool hash_index_close(struct row_hash_index *index, uint32_t budget);
 
 /* Returns the handle of the row with this key, or MEMORY_NONE. */
 uint32_t hash_index_find(const struct row_hash_index *index, struct slice key, uint64_t hash);
+/* Returns the handle of a row whose key has this hash, or MEMORY_NONE. */
+uint32_t hash_index_find_hash(const struct row_hash_index *index, uint64_t hash);
 /* Prefetches the hash bucket that hash_index_find will read for this hash. */
 void hash_index_fetch(const struct row_hash_index *index, uint64_t hash);
 /* Returns the handle of a row that probably has this hash, or MEMORY_NONE. It reads only the bucket

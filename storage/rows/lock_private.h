@@ -118,7 +118,8 @@ struct lock_table {
     uint32_t grant_first, grant_last;
     uint64_t wait_id_last;
     uint32_t mark_last;
-    uint32_t *reached; /* queue of the deadlock search, with owner_count entries */
+    uint32_t cycle_last; /* the waiter that has closed the cycle of the last deadlock search */
+    uint32_t *reached;   /* queue of the deadlock search, with owner_count entries */
     uint64_t visit_count;
     struct deadline_heap deadlines;
     uint32_t range_sets[RANGE_LISTS]; /* lists of range sets, hashed by table id (range_lock.c) */

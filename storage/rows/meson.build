@@ -15,6 +15,7 @@ sources = files(
     'lock.c',
     'lock_copy.c',
     'lock_queue.c',
+    'lock_view.c',
     'memory.c',
     'ordered_index.c',
     'ordered_node.c',

@@ -12,6 +12,9 @@
  */
 #include "storage/rows/range_lock.h"
 #include "storage/rows/lock_private.h"
+#include "storage/rows/lock_view.h"
+
+#define RANGES_EXAMINED_MAX 64 /* for range_held_at */
 
 /* The locked ranges of one index, of all owners. */
 struct range_set {
@@ -351,16 +354,34 @@ bool range_blocks_entry(const struct lock_table *table, const struct range_entry
     return true;
 }
 
+static struct range_held range_held_of(const struct lock_table *table, const struct range *range) {
+    return (struct range_held){.place = set_at(table, range->set)->place,
+                               .lower = range_lower(range),
+                               .upper = range_upper(range),
+                               .covers_rows = range->covers_rows};
+}
+
+bool range_held_at(const struct lock_table *table, const struct range_entry *entry,
+                   struct range_held *held_out) {
+    const uint32_t set = set_find(table, entry->place);
+    if (set == MEMORY_NONE || owner_at(table, entry->owner)->range_count == 0) return false;
+    uint32_t at = range_tree_first(table->memory, set_at(table, set)->root, entry->key);
+    for (uint32_t i = 0; at != MEMORY_NONE && i < RANGES_EXAMINED_MAX; i++) {
+        if (range_at(table->memory, at)->owner == entry->owner) {
+            *held_out = range_held_of(table, range_at(table->memory, at));
+            return true;
+        }
+        at = range_tree_next(table->memory, at, entry->key);
+    }
+    return false;
+}
+
 bool range_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cursor,
                      struct range_held *held_out) {
     uint32_t next = *cursor == MEMORY_NONE ? owner_at(table, owner)->range_first
                                            : range_at(table->memory, *cursor)->owner_next;
     if (next == MEMORY_NONE) return false;
-    const struct range *range = range_at(table->memory, next);
     *cursor = next;
-    *held_out = (struct range_held){.place = set_at(table, range->set)->place,
-                                    .lower = range_lower(range),
-                                    .upper = range_upper(range),
-                                    .covers_rows = range->covers_rows};
+    *held_out = range_held_of(table, range_at(table->memory, next));
     return true;
 }

@@ -14,6 +14,7 @@
  * ones the one that began to wait last.
  */
 #include "storage/rows/lock_private.h"
+#include "storage/rows/lock_view.h"
 
 enum {
     VISITS_MAX = 16384,
@@ -117,15 +118,21 @@ static uint32_t better_victim(const struct lock_table *table, uint32_t first, ui
     return a->wait_id > b->wait_id ? first : second;
 }
 
-/* Returns the better victim among a waiter and the owner that makes it wait. A shared request waits
- * for shared holders only because an exclusive request is first in the queue, so that request
- * belongs to the cycle too. */
-static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) {
+/* Returns the owner whose request stands between a waiter and the holders, or OWNER_NONE. A shared
+ * request waits for shared holders only because an exclusive request is first in the queue, so that
+ * request belongs to the cycle too. */
+static uint32_t waiter_in_between(const struct lock_table *table, uint32_t waiter) {
     const struct lock_entry *entry = waiting_entry(table, waiter);
     const struct lock_entry *holder =
         lock_entry_at(table, lock_at(table, entry->lock)->granted_first);
-    if (entry->holding.mode != LOCK_SHARED || holder->holding.mode != LOCK_SHARED) return waiter;
-    return better_victim(table, waiter, first_waiter(table, entry->lock));
+    if (entry->holding.mode != LOCK_SHARED || holder->holding.mode != LOCK_SHARED)
+        return OWNER_NONE;
+    return first_waiter(table, entry->lock);
+}
+
+static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) {
+    const uint32_t between = waiter_in_between(table, waiter);
+    return between == OWNER_NONE ? waiter : better_victim(table, waiter, between);
 }
 
 uint32_t lock_find_victim(struct lock_table *table, uint32_t requester) {
@@ -133,10 +140,27 @@ uint32_t lock_find_victim(struct lock_table *table, uint32_t requester) {
     if (owner_at(table, requester)->count == 0) return LOCK_NO_VICTIM;
     uint32_t member = search_cycle(table, requester);
     if (member == OWNER_NONE) return LOCK_NO_VICTIM;
+    table->cycle_last = member;
     uint32_t victim = victim_of_wait(table, requester);
     for (; member != requester; member = owner_at(table, member)->reached_from)
         victim = better_victim(table, victim, victim_of_wait(table, member));
     return victim;
+}
+
+uint32_t lock_cycle_of(const struct lock_table *table, uint32_t requester, struct arena *arena,
+                       uint32_t **owners_out) {
+    uint32_t capacity = 2, member = table->cycle_last;
+    for (; member != requester; member = owner_at(table, member)->reached_from) capacity += 2;
+    uint32_t *owners = arena_array(arena, uint32_t, capacity), first = capacity;
+    /* reached_from leads against the direction of the waits, so the list is filled from its end. */
+    for (member = table->cycle_last;; member = owner_at(table, member)->reached_from) {
+        const uint32_t between = waiter_in_between(table, member);
+        if (between != OWNER_NONE) owners[--first] = between;
+        owners[--first] = member;
+        if (member == requester) break;
+    }
+    *owners_out = owners + first;
+    return capacity - first;
 }
 
 uint64_t lock_visit_count(const struct lock_table *table) { return table->visit_count; }

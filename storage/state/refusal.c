@@ -23,6 +23,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_BRANCH:
     case MESSAGE_DECIDE:
     case MESSAGE_LOCK_WAITS:
+    case MESSAGE_LOCK_REPORT:
     case MESSAGE_NAMED_LOCK: return MESSAGE_DONE;
     case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;

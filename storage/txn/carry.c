@@ -361,8 +361,8 @@ static struct range_end take_range_end(struct reader *in) {
     return (struct range_end){take_bytes(in), (enum ordered_side)side};
 }
 
-static enum status restore_range(struct shard *shard, const struct shard_txn *txn,
-                                 uint32_t lock_round, struct reader *in) {
+static enum status restore_range(struct shard *shard, struct shard_txn *txn, uint32_t lock_round,
+                                 struct reader *in) {
     struct range_copy copy = {.lock_round = lock_round};
     copy.held.place.table_id = reader_u32(in);
     copy.held.place.index_id = reader_u32(in);
@@ -370,11 +370,12 @@ static enum status restore_range(struct shard *shard, const struct shard_txn *tx
     copy.held.lower = take_range_end(in);
     copy.held.upper = take_range_end(in);
     if (txn == NULL || in->failed) return STATUS_OK;
+    txn_note_intention(txn, copy.held.place.table_id, LOCK_SHARED);
     return range_copy_restore(shard->locks, txn->slot, &copy);
 }
 
-static enum status restore_lock(struct shard *shard, const struct shard_txn *txn,
-                                uint32_t lock_round, struct reader *in) {
+static enum status restore_lock(struct shard *shard, struct shard_txn *txn, uint32_t lock_round,
+                                struct reader *in) {
     struct lock_copy copy = {.lock_round = lock_round};
     copy.name.table_id = reader_u32(in);
     copy.name.key_hash = reader_u64(in);
@@ -382,6 +383,7 @@ static enum status restore_lock(struct shard *shard, const struct shard_txn *txn
     copy.history = reader_u16(in);
     if (lock_is_gate(&copy.name)) reader_fail(in);
     if (txn == NULL || in->failed) return STATUS_OK;
+    txn_note_intention(txn, copy.name.table_id, copy.mode);
     return lock_copy_restore(shard->locks, txn->slot, &copy);
 }
 

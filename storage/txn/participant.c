@@ -11,6 +11,8 @@
 #include "storage/replica/durable.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
+#include "storage/txn/hot_keys.h"
+#include "storage/txn/lock_report.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_report.h"
@@ -183,6 +185,7 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
         .cookie = run->txn->slot,
         .weight = message_weight(run->message),
     };
+    txn_note_intention(run->txn, lock->name.table_id, lock->mode);
     enum lock_outcome outcome = lock_acquire(shard->locks, &request);
     bool is_impatient = run->request != NULL && run->request->is_last_try;
     uint64_t wait_us =
@@ -192,10 +195,11 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
         request.deadline_us = shard->store->now_us + wait_us;
         outcome = lock_acquire(shard->locks, &request);
     }
-    if (outcome == LOCK_QUEUED)
-        run->txn->awaited = (struct awaited_lock){lock->name, lock->mode, run->txn->request_count,
-                                                  txn_lock_ending_us(shard, &request) != 0};
-    return outcome;
+    if (outcome != LOCK_QUEUED) return outcome;
+    run->txn->awaited = (struct awaited_lock){lock->name, lock->mode, run->txn->request_count,
+                                              txn_lock_ending_us(shard, &request) != 0};
+    run->txn->awaited_key = (struct awaited_key){0};
+    return LOCK_QUEUED;
 }
 
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
@@ -444,8 +448,18 @@ static void txn_break_deadlocks(struct shard *shard, const struct shard_txn *txn
     for (uint32_t i = 0; i < VICTIMS_AT_ONCE && lock_wait_of(shard->locks, slot, &wait); i++) {
         uint32_t victim = lock_find_victim(shard->locks, slot);
         if (victim == LOCK_NO_VICTIM) return;
+        lock_report_local_deadlock(shard, slot, victim, out);
         participant_end(shard, shard->participants->by_slot[victim], STATUS_DEADLOCK, out);
     }
+}
+
+static void run_wait_for_lock(const struct run *run, struct request *request) {
+    struct awaited_key *awaited = &run->txn->awaited_key;
+    request->wait = REQUEST_LOCK;
+    awaited->key = arena_copy(&request->request_arena, awaited->key);
+    hot_keys_count_wait(run->shard, awaited);
+    wait_report_want(run->shard);
+    txn_break_deadlocks(run->shard, run->txn, run->out);
 }
 
 static void run_hold(const struct run *run, struct request *request) {
@@ -483,11 +497,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     }
     struct shard_txn *other;
     switch (end->result) {
-    case RUN_WAIT_LOCK:
-        request->wait = REQUEST_LOCK;
-        wait_report_want(run->shard);
-        txn_break_deadlocks(run->shard, run->txn, run->out);
-        return;
+    case RUN_WAIT_LOCK: run_wait_for_lock(run, request); return;
     case RUN_WAIT_OUTCOME:
         other = participants->by_slot[end->waits_for];
         CHECK(other != NULL && other != run->txn);
@@ -557,6 +567,8 @@ void participant_on_request(struct shard *shard, const struct message *message,
                             struct effects *out) {
     CHECK(shard_leads(shard));
     shard->participants->work_left = shard->store->options.step_rows;
+    if (--shard->participants->requests_to_sample == 0)
+        shard->participants->requests_to_sample = hot_keys_sample(shard, message);
     run_request(shard, message, NULL, out);
     shard->participants->is_budget_spent = shard->participants->work_left == 0;
 }

@@ -40,6 +40,7 @@ struct orphan;
 struct chain;
 struct bucket_use;
 struct inheritance;
+struct hot_keys;
 
 /* The order matters: a state from TXN_COMMITTING on can no longer be aborted by this shard alone.
  * docs/internals/life-of-a-commit.md describes each wait, its bound, and how to observe it. */
@@ -71,6 +72,18 @@ struct awaited_lock {
      * lock early. */
     uint32_t request_number;
     bool is_for_ending; /* whether all holders were already committing or aborting */
+};
+/* The key for which a request waits. Only the reports to administrators read it. */
+struct awaited_key {
+    uint32_t table_id, index_id;
+    struct slice key;
+    bool is_new; /* The request wants to add the key to another transaction's locked range. */
+};
+/* The strongest mode that a transaction has requested in a table. It is shown as InnoDB's intention
+ * lock, but excludes nothing. */
+struct table_intention {
+    uint32_t table_id;
+    enum lock_mode mode;
 };
 struct shard_txn {
     struct machine machine; /* enum transaction_state */
@@ -124,6 +137,11 @@ struct shard_txn {
     uint8_t met_range;
     uint64_t lookup_lock_count; /* locks taken by its shared lookups of primary keys */
     struct awaited_lock awaited;
+    struct awaited_key awaited_key;     /* Its key is valid while `suspended` waits for a lock. */
+    struct table_intention *intentions; /* the most recently used one is last */
+    uint32_t intention_count, intention_capacity;
+    struct table_intention intentions_inline[4];
+    uint64_t opened_us;
     struct request *suspended; /* its request that waits or is ready to run (PARTICIPANT-2) */
     struct list queued;        /* its later requests, which wait for `suspended` (PARTICIPANT-2) */
     struct list waiters;       /* requests of other transactions that wait for its outcome */
@@ -215,6 +233,8 @@ struct participants {
     /* The log position at which this primary has created the dictionary's tables, or 0. */
     uint64_t dictionary_created_at;
     struct wait_report report;
+    struct hot_keys *hot_keys;
+    uint32_t requests_to_sample; /* counts down to the next request that hot_keys looks at */
     bool is_daemon_over; /* set when a transaction of a dead or disconnected daemon is freed */
     uint64_t commit_count, abort_count, wait_count; /* statistics for store_describe */
 };

@@ -62,6 +62,7 @@ enum status position_scan_lock_range(struct position_scan *scan, const struct pa
                                                                       : ORDERED_BEFORE};
     if (!is_done) *(is_descending ? &request.lower : &request.upper) = reached;
     if (range_end_compare(&request.lower, &request.upper) >= 0) return STATUS_OK;
+    txn_note_intention(scan->run->txn, scan->table->table_id, scan->lock_mode);
     return range_lock(scan->run->shard->locks, &request);
 }
 
@@ -78,7 +79,8 @@ void txn_leave_gate(struct shard *shard, struct shard_txn *txn) {
 /* Waits for the owner of a range lock. Successive waits of one request share a single lock wait
  * timeout. */
 static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gate,
-                                           uint8_t wait_policy, uint32_t lock_wait_ms) {
+                                           const struct awaited_key *key, uint8_t wait_policy,
+                                           uint32_t lock_wait_ms) {
     struct shard_txn *txn = run->txn;
     uint64_t now_us = run->shard->store->now_us;
     if (txn->gate_since_us == 0) txn->gate_since_us = now_us;
@@ -91,6 +93,8 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     /* The request cannot be granted at once, because the range's owner holds this lock (its gate)
      * exclusively for as long as it has range locks (RANGE-LOCK-2). */
     CHECK(outcome != LOCK_GRANTED);
+    txn_note_intention(txn, key->table_id, LOCK_EXCLUSIVE);
+    txn->awaited_key = *key;
     return outcome;
 }
 
@@ -113,7 +117,8 @@ static bool entry_is_blocked(const struct run *run, const struct txn_arrival *ar
 /* Returns whether the write creates an entry of this index inside another transaction's locked
  * range. */
 static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *arrival,
-                               uint32_t ordinal, struct lock_name *gate_out) {
+                               uint32_t ordinal, struct lock_name *gate_out,
+                               struct awaited_key *key_out) {
     const struct fragment *fragment = arrival->table->fragment;
     struct range_entry entry = {
         .place = {arrival->table->table_id,
@@ -130,7 +135,10 @@ static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *
         bool is_new = entry_is_blocked(run, arrival, &entry, gate_out) &&
                       !(has_old && fragment_entry_matches(fragment, ordinal, arrival->old_row,
                                                           entry.key, run->out->arena));
-        if (is_new) return true;
+        if (!is_new) continue;
+        *key_out =
+            (struct awaited_key){entry.place.table_id, entry.place.index_id, entry.key, true};
+        return true;
     }
     return false;
 }
@@ -138,10 +146,11 @@ static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *
 enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arrival) {
     uint32_t index_count = fragment_schema_of(arrival->table->fragment)->definition->index_count;
     struct lock_name gate;
+    struct awaited_key key;
     for (uint32_t i = 0; i < index_count; i++) {
-        if (!arrival_is_blocked(run, arrival, i, &gate)) continue;
+        if (!arrival_is_blocked(run, arrival, i, &gate, &key)) continue;
         run->txn->met_range = i == 0 ? MET_RANGE_PRIMARY : MET_RANGE_OTHER;
-        return txn_wait_for_gate(run, gate, arrival->wait_policy, arrival->wait_ms);
+        return txn_wait_for_gate(run, gate, &key, arrival->wait_policy, arrival->wait_ms);
     }
     return LOCK_GRANTED;
 }
@@ -159,7 +168,8 @@ enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table 
                       lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE &&
                       entry_is_blocked(run, &arrival, &entry, &gate);
     if (!is_blocked) return LOCK_GRANTED;
-    return txn_wait_for_gate(run, gate, lock->wait_policy, lock->wait_ms);
+    const struct awaited_key awaited = {table->table_id, 0, key->bytes, true};
+    return txn_wait_for_gate(run, gate, &awaited, lock->wait_policy, lock->wait_ms);
 }
 
 /* ---- rows that a range covers (RANGE-LOCK-6) ---- */
@@ -203,5 +213,6 @@ enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
                       lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE;
     if (!is_covered) return txn_lock(run, lock);
     run->txn->met_range = MET_RANGE_OTHER;
-    return txn_wait_for_gate(run, gate, lock->wait_policy, lock->wait_ms);
+    const struct awaited_key awaited = {table->table_id, 0, key->bytes, false};
+    return txn_wait_for_gate(run, gate, &awaited, lock->wait_policy, lock->wait_ms);
 }

@@ -205,14 +205,15 @@ void participant_step_down(struct shard *shard, struct effects *out) {
     CHECK(list_is_empty(&participants->stamping) && list_is_empty(&participants->floor_requested));
 }
 
-static enum status restore_lock(struct shard *shard, const struct shard_txn *txn,
-                                struct lock_name name, enum lock_mode mode) {
+static enum status restore_lock(struct shard *shard, struct shard_txn *txn, struct lock_name name,
+                                enum lock_mode mode) {
     struct lock_request lock = {.name = name,
                                 .owner = txn->slot,
                                 .mode = mode,
                                 .policy = WAIT_NOWAIT,
                                 .now_us = shard->store->now_us,
                                 .need = MEMORY_APPLY};
+    txn_note_intention(txn, name.table_id, mode);
     switch (lock_acquire(shard->locks, &lock)) {
     case LOCK_GRANTED: return STATUS_OK;
     case LOCK_FULL: return STATUS_FULL;
@@ -223,7 +224,7 @@ static enum status restore_lock(struct shard *shard, const struct shard_txn *txn
     UNREACHABLE();
 }
 
-static enum status restore_range(struct shard *shard, const struct shard_txn *txn,
+static enum status restore_range(struct shard *shard, struct shard_txn *txn,
                                  const struct record_op *op) {
     const struct range_request range = {
         .place = {op->table_id, load_le32(op->key.data)},
@@ -234,6 +235,7 @@ static enum status restore_range(struct shard *shard, const struct shard_txn *tx
         .need = MEMORY_APPLY,
         .covers_rows = op->kind == RECORD_OP_SHARED_RANGE &&
                        !store_has_fault(shard->store, FAULT_FORGET_ESCALATION)};
+    txn_note_intention(txn, op->table_id, LOCK_SHARED);
     return range_lock(shard->locks, &range);
 }
 

@@ -351,6 +351,7 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     enum scan_stop stop = locks_entry && scan_trusts_entry(scan, &key, entry)
                               ? SCAN_STOP_NONE
                               : scan_lock_key(scan, &name, &key, &skip);
+    if (stop == SCAN_STOP_LOCK) txn_note_awaited_row(scan->run->txn, key_bytes);
     if (stop != SCAN_STOP_NONE || skip) return stop;
     struct version_read read;
     bool kept = false;

@@ -197,7 +197,10 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
         bool is_duplicate;
         enum lock_outcome outcome = op_lock(run, table, next, &is_duplicate);
         *status_out = write_lock_status(outcome);
-        if (outcome == LOCK_QUEUED) return false;
+        if (outcome == LOCK_QUEUED) {
+            txn_note_awaited_row(run->txn, next->key.bytes);
+            return false;
+        }
         /* Stop at an insert that finds a duplicate key. The request will fail there, so it must not
          * lock any later key (PARTICIPANT-KEY-2). */
         if (*status_out != STATUS_OK || is_duplicate) return true;

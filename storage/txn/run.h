@@ -108,6 +108,22 @@ void txn_note_table(struct shard_txn *txn, struct shard_table *table);
 /* Works like txn_note_table, but returns OLD_SCHEMA if a pending schema change has closed the table
  * to new writers (V3). */
 MUST_USE enum status txn_use_table(struct shard_txn *txn, struct shard_table *table);
+/* Records for the reports on locks that the transaction requests a lock in the table. */
+void txn_add_intention(struct shard_txn *txn, uint32_t table_id, enum lock_mode mode);
+static inline void txn_note_intention(struct shard_txn *txn, uint32_t table_id,
+                                      enum lock_mode mode) {
+    const uint32_t count = txn->intention_count;
+    if (count == 0 || txn->intentions[count - 1].table_id != table_id ||
+        txn->intentions[count - 1].mode < mode)
+        txn_add_intention(txn, table_id, mode);
+}
+/* Returns the strongest mode that the transaction has requested in the table, at least shared. */
+enum lock_mode txn_intention_in(const struct shard_txn *txn, uint32_t table_id);
+/* Records the primary key whose lock request has been queued. A wait for a gate has its own key. */
+static inline void txn_note_awaited_row(struct shard_txn *txn, struct slice key) {
+    if (txn->awaited.name.table_id != 0)
+        txn->awaited_key = (struct awaited_key){.table_id = txn->awaited.name.table_id, .key = key};
+}
 /* Undoes the writes of the current request at once. They are at most one step's work. */
 void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number);
 /* Starts a single-shard commit. The reply to run->message is sent when the commit is confirmed. */

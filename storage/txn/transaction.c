@@ -10,6 +10,7 @@
  */
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/hot_keys.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_report.h"
@@ -61,6 +62,8 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     request_queue_open(&participants->requests, source, 2 * transaction_count_max);
     deadline_open(&participants->finish_deadlines, source);
     wait_report_open(&participants->report, &store->store_arena, transaction_count_max);
+    participants->hot_keys = hot_keys_open(&store->store_arena, shard->id);
+    participants->requests_to_sample = 1;
     return participants;
 }
 
@@ -99,6 +102,9 @@ struct shard_txn *txn_new(struct shard *shard, struct writer_id id) {
     txn->statement_capacity = ARRAY_COUNT(txn->statements_inline);
     txn->tables = txn->tables_inline;
     txn->table_capacity = ARRAY_COUNT(txn->tables_inline);
+    txn->intentions = txn->intentions_inline;
+    txn->intention_capacity = ARRAY_COUNT(txn->intentions_inline);
+    txn->opened_us = shard->store->now_us;
     list_open(&txn->queued);
     list_open(&txn->waiters);
     arena_open(&txn->transaction_arena, shard->store->options.source, 0);
@@ -202,6 +208,29 @@ enum status txn_use_table(struct shard_txn *txn, struct shard_table *table) {
     if (table->is_closing && !txn_has_table(txn, table->table_id)) return STATUS_OLD_SCHEMA;
     txn_note_table(txn, table);
     return STATUS_OK;
+}
+
+/* Returns the index of the transaction's intention in the table, or intention_count. */
+static uint32_t intention_find(const struct shard_txn *txn, uint32_t table_id) {
+    for (uint32_t i = txn->intention_count; i-- > 0;)
+        if (txn->intentions[i].table_id == table_id) return i;
+    return txn->intention_count;
+}
+
+void txn_add_intention(struct shard_txn *txn, uint32_t table_id, enum lock_mode mode) {
+    const uint32_t at = intention_find(txn, table_id);
+    if (at < txn->intention_count) {
+        mode = MAX(mode, txn->intentions[at].mode);
+        txn->intentions[at] = txn->intentions[--txn->intention_count];
+    }
+    txn->intentions = array_grow(&txn->transaction_arena, txn->intentions, txn->intention_count,
+                                 &txn->intention_capacity, sizeof *txn->intentions);
+    txn->intentions[txn->intention_count++] = (struct table_intention){table_id, mode};
+}
+
+enum lock_mode txn_intention_in(const struct shard_txn *txn, uint32_t table_id) {
+    const uint32_t at = intention_find(txn, table_id);
+    return at < txn->intention_count ? txn->intentions[at].mode : LOCK_SHARED;
 }
 
 bool participant_has_writer(const struct shard *shard, uint64_t opened_count, uint32_t table_id) {

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "storage/state/message.h"
 #include "storage/system/wait_edges.h"
+#include "storage/txn/lock_report.h"
 
 #define GROUP_SLOTS 64
 /* Lock waits are reported in one list per group of transaction slots. Once a list has this many
@@ -153,6 +154,18 @@ static bool edge_exists(const struct shard *shard, const struct cycle_edge *edge
             waits_for_stand_in(shard, waiter, edge->holder));
 }
 
+/* Reports the confirmed waits of a cycle in this shard, for the list of the last deadlocks. */
+static void sides_report(struct shard *shard, const struct cycle_edge *victim, struct slice edges,
+                         struct effects *out) {
+    struct reader cycle = reader_of(edges);
+    struct cycle_edge edge;
+    for (uint32_t count = 0; count < DEADLOCK_SIDES_MAX && wait_edges_take_edge(&cycle, &edge);) {
+        if (edge.shard != shard->id) continue;
+        lock_report_deadlock_side(shard, victim, &edge, out);
+        count++;
+    }
+}
+
 void wait_report_on_victim(struct shard *shard, const struct message *message,
                            struct effects *out) {
     CHECK(message->header.kind == MESSAGE_VICTIM);
@@ -166,8 +179,10 @@ void wait_report_on_victim(struct shard *shard, const struct message *message,
         else if (!edge_exists(shard, &edge))
             return;
     }
+    if (victim.shard == shard->id && rest.size > 0) return;
+    sides_report(shard, &victim, message->victim.cycle, out);
     if (victim.shard != shard->id)
         wait_edges_send_cycle(shard, buffer_slice(&rest), out);
-    else if (rest.size == 0)
+    else
         participant_end(shard, find_active(shard, victim.waiter), STATUS_DEADLOCK, out);
 }

@@ -1,0 +1,186 @@
+/* key_print.c: index keys as text for administrators.
+ *
+ * A fixed-width part is decoded by reversing the encoding of key.c. A string's sort key cannot be
+ * reversed, so the string is guessed one character at a time, by comparing the sort key with the
+ * weights of each printable ASCII character.
+ */
+#include "row/format/key_print.h"
+
+#include <math.h>
+
+#include "row/format/row_parts.h"
+#include "row/format/row_private.h"
+#include "row/text/collation.h"
+#include "row/type/convert.h"
+
+#define STRING_CHARS_MAX 100
+#define TEXT_BYTES_MAX   512 /* No further part is printed after this many bytes. */
+#define OMISSION         SLICE_LITERAL("..")
+
+/* ---- values ---- */
+
+static void print_bytes(struct slice bytes, struct buffer *out) {
+    buffer_append(out, SLICE_LITERAL("0x"));
+    for (size_t i = 0; i < MIN(bytes.size, (size_t)STRING_CHARS_MAX); i++)
+        buffer_printf(out, "%02X", bytes.data[i]);
+    if (bytes.size > STRING_CHARS_MAX) buffer_append(out, OMISSION);
+}
+
+static void print_string(struct slice text, uint16_t collation, struct buffer *out) {
+    const uint8_t charset = collation_charset(collation)->id;
+    const struct slice shown = slice_part(text, 0, charset_offset(charset, text, STRING_CHARS_MAX));
+    struct slice utf8;
+    if (charset == CHARSET_BINARY ||
+        charset_convert(charset, CHARSET_UTF8MB4, shown, out->arena, &utf8) != STATUS_OK) {
+        print_bytes(text, out);
+        return;
+    }
+    const struct value value = value_of_string(utf8, COLLATION_DEFAULT);
+    value_print(&value, out);
+    if (shown.size < text.size) buffer_append(out, OMISSION);
+}
+
+static void print_value(const struct row_column *column, const struct value *value,
+                        struct buffer *out) {
+    const struct value named = value_named(value, &column->type, out->arena);
+    if (named.kind == VALUE_STRING)
+        print_string(value_slice(&named), column->collation, out);
+    else if (named.kind == VALUE_JSON)
+        print_bytes(value_slice(&named), out);
+    else
+        value_print(&named, out);
+}
+
+/* Appends the separator before a part. Returns false if the text is too long for that part. */
+static bool begin_part(uint32_t part, size_t text_start, struct buffer *out) {
+    if (part > 0) buffer_append(out, SLICE_LITERAL(", "));
+    if (out->size - text_start < TEXT_BYTES_MAX) return true;
+    buffer_append(out, OMISSION);
+    return false;
+}
+
+void key_print_row(const struct key_layout *layout, struct slice row, struct buffer *out) {
+    const size_t start = out->size;
+    for (uint32_t i = 0; i < layout->part_count && begin_part(i, start, out); i++) {
+        const uint16_t column = layout->parts[i].column;
+        const struct value value = row_value(layout->row, row, column, out->arena);
+        print_value(&layout->row->columns[column], &value, out);
+    }
+}
+
+/* ---- parts of a key ---- */
+
+/* Prints a fixed-width part. A bound of a range may end early, and then stands for the smallest
+ * value with that beginning. */
+static void print_fixed(const struct row_column *column, struct slice part, struct buffer *out) {
+    const uint32_t width = column->width;
+    uint8_t *stored = arena_alloc_zeroed(out->arena, width + sizeof(uint64_t));
+    for (size_t i = 0; i < MIN(part.size, (size_t)width); i++) stored[width - 1 - i] = part.data[i];
+    const bool is_floating = column->read == READ_FLOAT || column->read == READ_DOUBLE;
+    if (is_floating && stored[width - 1] < 0x80) {
+        for (uint32_t i = 0; i < width; i++) stored[i] = (uint8_t)~stored[i];
+    } else if (is_floating || row_read_is_signed(column->read) ||
+               column->read == READ_DECIMAL_LARGE) {
+        stored[width - 1] ^= 0x80;
+    }
+    struct decimal unused;
+    if (column->read == READ_DECIMAL_LARGE &&
+        decimal_load(stored, width, column->scale, &unused) != STATUS_OK) {
+        print_bytes(part, out);
+        return;
+    }
+    const struct value value = row_fixed_value(column, stored, out->arena);
+    if (value_fits(&value, &column->type) && (!is_floating || isfinite(value.d)))
+        print_value(column, &value, out);
+    else
+        print_bytes(part, out);
+}
+
+/* The order in which characters are tried. Lower case comes first, because a collation that ignores
+ * case gives both cases the same weights. */
+static const char alphabet[] = "abcdefghijklmnopqrstuvwxyz0123456789"
+                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ !\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~";
+enum { ALPHABET_COUNT = sizeof alphabet - 1 };
+
+/* Returns a string of ASCII characters whose weights are a prefix of the sort key. */
+static struct slice string_guess(uint16_t collation, struct slice sort_key, struct arena *arena) {
+    struct buffer weights = buffer_of(arena), text = buffer_of(arena);
+    size_t starts[ALPHABET_COUNT + 1] = {0};
+    for (uint32_t i = 0; i < ALPHABET_COUNT; i++) {
+        collation_prefix_key(collation, slice_of(&alphabet[i], 1), &weights);
+        starts[i + 1] = weights.size;
+    }
+    for (uint32_t i = 0; i < ALPHABET_COUNT && text.size < STRING_CHARS_MAX;) {
+        const struct slice weight =
+            slice_part(buffer_slice(&weights), starts[i], starts[i + 1] - starts[i]);
+        if (weight.size == 0 || !slice_equal(slice_part(sort_key, 0, weight.size), weight)) {
+            i++;
+            continue;
+        }
+        buffer_append_byte(&text, (uint8_t)alphabet[i]);
+        sort_key = slice_part(sort_key, weight.size, sort_key.size);
+        i = 0;
+    }
+    return buffer_slice(&text);
+}
+
+/* Prints the bytes of a binary string's sort key, in which 00 ff stands for 00 (COLLATION-2). */
+static void print_binary_key(struct slice sort_key, struct buffer *out) {
+    struct buffer bytes = buffer_of(out->arena);
+    for (size_t i = 0; i < sort_key.size; i++) {
+        const uint8_t byte = sort_key.data[i];
+        if (byte == 0 && (++i == sort_key.size || sort_key.data[i] == 0)) break;
+        buffer_append_byte(&bytes, byte);
+    }
+    print_bytes(buffer_slice(&bytes), out);
+}
+
+static void print_sort_key(const struct row_column *column, struct slice sort_key,
+                           struct buffer *out) {
+    if (column->read == READ_JSON || column->collation == COLLATION_BINARY) {
+        print_binary_key(sort_key, out);
+        return;
+    }
+    const struct slice guess = string_guess(column->collation, sort_key, out->arena);
+    const struct value value = value_of_string(guess, COLLATION_DEFAULT);
+    struct buffer guessed_key = buffer_of(out->arena);
+    collation_sort_key(column->collation, guess, &guessed_key);
+    value_print(&value, out);
+    if (!slice_equal(buffer_slice(&guessed_key), sort_key)) buffer_append(out, OMISSION);
+}
+
+static void print_part(const struct key_layout *layout, uint32_t part, struct slice bytes,
+                       struct buffer *out) {
+    const struct row_column *column = &layout->row->columns[layout->parts[part].column];
+    if ((layout->parts[part].flags & INDEX_PART_DESCENDING) != 0) {
+        uint8_t *ascending = arena_alloc(out->arena, bytes.size);
+        for (size_t i = 0; i < bytes.size; i++) ascending[i] = (uint8_t)~bytes.data[i];
+        bytes = slice_of(ascending, bytes.size);
+    }
+    const struct slice encoded = slice_part(bytes, column->is_nullable ? 1 : 0, bytes.size);
+    if (column->read == READ_NULL || (column->is_nullable && bytes.data[0] == 0))
+        buffer_append(out, SLICE_LITERAL("NULL"));
+    else if (column->read < READ_BINARY)
+        print_fixed(column, encoded, out);
+    else
+        print_sort_key(column, encoded, out);
+}
+
+void key_print(const struct key_layout *layout, struct slice key, struct buffer *out) {
+    const size_t start = out->size;
+    for (uint32_t i = 0; i < layout->part_count && key.size > 0 && begin_part(i, start, out); i++) {
+        size_t size = key_part_size(layout, i, key);
+        if (size == 0) size = key.size;
+        print_part(layout, i, slice_part(key, 0, size), out);
+        key = slice_part(key, size, key.size);
+    }
+}
+
+bool key_has_whole_parts(const struct key_layout *layout, struct slice key) {
+    for (uint32_t i = 0; i < layout->part_count && key.size > 0; i++) {
+        const size_t size = key_part_size(layout, i, key);
+        if (size == 0) return false;
+        key = slice_part(key, size, key.size);
+    }
+    return key.size == 0;
+}
