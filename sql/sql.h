@@ -327,6 +327,8 @@ struct session_options {
     uint32_t capabilities;
     uint16_t collation_id;
     const char *tls_version, *tls_cipher; /* Both are NULL without TLS. */
+    /* "TCP/IP", "Socket" or "SSL/TLS". It is NULL for a session without a client. */
+    const char *transport;
     /* The connection attributes, as the length-encoded name and value pairs that the client sent.
      */
     struct slice attributes;

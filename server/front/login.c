@@ -122,6 +122,7 @@ static struct session *session_of(struct connection *connection,
                                   const struct login_request *request) {
     const struct tls *tls = connection->tls;
     bool is_local_address = connection->peer.is_local;
+    bool is_socket = is_local_address && connection->peer.port == 0;
     struct session_options options = {
         .waiter = &connection->waiter,
         .meter = &connection->meter,
@@ -135,6 +136,9 @@ static struct session *session_of(struct connection *connection,
         .collation_id = request->collation_id,
         .tls_version = tls == NULL ? NULL : tls_version(tls),
         .tls_cipher = tls == NULL ? NULL : tls_cipher(tls),
+        .transport = tls != NULL ? "SSL/TLS"
+                     : is_socket ? "Socket"
+                                 : "TCP/IP",
         .attributes = request->attributes,
         .must_change_password = connection->account.password_expired,
     };

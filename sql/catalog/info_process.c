@@ -1,6 +1,6 @@
 /* info_process.c: the virtual tables that show what the connections of all SQL daemons are doing.
  *
- * They are the process list, and `threads`, `events_stages_current` and the setup tables of
+ * They are the process list, and `events_stages_current` and the setup tables of
  * performance_schema. A connection's thread id is its connection id. An account without PROCESS
  * sees only its own connections.
  */
@@ -187,7 +187,9 @@ static enum status each_connection(struct info_row *row, connection_visitor *vis
     viewer_encode(&viewer, &question);
     buffer_append(&question, lock_waits);
     status = sql_peers_query(self, SQL_PEER_CONNECTIONS, buffer_slice(&question), &answers);
-    if (status == STATUS_OK) status = visit_encoded(row, buffer_slice(&own), visit);
+    if (status != STATUS_OK) return status;
+    sql_peers_warn(self, &answers);
+    status = visit_encoded(row, buffer_slice(&own), visit);
     for (uint32_t i = 0; i < answers.count && status == STATUS_OK; i++)
         status = visit_encoded(row, answers.items[i].text, visit);
     return status;
@@ -215,16 +217,6 @@ static enum status emit_process(struct info_row *row, const struct connection_ro
 }
 
 enum status info_processlist(struct info_row *row) { return each_connection(row, emit_process); }
-
-static enum status emit_thread(struct info_row *row, const struct connection_row *connection) {
-    info_value(row, &connection->values[AT_ID]);
-    info_literal(row, "thread/sql/one_connection");
-    info_literal(row, "FOREGROUND");
-    add_process(row, connection);
-    return info_emit(row);
-}
-
-enum status info_threads(struct info_row *row) { return each_connection(row, emit_thread); }
 
 #define PICOSECONDS_PER_US 1000000
 

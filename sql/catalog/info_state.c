@@ -13,12 +13,15 @@ enum status info_nothing(struct info_row *row) {
     return STATUS_OK;
 }
 
+static bool wants_name(struct info_row *row, const char *name) {
+    if (row->wants == NULL) return true;
+    row->values[0] = value_of_string(slice_of_text(name), COLLATION_UTF8MB3_GENERAL_CI);
+    return row->wants(row->to, row->values, 1);
+}
+
 /* Drivers list a few variables at each login, which must not wait for the stream nodes. */
 static bool wants_variable(struct info_row *row, enum variable variable) {
-    if (row->wants == NULL || !binlog_variable_is_remote(variable)) return true;
-    row->values[0] =
-        value_of_string(slice_of_text(variable_info(variable)->name), COLLATION_UTF8MB3_GENERAL_CI);
-    return row->wants(row->to, row->values, 1);
+    return !binlog_variable_is_remote(variable) || wants_name(row, variable_info(variable)->name);
 }
 
 static enum status rows_of_variables(struct info_row *row, enum ast_scope scope) {
@@ -48,7 +51,7 @@ enum status info_global_variables(struct info_row *row) {
 
 /* ---- status counters ---- */
 
-enum { COUNTERS_MAX = TALLY_COUNT + 70 };
+enum { COUNTERS_MAX = TALLY_COUNT + 90 };
 
 enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST, COUNTER_OWN /* per session */ };
 struct counter {
@@ -169,6 +172,19 @@ static uint32_t put_expiry(const struct sql_server *server, struct counter *out)
     return ARRAY_COUNT(list);
 }
 
+/* A wait is a finished statement that has waited for row locks, and the times are in milliseconds.
+ */
+static uint32_t put_row_locks(const struct sql_server *server, struct counter *out) {
+    const struct wait_total *total = &server->wait_totals[WAIT_ROW_LOCK];
+    const struct counter list[] = {
+        {"Innodb_row_lock_time", total->sum_us / 1000, COUNTER_ADDS},
+        {"Innodb_row_lock_time_max", total->max_us / 1000, COUNTER_GREATEST},
+        {"Innodb_row_lock_waits", total->count, COUNTER_ADDS},
+    };
+    memcpy(out, list, sizeof list);
+    return ARRAY_COUNT(list);
+}
+
 /* Fills `out` with all counters, starting with the Com_* ones, and returns their number. */
 static uint32_t counters_of(const struct sql_server *server, const struct work_counts *work,
                             struct counter out[COUNTERS_MAX]) {
@@ -183,6 +199,7 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
     count += put_expiry(server, out + count);
     out[count++] = (struct counter){"Performance_schema_digest_lost",
                                     digest_table_lost_count(server->digests), COUNTER_ADDS};
+    count += put_row_locks(server, out + count);
     CHECK(count <= COUNTERS_MAX);
     return count;
 }
@@ -231,6 +248,30 @@ static enum status rows_of_counters(struct info_row *row, const struct counter *
     return status;
 }
 
+static uint64_t counter_named(const struct counter *counters, uint32_t count, const char *name) {
+    for (uint32_t i = TALLY_COUNT; i < count; i++)
+        if (strcmp(counters[i].name, name) == 0) return counters[i].number;
+    UNREACHABLE();
+}
+
+/* Emits the counters of row locks that are no sums over the SQL daemons. Only the shards know the
+ * current waits, and they cannot tell below FORMAT_LEVEL_KEYS. */
+static enum status rows_of_row_locks(struct info_row *row, const struct counter *sums,
+                                     uint32_t sum_count) {
+    const uint64_t wait_count = counter_named(sums, sum_count, "Innodb_row_lock_waits");
+    const uint64_t wait_ms = counter_named(sums, sum_count, "Innodb_row_lock_time");
+    struct counter counters[] = {
+        {"Innodb_row_lock_time_avg", wait_ms / MAX(wait_count, (uint64_t)1), COUNTER_ADDS},
+        {"Innodb_row_lock_current_waits", 0, COUNTER_ADDS}};
+    struct lock_reports reports;
+    if (!wants_name(row, counters[1].name)) return rows_of_counters(row, counters, 1);
+    enum status status = cluster_lock_report(session_cluster(row->session), row->session->waiter,
+                                             LOCK_REPORT_WAIT_COUNT, row->arena, &reports);
+    if (status == STATUS_CANCELLED) return status;
+    counters[1].number = reports.wait_count;
+    return rows_of_counters(row, counters, status == STATUS_OK ? 2 : 1);
+}
+
 static enum status rows_of_tls(struct info_row *row) {
     const struct session *session = row->session;
     info_literal(row, "Ssl_cipher");
@@ -261,6 +302,7 @@ static enum status rows_of_status(struct info_row *row, enum ast_scope scope) {
         counters_add(counters, count, answers.items[i].text, row->arena);
     if (scope != AST_SCOPE_GLOBAL) counters_take_own(row->session, counters);
     status = rows_of_counters(row, counters, count);
+    if (status == STATUS_OK) status = rows_of_row_locks(row, counters, count);
     return status == STATUS_OK ? rows_of_tls(row) : status;
 }
 

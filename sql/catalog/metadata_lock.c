@@ -1,5 +1,4 @@
-/* metadata_lock.c: collects the metadata locks of all sessions, and shows them in
- * performance_schema.metadata_locks.
+/* metadata_lock.c: collects the metadata locks of all sessions.
  *
  * A SQL daemon lists its sessions as a sequence of entries. Each entry is an enum entry_tag and the
  * fields of that kind of entry, all as encoded values. A session's entry precedes those of its
@@ -10,8 +9,6 @@
 #include "base/grow.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/info_schema.h"
-#include "sql/catalog/routine.h"
 #include "sql/session/stage.h"
 
 #define ANSWER_TIMEOUT_MS 1000
@@ -285,99 +282,8 @@ enum status metadata_locks_collect(struct sql_server *server, struct waiter *wai
                                          .timeout_ms = ANSWER_TIMEOUT_MS};
     enum status status =
         cluster_query_peers(server->options.cluster, waiter, &spec, arena, &answers);
+    list_out->answers = answers;
     for (uint32_t i = 0; status == STATUS_OK && i < answers.count; i++)
         take_sessions(answers.items[i].text, arena, list_out);
-    return status;
-}
-
-/* ---- performance_schema.metadata_locks ---- */
-
-/* Returns MySQL's name for the lock's mode. */
-static const char *lock_type(const struct metadata_lock *lock) {
-    bool writes = lock->object.mode == TABLE_LOCK_WRITE;
-    enum ast_routine_kind unused_kind;
-    struct slice unused_name;
-    switch (lock->kind) {
-    case METADATA_USE:
-        if (routine_of_lock_name(lock->object.table, &unused_kind, &unused_name)) return "SHARED";
-        if (lock->object.database.size == 0) return "INTENTION_EXCLUSIVE";
-        return writes ? "SHARED_WRITE" : "SHARED_READ";
-    case METADATA_EXPLICIT:
-        if (lock->object.mode == TABLE_LOCK_ALL_READ) return "SHARED";
-        return writes ? "SHARED_NO_READ_WRITE" : "SHARED_READ_ONLY";
-    case METADATA_CHANGE: return "SHARED_UPGRADABLE";
-    case METADATA_NAMED:
-    case METADATA_DDL:
-    case METADATA_PARENT:
-    case METADATA_FUTURE_PARENT:
-    case METADATA_OUTDATED:
-    case METADATA_LOCK_KIND_COUNT: break;
-    }
-    return "EXCLUSIVE";
-}
-
-static void add_name(struct info_row *row, struct slice name) {
-    if (name.size == 0)
-        info_null(row);
-    else
-        info_text(row, name);
-}
-
-/* Adds OBJECT_TYPE, OBJECT_SCHEMA and OBJECT_NAME. */
-static void add_object(struct info_row *row, const struct metadata_lock *lock) {
-    struct slice name = lock->object.table;
-    enum ast_routine_kind kind;
-    if (lock->kind == METADATA_NAMED)
-        info_literal(row, "USER LEVEL LOCK");
-    else if (routine_of_lock_name(lock->object.table, &kind, &name))
-        info_literal(row, routine_kind_name(kind));
-    else if (name.size == 0)
-        info_literal(row, lock->object.database.size == 0 ? "GLOBAL" : "SCHEMA");
-    else
-        info_literal(row, "TABLE");
-    add_name(row, lock->object.database);
-    add_name(row, name);
-}
-
-/* Returns whether a schema change has begun under this lock. The lock then excludes no statement
- * any more, so only the change is shown. */
-static bool has_lapsed(const struct session_locks *session, const struct metadata_lock *lock) {
-    if (lock->kind != METADATA_DDL || lock->is_pending) return false;
-    /* put_session lists the changes last. */
-    for (uint32_t i = session->lock_count; i > 0 && session->locks[i - 1].kind == METADATA_CHANGE;
-         i--)
-        if (table_access_overlaps(&session->locks[i - 1].object, &lock->object)) return true;
-    return false;
-}
-
-static enum status emit_locks(struct info_row *row, const struct session_locks *session) {
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < session->lock_count && status == STATUS_OK; i++) {
-        const struct metadata_lock *lock = &session->locks[i];
-        bool is_explicit = lock->kind == METADATA_NAMED || lock->object.mode == TABLE_LOCK_ALL_READ;
-        /* The kinds after METADATA_CHANGE are no locks, and serve only the deadlock detector. */
-        if (lock->kind > METADATA_CHANGE || has_lapsed(session, lock)) continue;
-        add_object(row, lock);
-        info_null(row);                        /* COLUMN_NAME */
-        info_uint(row, session->id << 24 | i); /* OBJECT_INSTANCE_BEGIN only has to be unique. */
-        info_literal(row, lock_type(lock));
-        info_literal(row, is_explicit ? "EXPLICIT" : "TRANSACTION");
-        info_literal(row, lock->is_pending ? "PENDING" : "GRANTED");
-        info_null(row); /* SOURCE */
-        info_uint(row, session->id);
-        info_null(row); /* OWNER_EVENT_ID */
-        status = info_emit(row);
-    }
-    return status;
-}
-
-enum status info_metadata_locks(struct info_row *row) {
-    struct session *self = row->session;
-    const struct viewer viewer = viewer_of(self);
-    struct session_locks_list list;
-    enum status status =
-        metadata_locks_collect(self->server, self->waiter, &viewer, row->arena, &list);
-    for (uint32_t i = 0; i < list.count && status == STATUS_OK; i++)
-        status = emit_locks(row, &list.items[i]);
     return status;
 }

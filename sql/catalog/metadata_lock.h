@@ -2,7 +2,7 @@
  *
  * No daemon keeps such a list, because a transaction records the objects that it uses only in its
  * own session (V4). The list is collected on demand, for performance_schema.metadata_locks
- * (metadata_lock.c) and for deadlock detection (metadata_deadlock.c).
+ * (monitor/metadata_locks.c) and for deadlock detection (metadata_deadlock.c).
  */
 #ifndef SQL_CATALOG_METADATA_LOCK_H
 #define SQL_CATALOG_METADATA_LOCK_H
@@ -35,6 +35,7 @@ struct session_locks {
 struct session_locks_list {
     struct session_locks *items;
     uint32_t count, capacity;
+    struct peer_query_answers answers; /* They tell whether a daemon was left out. */
 };
 
 /* Asks all SQL daemons for the sessions that `viewer` may see. If `viewer` is NULL, it lists the

@@ -12,6 +12,7 @@
 #include "sql/catalog/consumer.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/monitor/session_rows.h"
 #include "sql/catalog/monitor/statement_pages.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
@@ -268,6 +269,8 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         status = table_use_answer(server, &reader, &arena);
     } else if (question->topic == SQL_PEER_METADATA_LOCKS) {
         metadata_locks_answer(server, &reader, &text);
+    } else if (question->topic == SQL_PEER_SESSION_ROWS) {
+        status = session_rows_answer(server, &reader, &text);
     } else if (question->topic == SQL_PEER_VERDICT) {
         metadata_deadlock_answer(server, &reader);
     } else if (question->topic == SQL_PEER_QUOTA_USE) {

@@ -29,10 +29,11 @@ enum sql_peer_topic {
     SQL_PEER_QUOTA_CONNECTIONS, /* Requests the number of one account's connections (quota.c). */
     /* Requests the locks and waits of a daemon's sessions (metadata_lock.c). */
     SQL_PEER_METADATA_LOCKS,
-    SQL_PEER_VERDICT,      /* Ends a wait that is part of a deadlock (metadata_deadlock.c). */
-    SQL_PEER_REPLICAS,     /* Requests a daemon's rows of SHOW REPLICAS (consumer.c). */
-    SQL_PEER_SUPERSEDE,    /* Ends the earlier dumps of a reconnected consumer (consumer.c). */
-    SQL_PEER_INSERT_LIMIT, /* Sends a struct insert_limit of the purge (sql_peer.c). */
+    SQL_PEER_VERDICT,           /* Ends a wait that is part of a deadlock (metadata_deadlock.c). */
+    SQL_PEER_REPLICAS,          /* Requests a daemon's rows of SHOW REPLICAS (consumer.c). */
+    SQL_PEER_SUPERSEDE,         /* Ends the earlier dumps of a reconnected consumer (consumer.c). */
+    SQL_PEER_INSERT_LIMIT,      /* Sends a struct insert_limit of the purge (sql_peer.c). */
+    SQL_PEER_SESSION_ROWS = 40, /* Requests rows about a daemon's sessions (session_rows.c). */
     /* These request a page of statement statistics, and reset them (monitor/statement_pages.c). */
     SQL_PEER_STATEMENTS = 50,
     SQL_PEER_RESET_STATEMENTS,

@@ -99,6 +99,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
         .isolation =
             isolation_of((enum ast_isolation)transaction->next_isolation, session->settings),
         .kind = kind,
+        .is_of_client = true,
         .access = is_read_only ? TXN_READ_ONLY : TXN_READ_WRITE,
         .lock_wait_ms = session->settings->lock_wait_ms,
         .session_floor = transaction->floor,

@@ -15,6 +15,7 @@
 #define SYSTEM_DATABASE SLICE_LITERAL("mysql")
 
 struct account_list;
+struct deadlock_log;
 struct digest_table;
 struct event_scheduler;
 struct info_row;
@@ -65,6 +66,8 @@ struct sql_server {
     uint64_t uuid_short_last; /* The last value of UUID_SHORT(). */
     struct list sessions;     /* The oldest session is first. */
     struct map sessions_by_id;
+    struct map sessions_by_waiter;  /* It is never iterated, because its keys are addresses. */
+    struct deadlock_log *deadlocks; /* sql/catalog/monitor/deadlock_log.c */
     uint64_t statement_bytes_max, memory_bytes;
     uint64_t connections_bytes_max; /* global_connection_memory_limit */
     /* The counts of sessions that have ended or reset their counters. */

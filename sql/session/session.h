@@ -43,6 +43,7 @@ struct identity {
     struct slice user_at_host, current_user; /* The values of USER() and CURRENT_USER(). */
     struct slice attributes;
     const char *tls_version, *tls_cipher; /* NULL without TLS */
+    const char *transport;                /* As in struct session_options. */
     uint32_t capabilities;
     uint16_t collation_id;
 };
@@ -171,6 +172,11 @@ static inline const struct principal *session_principal(const struct session *se
 /* Returns the source of all memory that belongs to the session (sql/session/memory.h). */
 static inline struct chunk_source *session_source(const struct session *session) {
     return &session->memory.meter->source;
+}
+/* Returns the session that runs on the fiber of `waiter`, or NULL if none does. */
+static inline struct session *session_of_waiter(const struct sql_server *server,
+                                                const struct waiter *waiter) {
+    return map_find(&server->sessions_by_waiter, (uintptr_t)waiter);
 }
 static inline struct cluster *session_cluster(const struct session *session) {
     return session->server->options.cluster;

@@ -208,3 +208,11 @@ enum status user_variable_type(const struct session *session, struct slice name,
     *type_out = type_of(&variable->kept.value);
     return STATUS_OK;
 }
+
+bool user_variable_next(const struct session *session, uint32_t *cursor_io, struct slice *name_out,
+                        struct value *value_out) {
+    const struct user_variable *variable =
+        slice_map_next(&session->user_variables->by_name, cursor_io, name_out);
+    if (variable != NULL) *value_out = variable->kept.value;
+    return variable != NULL;
+}

@@ -20,5 +20,9 @@ MUST_USE enum status user_variable_set(void *session, struct slice name, const s
 /* Returns the type of the variable's current value, or NOT_FOUND if it is unset or NULL. */
 MUST_USE enum status user_variable_type(const struct session *session, struct slice name,
                                         struct column_type *type_out);
+/* Iterates over the variables, with *cursor_io at 0 first. The results are valid until the session
+ * next runs. */
+bool user_variable_next(const struct session *session, uint32_t *cursor_io, struct slice *name_out,
+                        struct value *value_out);
 
 #endif

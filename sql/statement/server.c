@@ -10,6 +10,7 @@
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/monitor/deadlock_log.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
@@ -100,6 +101,8 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->fire = routine_fire;
     const struct ddl_watch watch = {metadata_deadlock_search, server, METADATA_DEADLOCK_US / 1000};
     cluster_set_ddl_watch(options->cluster, &watch);
+    map_open(&server->sessions_by_waiter, server->source);
+    server->deadlocks = deadlock_log_open(server);
     globals_load(server, options);
     quotas_open(server);
     if (options->connections_max != 0)
@@ -122,6 +125,8 @@ void sql_server_close(struct sql_server *server) {
     limit_list_close(server->limits);
     account_list_close(server->accounts);
     map_close(&server->sessions_by_id);
+    map_close(&server->sessions_by_waiter);
+    deadlock_log_close(server->deadlocks);
     slice_map_close(&server->redis_leaders);
     struct arena arena = server->arena; /* A copy, because the server lives in its own arena. */
     arena_close(&arena);

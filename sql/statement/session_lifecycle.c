@@ -74,6 +74,7 @@ static const struct identity *identity_of(struct session *session,
         .attributes = arena_copy(arena, options->attributes),
         .tls_version = options->tls_version,
         .tls_cipher = options->tls_cipher,
+        .transport = options->transport,
         .capabilities = options->capabilities,
         .collation_id = options->collation_id};
     return identity;
@@ -136,6 +137,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     list_push_last(&server->sessions, &session->link);
     void *before = map_put(&server->sessions_by_id, session->id, session);
     CHECK(before == NULL);
+    map_put(&server->sessions_by_waiter, (uintptr_t)session->waiter, session);
     return session;
 }
 
@@ -156,6 +158,8 @@ void session_close(struct session *session) {
     list_remove(&session->link);
     void *removed = map_remove(&server->sessions_by_id, session->id);
     CHECK(removed == session);
+    if (session_of_waiter(server, session->waiter) == session)
+        map_remove(&server->sessions_by_waiter, (uintptr_t)session->waiter);
     charset_sink_close(session);
     table_lock_close(session);
     metadata_wait_close(session);

@@ -3,6 +3,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/catalog/monitor/engine_status.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
 #include "sql/statement/replica/replica.h"
@@ -165,6 +166,27 @@ static enum status show_database(struct session *session, const struct ast_show 
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
+/* ---- ENGINE ---- */
+
+/* MUTEX and LOGS have no rows, because a shard has no latches and InnoDB lists no logs either. */
+static enum status show_engine(struct session *session, const struct ast_show *show) {
+    static const struct text_column columns[] = {{"Type", COLUMN_VARCHAR, 10},
+                                                 {"Name", COLUMN_VARCHAR, 512},
+                                                 {"Status", COLUMN_VARCHAR, 16383}};
+    const bool is_status = slice_equal(show->channel, SLICE_LITERAL("STATUS"));
+    struct slice text = SLICE_EMPTY;
+    if (!slice_equal_nocase(show->word, SLICE_LITERAL("InnoDB")) &&
+        !slice_equal_nocase(show->word, SLICE_LITERAL("ALL")))
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "SHOW ENGINE for another engine than InnoDB");
+    enum status status = is_status ? engine_status_text(session, &text) : STATUS_OK;
+    if (status != STATUS_OK) return status;
+    show_send_columns(session, columns, ARRAY_COUNT(columns));
+    struct value row[] = {text_value(SLICE_LITERAL("InnoDB")), text_value(SLICE_EMPTY),
+                          text_value(text)};
+    return is_status ? answer_row(session, row, ARRAY_COUNT(row)) : STATUS_OK;
+}
+
 /* ---- features that Tessera lacks ---- */
 
 /* Fails unless the statement names the default replication channel, whose name is empty. */
@@ -231,6 +253,7 @@ enum status show_run(struct session *session, const struct ast_statement *statem
     case AST_SHOW_CREATE_EVENT:
     case AST_SHOW_CREATE_FUNCTION: return routine_show(session, show);
     case AST_SHOW_CREATE_DATABASE: return show_database(session, show);
+    case AST_SHOW_ENGINE: return show_engine(session, show);
     case AST_SHOW_GRANTS: return grant_show(session, show);
     case AST_SHOW_CREATE_USER: return grant_show_create_user(session, show);
     case AST_SHOW_BINARY_LOG_STATUS: return show_binary_log_status(session);
