@@ -292,19 +292,29 @@ enum status socket_connect(const char *address, int *fd_out) {
     return STATUS_OK;
 }
 
-/* Returns whether the listening process belongs to this user or to root. A cleaner of temporary
- * files may remove the directory of a running cluster's sockets, and another user may then create
- * it again. So the check at the start of a daemon is not enough. */
-static bool listener_is_trusted(int fd) {
-    struct ucred listener;
-    socklen_t size = sizeof listener;
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &size) != 0) return false;
-    return listener.uid == geteuid() || listener.uid == 0;
+bool socket_peer_is_trusted(int fd) {
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+    if (!socket_is_unix(fd) || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
+        return false;
+    return peer.uid == geteuid() || peer.uid == 0;
 }
 
+bool socket_peer_parse(const char *host, uint16_t port, struct socket_peer *peer_out) {
+    struct in6_addr number;
+    if (strlen(host) >= sizeof peer_out->host || port == 0 ||
+        inet_pton(strchr(host, ':') != NULL ? AF_INET6 : AF_INET, host, &number) != 1)
+        return false;
+    *peer_out = (struct socket_peer){.port = port, .is_local = host_is_loopback(host)};
+    strcpy(peer_out->host, host);
+    return true;
+}
+
+/* A cleaner of temporary files may remove the directory of a running cluster's sockets, and another
+ * user may then create it again. So the check at the start of a daemon is not enough. */
 enum status socket_connect_daemon(const char *address, int *fd_out) {
     enum status status = socket_connect(address, fd_out);
-    if (status != STATUS_OK || !address_is_unix(address) || listener_is_trusted(*fd_out))
+    if (status != STATUS_OK || !address_is_unix(address) || socket_peer_is_trusted(*fd_out))
         return status;
     close(*fd_out);
     return STATUS_DENIED;

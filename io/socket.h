@@ -19,6 +19,11 @@ struct socket_peer {
     bool is_local; /* The client uses a Unix socket or the loopback interface. */
 };
 
+/* Makes a peer of a numeric IPv4 or IPv6 address and a port. Returns false if either is invalid. */
+bool socket_peer_parse(const char *host, uint16_t port, struct socket_peer *peer_out);
+/* Returns whether `fd` is a Unix socket whose other end belongs to this user or to root. */
+bool socket_peer_is_trusted(int fd);
+
 /* The users that may connect to a Unix socket. With SOCKET_EVERYBODY, that is every user who may
  * search its directory. */
 enum socket_access { SOCKET_OWNER, SOCKET_EVERYBODY };

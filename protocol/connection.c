@@ -364,6 +364,10 @@ void protocol_next(struct protocol *protocol, struct protocol_effect *effect_out
 
 /* ---- Answers from the driver ---- */
 
+void protocol_set_client_host(struct protocol *protocol, struct slice host) {
+    protocol->options.client_host = host;
+}
+
 void protocol_tls_started(struct protocol *protocol) {
     if (protocol->machine.state == CLOSED) return;
     CHECK(protocol->machine.state == TLS);

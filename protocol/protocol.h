@@ -329,6 +329,8 @@ struct credential {
 };
 
 void protocol_tls_started(struct protocol *protocol);
+/* Replaces protocol_options.client_host, before the first bytes are received. */
+void protocol_set_client_host(struct protocol *protocol, struct slice host);
 void protocol_give_credential(struct protocol *protocol, const struct credential *credential);
 /* Supplies the public key in PEM format. If it is empty, the login fails. */
 void protocol_give_public_key(struct protocol *protocol, struct slice pem);

@@ -19,7 +19,8 @@ struct connection {
     bool is_logged_in;  /* The connection counts towards max_connections. */
     bool is_client;     /* The connection counts in the daemon's load and in Threads_connected. */
     bool may_start_tls; /* The next byte is the first, and tells whether the client uses TLS. */
-    bool has_sent_all;  /* The client has closed its half of the connection. */
+    bool is_relayed;   /* `peer` is the client of a trusted proxy, such as the console (MYSQL-1). */
+    bool has_sent_all; /* The client has closed its half of the connection. */
     struct loop_watch watch;
     struct meter meter; /* Accounts for all memory of the connection and its session. */
     const struct dialect *dialect;
@@ -54,6 +55,7 @@ struct connection {
             /* Maps the id of a prepared statement to its struct statement (command.c). */
             struct map statements;
             uint16_t collation_id;
+            bool may_be_relayed; /* The next bytes are the first on a Unix socket (MYSQL-1). */
         };
     };
 };

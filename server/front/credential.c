@@ -33,6 +33,14 @@ void credential_give_public_key(struct connection *connection) {
 void credential_give(struct connection *connection, const struct login *login) {
     struct sql_refusal refusal;
     struct sql_account account = {0};
+    /* The address of a relayed client was not known when its connection was accepted. */
+    if (connection->is_relayed && login_host_is_refused(connection)) {
+        connection->front->counters->aborted_connects++;
+        protocol_end(connection->protocol, ER_HOST_NOT_PRIVILEGED,
+                     mysql_error_print(ER_HOST_NOT_PRIVILEGED, refusal.text, sizeof refusal.text,
+                                       connection->peer.host));
+        return;
+    }
     enum status status = login_find_account(connection, login->user, &account);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         protocol_end(connection->protocol, ER_SERVER_SHUTDOWN, SLICE_EMPTY);

@@ -111,8 +111,9 @@ static enum mysql_error account_objection(const struct connection *connection,
                                           const struct sql_account *account,
                                           uint32_t capabilities) {
     if (account->is_locked) return ER_ACCOUNT_HAS_BEEN_LOCKED;
-    if (account->needs_tls && connection->tls == NULL && connection->peer.port != 0)
-        return ER_ACCESS_DENIED_ERROR;
+    bool is_secure =
+        connection->tls != NULL || connection->peer.port == 0 || connection->is_relayed;
+    if (account->needs_tls && !is_secure) return ER_ACCESS_DENIED_ERROR;
     if (account->password_expired && (capabilities & CAPABILITY_EXPIRED_PASSWORDS) == 0)
         return ER_MUST_CHANGE_PASSWORD_LOGIN;
     return ER_NONE;
@@ -185,7 +186,7 @@ bool login_open_session(struct connection *connection, const struct sql_account 
 
 /* ---- clear-text passwords ---- */
 
-static bool host_is_refused(const struct connection *connection) {
+bool login_host_is_refused(const struct connection *connection) {
     return !connection->peer.is_local && sql_server_is_open_to_all(connection->front->server);
 }
 
@@ -208,7 +209,7 @@ static bool login_authenticate(struct connection *connection, const struct passw
 
 bool login_by_password(struct connection *connection, const struct password_login *login,
                        struct sql_refusal *refusal_out) {
-    if (host_is_refused(connection)) { /* FRONT-2 */
+    if (login_host_is_refused(connection)) { /* FRONT-2 */
         connection->front->counters->aborted_connects++;
         refusal_out->error = ER_HOST_NOT_PRIVILEGED;
         mysql_error_print(ER_HOST_NOT_PRIVILEGED, refusal_out->text, sizeof refusal_out->text,
@@ -233,7 +234,7 @@ bool login_is_current(struct connection *connection, struct slice user) {
     struct sql_account account;
     struct login_names names;
     struct sql_refusal refusal;
-    if (connection->session == NULL || host_is_refused(connection)) return false;
+    if (connection->session == NULL || login_host_is_refused(connection)) return false;
     if (login_find_account(connection, user, &account) != STATUS_OK) return false;
     names_take(&names, connection, user);
     return account.id == known->id && slice_equal(account.user, known->user) &&

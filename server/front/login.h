@@ -36,6 +36,8 @@ struct login_request {
     struct slice attributes;
 };
 
+/* Returns whether the client is on another host while no account has a password (FRONT-2). */
+bool login_host_is_refused(const struct connection *connection);
 /* Finds the account of a user at the client's host. Its slices are valid until the fiber waits. */
 MUST_USE enum status login_find_account(struct connection *connection, struct slice user,
                                         struct sql_account *account_out);

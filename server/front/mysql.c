@@ -1,8 +1,20 @@
 /* mysql.c: the dialect of MySQL clients, which carries out the effects of protocol/protocol.h.
  *
  * credential.c answers the effects of a login, and command.c runs the commands.
+ *
+ *   (MYSQL-1) A client of the Unix socket may begin with a header of HAProxy's PROXY protocol,
+ *       version 1. The connection then counts as an encrypted one from the address in the header.
+ *       The console logs browsers in like this. Only the daemon's own user and root may send the
+ *       header, because they can read all data anyway. From any other client, and at a daemon that
+ *       does not know the header, it is a malformed packet that ends the connection.
  */
+#include <stdio.h>
+
+#include "base/text.h"
 #include "server/front/connection.h"
+
+#define PROXY_PREFIX SLICE_LITERAL("PROXY ")
+enum { PROXY_HEADER_BYTES_MAX = 107 };
 
 /* While no account has a password, clients from other hosts are refused (FRONT-2). */
 static bool mysql_refuse(struct front *front, int fd, const struct socket_peer *peer) {
@@ -36,6 +48,7 @@ static void mysql_open(struct connection *connection) {
     connection->protocol = protocol_open(&connection->meter.source, &options);
     map_open(&connection->statements, &connection->meter.source);
     result_open(&connection->result, connection);
+    connection->may_be_relayed = connection->peer.port == 0;
 }
 
 static void mysql_close(struct connection *connection) {
@@ -43,7 +56,27 @@ static void mysql_close(struct connection *connection) {
     map_close(&connection->statements);
 }
 
+/* Returns the bytes after a valid header, or else all of them (MYSQL-1). */
+static struct slice mysql_take_proxy_header(struct connection *connection, struct slice bytes) {
+    char line[PROXY_HEADER_BYTES_MAX + 1], host[SOCKET_HOST_BYTES_MAX], port[6];
+    uint64_t number;
+    connection->may_be_relayed = false;
+    if (!slice_equal(slice_part(bytes, 0, PROXY_PREFIX.size), PROXY_PREFIX)) return bytes;
+    const uint8_t *end = memchr(bytes.data, '\n', MIN(bytes.size, (size_t)PROXY_HEADER_BYTES_MAX));
+    if (end == NULL || !socket_peer_is_trusted(connection->watch.fd)) return bytes;
+    const size_t size = (size_t)(end + 1 - bytes.data);
+    snprintf(line, sizeof line, "%.*s", (int)size, (const char *)bytes.data);
+    if (sscanf(line, "PROXY TCP%*1[46] %63s %*s %5s", host, port) != 2 ||
+        text_parse_u64(slice_of_text(port), &number) != STATUS_OK || number > UINT16_MAX ||
+        !socket_peer_parse(host, (uint16_t)number, &connection->peer))
+        return bytes;
+    connection->is_relayed = true;
+    protocol_set_client_host(connection->protocol, connection_host(connection));
+    return slice_part(bytes, size, bytes.size);
+}
+
 static void mysql_receive(struct connection *connection, struct slice bytes) {
+    if (connection->may_be_relayed) bytes = mysql_take_proxy_header(connection, bytes);
     protocol_receive(connection->protocol, bytes);
 }
 
