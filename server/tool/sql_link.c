@@ -13,7 +13,7 @@
 
 #include "base/limits.h"
 
-enum { CONNECT_TIMEOUT_S = 10 };
+enum { CONNECT_TIMEOUT_S = 10, PROXY_HEADER_BYTES_MAX = 160, COLLATION_BINARY_ID = 63 };
 
 /* ---- files that the server asks for ---- */
 
@@ -88,6 +88,17 @@ static void connection_set_tls(MYSQL *connection, const struct sql_servers *serv
     mysql_options(connection, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
 }
 
+/* The library borrows `header` until it has connected. */
+static void connection_set_client(MYSQL *connection, const struct socket_peer *client,
+                                  char header[PROXY_HEADER_BYTES_MAX]) {
+    const bool is_ipv6 = strchr(client->host, ':') != NULL;
+    snprintf(header, PROXY_HEADER_BYTES_MAX, "PROXY TCP%d %s %s %u 0\r\n", is_ipv6 ? 6 : 4,
+             client->host, is_ipv6 ? "::" : "0.0.0.0", client->port);
+    /* Without the header, the client would log in as a local one. */
+    if (mysql_optionsv(connection, MARIADB_OPT_PROXY_HEADER, header, strlen(header)) != 0)
+        die("the MySQL client library cannot send a PROXY header. Install a newer libmariadb.");
+}
+
 enum status sql_link_open(struct sql_link *link, const struct sql_servers *servers, uint32_t index,
                           uint32_t timeout_s) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -95,9 +106,10 @@ enum status sql_link_open(struct sql_link *link, const struct sql_servers *serve
     CHECK(index < servers->count && !sql_link_is_open(link));
     const struct sql_address *address = &servers->addresses[index];
     const bool is_tcp = address->port != 0;
-    const unsigned int connect_s = CONNECT_TIMEOUT_S, sends_files = 1;
+    const unsigned int connect_s = CONNECT_TIMEOUT_S, sends_files = servers->client == NULL;
     const unsigned int protocol = is_tcp ? MYSQL_PROTOCOL_TCP : MYSQL_PROTOCOL_SOCKET;
-    const size_t packet_bytes_max = GIB;
+    const size_t packet_bytes_max = servers->client == NULL ? GIB : SQL_RELAYED_ROW_BYTES_MAX;
+    char header[PROXY_HEADER_BYTES_MAX];
     MYSQL *connection = link->connection = mysql_init(NULL);
     if (connection == NULL) die_no_memory("a connection");
     mysql_options(connection, MYSQL_OPT_PROTOCOL, &protocol);
@@ -110,6 +122,7 @@ enum status sql_link_open(struct sql_link *link, const struct sql_servers *serve
     mysql_set_local_infile_handler(connection, upload_open, upload_read, upload_close,
                                    upload_describe, link);
     if (is_tcp) connection_set_tls(connection, servers);
+    if (servers->client != NULL) connection_set_client(connection, servers->client, header);
     enum status status = STATUS_OK;
     if (mysql_real_connect(connection, is_tcp ? address->name : "localhost", servers->user,
                            servers->password, NULL, address->port, is_tcp ? NULL : address->name,
@@ -127,14 +140,18 @@ enum status sql_link_open(struct sql_link *link, const struct sql_servers *serve
 
 /* ---- statements ---- */
 
+static enum status link_begin_rows(struct sql_link *link) {
+    if (mysql_field_count(link->connection) == 0) return STATUS_OK;
+    link->result = mysql_use_result(link->connection);
+    return link->result != NULL ? STATUS_OK : link_fail(link);
+}
+
 enum status sql_link_query(struct sql_link *link, struct slice statement) {
     CHECK(link->result == NULL);
     if (!sql_link_is_open(link)) return STATUS_UNAVAILABLE;
     if (mysql_real_query(link->connection, (const char *)statement.data, statement.size) != 0)
         return link_fail(link);
-    if (mysql_field_count(link->connection) == 0) return STATUS_OK;
-    link->result = mysql_use_result(link->connection);
-    return link->result != NULL ? STATUS_OK : link_fail(link);
+    return link_begin_rows(link);
 }
 
 enum status sql_link_next(struct sql_link *link, struct slice *fields_out, uint32_t count) {
@@ -162,6 +179,67 @@ enum status sql_link_run(struct sql_link *link, struct slice statement) {
 
 uint64_t sql_link_affected_rows(const struct sql_link *link) {
     return mysql_affected_rows(link->connection);
+}
+
+uint32_t sql_link_warning_count(const struct sql_link *link) {
+    return mysql_warning_count(link->connection);
+}
+
+enum status sql_link_use(struct sql_link *link, const char *database) {
+    if (!sql_link_is_open(link)) return STATUS_UNAVAILABLE;
+    return mysql_select_db(link->connection, database) == 0 ? STATUS_OK : link_fail(link);
+}
+
+bool sql_link_has_more_results(const struct sql_link *link) {
+    return mysql_more_results(link->connection);
+}
+
+enum status sql_link_finish(struct sql_link *link) {
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK) {
+        status = sql_link_next(link, NULL, 0);
+        if (status != STATUS_END || !sql_link_has_more_results(link)) continue;
+        status = mysql_next_result(link->connection) == 0 ? link_begin_rows(link) : link_fail(link);
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+int sql_link_socket(const struct sql_link *link) { return mysql_get_socket(link->connection); }
+
+uint32_t sql_link_column_count(const struct sql_link *link) {
+    return link->result == NULL ? 0 : mysql_num_fields(link->result);
+}
+
+/* Returns NULL for the types whose values are strings of characters or bytes. */
+static const char *type_family(enum enum_field_types type) {
+    switch ((int)type) {
+    case MYSQL_TYPE_TINY:
+    case MYSQL_TYPE_SHORT:
+    case MYSQL_TYPE_INT24:
+    case MYSQL_TYPE_LONG:
+    case MYSQL_TYPE_LONGLONG:
+    case MYSQL_TYPE_YEAR: return "integer";
+    case MYSQL_TYPE_DECIMAL:
+    case MYSQL_TYPE_NEWDECIMAL: return "decimal";
+    case MYSQL_TYPE_FLOAT:
+    case MYSQL_TYPE_DOUBLE: return "float";
+    case MYSQL_TYPE_DATE: return "date";
+    case MYSQL_TYPE_TIME: return "time";
+    case MYSQL_TYPE_DATETIME:
+    case MYSQL_TYPE_TIMESTAMP: return "datetime";
+    case MYSQL_TYPE_JSON: return "json";
+    case MYSQL_TYPE_NULL: return "null";
+    }
+    return NULL;
+}
+
+struct sql_column sql_link_column(const struct sql_link *link, uint32_t index) {
+    const MYSQL_FIELD *field = mysql_fetch_field_direct(link->result, index);
+    const char *family = type_family(field->type);
+    const bool is_binary = family == NULL && field->charsetnr == COLLATION_BINARY_ID;
+    if (family == NULL) family = is_binary ? "binary" : "text";
+    return (struct sql_column){slice_of(field->name, field->name_length), family,
+                               IS_NUM(field->type) && field->type != MYSQL_TYPE_NULL, is_binary};
 }
 
 enum status sql_link_send(struct sql_link *link, struct slice statement,

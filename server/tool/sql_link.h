@@ -38,7 +38,12 @@ struct sql_servers {
     enum sql_tls tls;
     /* If it is not NULL, the certificate must be signed by this CA and must name the host. */
     const char *ca_file;
+    /* If it is not NULL, the links act for this client, and a SQL daemon chooses the account by the
+     * client's address (MYSQL-1). Such a link cannot run LOAD DATA LOCAL, and fails at a row of
+     * more than SQL_RELAYED_ROW_BYTES_MAX. The addresses must be Unix sockets. */
+    const struct socket_peer *client;
 };
+#define SQL_RELAYED_ROW_BYTES_MAX ((size_t)16 << 20)
 
 /* The options by which a command finds the cluster's SQL daemons. They must start zeroed. */
 struct sql_options {
@@ -51,6 +56,10 @@ void sql_options_settings(struct sql_options *options,
 /* Finds the servers of --host, or else the SQL daemons of the data directory, whose owner the
  * process then becomes. Returns false after printing a message. */
 bool sql_servers_find(const struct sql_options *options, struct sql_servers *servers_out);
+struct deployment;
+/* Adds the Unix sockets of a host's SQL daemons to `servers`, beginning with those that serve.
+ * Returns the number of those, or 0 if a socket is unsafe. */
+uint32_t sql_servers_list_local(const struct deployment *deployment, struct sql_servers *servers);
 /* Parses HOST, HOST:PORT or [IPV6]:PORT. Returns false if the text is none of them. */
 bool sql_address_parse(struct slice text, struct sql_address *address_out);
 
@@ -80,6 +89,25 @@ MUST_USE enum status sql_link_query(struct sql_link *link, struct slice statemen
  * a field that the row lacks. The bytes are valid until the next call. */
 MUST_USE enum status sql_link_next(struct sql_link *link, struct slice *fields_out, uint32_t count);
 uint64_t sql_link_affected_rows(const struct sql_link *link);
+uint32_t sql_link_warning_count(const struct sql_link *link);
+/* Selects the default database. */
+MUST_USE enum status sql_link_use(struct sql_link *link, const char *database);
+/* Returns whether the statement has further results, as a CALL may have. */
+bool sql_link_has_more_results(const struct sql_link *link);
+/* Discards the remaining rows and results of the statement. */
+MUST_USE enum status sql_link_finish(struct sql_link *link);
+/* Returns the socket. Another thread may shut a duplicate of it down to interrupt the link. */
+int sql_link_socket(const struct sql_link *link);
+
+/* A column of the rows that are being read. The name is valid until their end. */
+struct sql_column {
+    struct slice name;
+    const char *type; /* The type's family in lower case, such as "integer" or "text". */
+    bool is_number, is_binary;
+};
+/* Returns 0 if the statement has no rows to read. */
+uint32_t sql_link_column_count(const struct sql_link *link);
+struct sql_column sql_link_column(const struct sql_link *link, uint32_t index);
 
 /* The bytes for a statement that asks the client for a file. A link never reads a real file. */
 struct sql_source {

@@ -71,8 +71,8 @@ static bool password_read(const char *path, const char *label, struct sql_server
     return true;
 }
 
-/* Lists the daemons that serve first. The others may come back while the command runs. */
-static bool servers_list_local(const struct deployment *deployment, struct sql_servers *servers) {
+/* The daemons that do not serve may come back while a command runs. */
+uint32_t sql_servers_list_local(const struct deployment *deployment, struct sql_servers *servers) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     uint32_t serving_count = 0;
     for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
@@ -83,7 +83,7 @@ static bool servers_list_local(const struct deployment *deployment, struct sql_s
         /* The kernel's limit for the path of a socket is lower. */
         snprintf(address.name, sizeof address.name, "%.*s", SQL_ADDRESS_BYTES_MAX - 1, path);
         /* Another user's socket must not get root's password. */
-        if (!ownership_check_entry(address.name)) return false;
+        if (!ownership_check_entry(address.name)) return 0;
         uint32_t place = servers->count++;
         if (deployment_node_serves(deployment, &nodes[i]) &&
             !process_is_paused(deployment_node_pid(deployment, &nodes[i]))) {
@@ -92,9 +92,7 @@ static bool servers_list_local(const struct deployment *deployment, struct sql_s
         }
         servers->addresses[place] = address;
     }
-    if (serving_count == 0)
-        log_error("no SQL daemon serves in %s. `tessera status` shows why.", deployment->directory);
-    return serving_count > 0;
+    return serving_count;
 }
 
 bool sql_servers_find(const struct sql_options *options, struct sql_servers *servers_out) {
@@ -105,8 +103,12 @@ bool sql_servers_find(const struct sql_options *options, struct sql_servers *ser
         return false;
     if (options->hosts != NULL) return servers_parse(options->hosts, servers_out);
     struct node_call call = {.takes = CALL_WITHOUT_NODE, .directory = options->directory};
-    if (!tool_read_cluster(&call) || !servers_list_local(&call.deployment, servers_out))
+    if (!tool_read_cluster(&call)) return false;
+    if (sql_servers_list_local(&call.deployment, servers_out) == 0) {
+        log_error("no SQL daemon serves in %s. `tessera status` shows why.",
+                  call.deployment.directory);
         return false;
+    }
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(&call.deployment, NULL, ROOT_PASSWORD_FILE, path);
     if (options->user != NULL || options->password_file != NULL || !file_exists(path)) return true;
