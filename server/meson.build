@@ -94,6 +94,7 @@ server_sources = files(
     'tool/scale_nodes.c',
     'tool/supervisor.c',
     'tool/switchover.c',
+    'tool/console_node.c',
     'tool/daemon_link.c',
     'tool/demo.c',
     'tool/demo_client.c',
@@ -172,6 +173,7 @@ server_lib = static_library('tessera_server', server_sources, sql_headers,
 server_dep = declare_dependency(link_with: server_lib, dependencies: server_below + [mariadb_dep])
 
 subdir('bench')
+subdir('console')
 
 # Each program has its main() in a file outside the library, and lists the modules that it links.
 server_directory = meson.current_source_dir()
@@ -179,7 +181,7 @@ server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
     'tessera-streamd': ['streamd.c', [io_dep, binlog_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],
-    'tessera': ['tessera.c', [workloads_dep, io_dep, mariadb_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
+    'tessera': ['tessera.c', [workloads_dep, console_dep, io_dep, mariadb_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
     'tessera-sqld': ['sqld.c', server_below],
 }
 server_executables = []

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/bench/command.h"
+#include "server/console/console.h"
 #include "server/process/suggestion.h"
 #include "server/tool/tool.h"
 
@@ -43,6 +44,7 @@ static const char usage[] =
     "  supervise    Run one daemon, and restart it whenever it exits.\n"
     "  etcd-member  Run this host's member of the cluster's etcd. `up` starts it.\n"
     "  archiver     Carry out this host's backup schedule. `backup schedule` starts it.\n"
+    "  console      Serve this host's web console and /metrics. `up` starts it.\n"
     "  demo         Kill a node of a temporary cluster under load, and check that nothing is "
     "lost.\n"
     "\n"
@@ -75,6 +77,7 @@ static const struct {
     {"demo", tool_demo},
     {"etcd-member", tool_etcd_member},
     {"archiver", tool_archiver},
+    {"console", console_command},
     {"replicas", tool_replicas},
     {"scale", tool_scale},
     {"leave", tool_leave},

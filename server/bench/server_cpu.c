@@ -43,9 +43,11 @@ void server_cpu_watch_directory(struct server_cpu *cpu, const char *directory) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     if (deployment_read(directory, &cpu->deployment) != STATUS_OK) return;
     cpu->has_deployment = true;
-    cpu->count = deployment_nodes_with_etcd(&cpu->deployment, nodes);
-    for (uint32_t i = 0; i < cpu->count; i++)
-        cpu->processes[i] = (struct server_process){.node = nodes[i]};
+    cpu->count = 0;
+    for (uint32_t i = 0, count = deployment_nodes_with_etcd(&cpu->deployment, nodes); i < count;
+         i++)
+        if (nodes[i].role != DEPLOYMENT_ROLE_CONSOLE)
+            cpu->processes[cpu->count++] = (struct server_process){.node = nodes[i]};
 }
 
 /* Reads the beginning of a process's file in /proc, and appends a NUL. Returns the size. */

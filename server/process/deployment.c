@@ -7,6 +7,7 @@
  *     DIR/etcd1/                       data/, if the host has an address
  *     DIR/store1/                      redo/, checkpoint-*
  *     DIR/archiver/                    schedule.json, while the host has a backup schedule
+ *     DIR/console/                     http.sock
  *     DIR/stream1/                     binlog.*, checkpoint-*, while the host has a stream node
  *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite, store/, stream/)
  */
@@ -127,7 +128,9 @@ uint32_t deployment_nodes_with_etcd(const struct deployment *deployment,
                                     struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]) {
     uint32_t count = deployment_nodes(deployment, nodes_out);
     count += deployment_etcd_node(deployment, &nodes_out[count]);
-    return count + deployment_archiver_node(deployment, &nodes_out[count]);
+    count += deployment_archiver_node(deployment, &nodes_out[count]);
+    if (!deployment->clients.has_no_console) nodes_out[count++] = DEPLOYMENT_CONSOLE;
+    return count;
 }
 
 bool deployment_find(const struct deployment *deployment, const char *name,
@@ -284,8 +287,10 @@ bool deployment_node_serves(const struct deployment *deployment,
     char path[DEPLOYMENT_PATH_BYTES_MAX], status_line[FILE_STATUS_BYTES_MAX];
     deployment_path(deployment, node, "pid", path);
     int pid = file_lock_inspect(path, status_line);
-    /* A member of etcd may have to wait for other hosts, so no command waits for it. */
-    if (node->role == DEPLOYMENT_ROLE_ETCD) return pid != 0 && status_line[0] != '\0';
+    /* A member of etcd may have to wait for other hosts, and the console for its port. No command
+     * waits with them. */
+    if (node->role == DEPLOYMENT_ROLE_ETCD || node->role == DEPLOYMENT_ROLE_CONSOLE)
+        return pid != 0 && status_line[0] != '\0';
     return pid != 0 && strcmp(status_line, DAEMON_SERVES) == 0 && !process_is_ending(pid);
 }
 
@@ -481,10 +486,21 @@ void deployment_client_settings(struct client_options *clients,
          .greatest = 31536000,
          .what = "SECONDS",
          .help = "The time that a client has to log in. Default: 10."},
+        {.name = "console-port",
+         .kind = SETTING_NUMBER,
+         .value = &clients->console_port,
+         .greatest = UINT16_MAX,
+         .what = "N",
+         .help = "Serve the web console and /metrics on this port. Default: 3380, or a free port "
+                 "if that one is taken."},
+        {.name = "no-console",
+         .kind = SETTING_FLAG,
+         .value = &clients->has_no_console,
+         .help = "Serve neither the web console nor /metrics. --no-console=off undoes that."},
     };
     memcpy(rows_out, rows, sizeof rows);
-    /* The flag is the only one that tessera-sqld does not know. */
-    for (size_t i = 0; i < CLIENT_SETTING_COUNT; i++)
+    /* tessera-sqld knows neither the flags nor the console's options. */
+    for (size_t i = 0; i < CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT; i++)
         if (rows[i].kind != SETTING_FLAG) rows_out[i].daemon_group = "sqld";
 }
 

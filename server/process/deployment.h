@@ -18,16 +18,17 @@
 /* A host has one stream node. A machine that simulates several hosts has a few at a time. */
 #define DEPLOYMENT_STREAMS_MAX 8
 #define DEPLOYMENT_NODES_MAX                                                                       \
-    (HOST_STORAGE_NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX + DEPLOYMENT_STREAMS_MAX + 1)
+    (HOST_STORAGE_NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX + DEPLOYMENT_STREAMS_MAX + 2)
 
-/* The options that `tessera up` passes on to the SQL daemons. An empty text or 0 means the daemon's
- * default. */
+/* The options that `tessera up` passes on to the SQL daemons and the console. An empty text or 0
+ * means their default. */
 struct client_options {
     char bind_address[61];
     char socket[93]; /* The Unix socket for clients, if it is not in the cluster's directory. */
     uint64_t redis_port, http_port; /* deployment_optional_ports derives those of each daemon. */
     uint64_t connections_max, connect_timeout_s;
-    bool shares_http_port;
+    uint64_t console_port;
+    bool shares_http_port, has_no_console;
 };
 
 /* This directory as one host of a cluster that may have several (wire/host.h). */
@@ -80,8 +81,9 @@ struct deployment {
     uint64_t start_timeout_s;
 };
 
-enum { CLIENT_SETTING_COUNT = 7 };
-/* Writes the definitions of the options in struct client_options, in the order of its fields. */
+enum { CLIENT_SETTING_COUNT = 9, CONSOLE_SETTING_COUNT = 2, CONSOLE_PORT_DEFAULT = 3380 };
+/* Writes the definitions of the options in struct client_options. The first is --bind-address, and
+ * the last CONSOLE_SETTING_COUNT concern only the console. */
 void deployment_client_settings(struct client_options *clients,
                                 struct setting rows_out[CLIENT_SETTING_COUNT]);
 
@@ -92,6 +94,10 @@ void deployment_client_settings(struct client_options *clients,
 #define DEPLOYMENT_ARCHIVER                                                                        \
     ((struct deployment_node){.name = "archiver", .role = DEPLOYMENT_ROLE_ARCHIVER})
 #define DEPLOYMENT_SCHEDULE_FILE "schedule.json"
+/* The web console (server/console/) is such a client too. */
+#define DEPLOYMENT_ROLE_CONSOLE (UINT8_MAX - 2)
+#define DEPLOYMENT_CONSOLE                                                                         \
+    ((struct deployment_node){.name = "console", .role = DEPLOYMENT_ROLE_CONSOLE})
 
 struct deployment_node {
     char name[16]; /* A name such as meta1, store1 or sql1. */
@@ -114,7 +120,7 @@ bool deployment_etcd_node(const struct deployment *deployment, struct deployment
 /* Gets the archiver. Returns false if this host has no backup schedule. */
 bool deployment_archiver_node(const struct deployment *deployment,
                               struct deployment_node *node_out);
-/* Works like deployment_nodes, but the list ends with etcdN and the archiver, if they exist. */
+/* Works like deployment_nodes, but also lists etcdN, the archiver and the console, if any. */
 uint32_t deployment_nodes_with_etcd(const struct deployment *deployment,
                                     struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]);
 /* Looks up a node by name, which may also be etcdN. Returns false if there is none. */

@@ -284,6 +284,8 @@ int process_start(const struct deployment *deployment, const struct deployment_n
         arguments_of_command(deployment, "etcd-member", arguments);
     else if (node->role == DEPLOYMENT_ROLE_ARCHIVER)
         arguments_of_command(deployment, "archiver", arguments);
+    else if (node->role == DEPLOYMENT_ROLE_CONSOLE)
+        arguments_of_command(deployment, "console", arguments);
     else
         arguments_of(deployment, node, arguments);
     arguments_of_ports(ports, arguments);

@@ -173,6 +173,7 @@ bool tool_end_all(const struct deployment *deployment) {
     /* Until now, the supervisor of a storage daemon could have started one (STREAM-NODES-1). */
     all_ended &= end_role(deployment, ROLE_STREAM, way);
     all_ended &= end_role(deployment, DEPLOYMENT_ROLE_ETCD, way);
+    all_ended &= end_role(deployment, DEPLOYMENT_ROLE_CONSOLE, way);
     return all_ended;
 }
 

@@ -15,6 +15,7 @@
 
 #include "server/process/directory_level.h"
 #include "server/tool/backup/schedule.h"
+#include "server/tool/console_node.h"
 #include "server/tool/scale.h"
 
 struct split {
@@ -84,7 +85,9 @@ bool scale_split_embedded(struct scale *scale) {
         if (!scale_store(scale, &split)) return false;
     }
     split.scaling.is_splitting = false;
-    /* The archiver has stopped with the server, but is not one of the cluster's nodes. */
-    return files_move(&split) && scale_store(scale, &split) && scale_start_nodes(scale) &&
-           schedule_start_archiver(&split);
+    if (!files_move(&split) || !scale_store(scale, &split) || !scale_start_nodes(scale))
+        return false;
+    /* These two have stopped with the server, but are not among the cluster's nodes. */
+    console_node_start(&split, &(struct start){0});
+    return schedule_start_archiver(&split);
 }

@@ -122,9 +122,8 @@ void starts_release_signals(void) {
     sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
-/* Returns whether the supervisor that start_begin has started still runs. It is a child of either
- * this process or a `tessera up` in the foreground. */
-static bool start_has_supervisor(const struct start *start) {
+/* The supervisor is a child of either this process or a `tessera up` in the foreground. */
+bool start_has_supervisor(const struct start *start) {
     if (start->supervisor_pid == 0) return false;
     int reaped = waitpid(start->supervisor_pid, NULL, WNOHANG);
     return reaped == 0 || (reaped < 0 && kill(start->supervisor_pid, 0) == 0);
@@ -235,4 +234,5 @@ void starts_undo(const struct deployment *deployment, const struct start *starts
     undo_role(deployment, starts, count, ROLE_STORAGE);
     undo_role(deployment, starts, count, ROLE_STREAM);
     undo_role(deployment, starts, count, DEPLOYMENT_ROLE_ETCD);
+    undo_role(deployment, starts, count, DEPLOYMENT_ROLE_CONSOLE);
 }

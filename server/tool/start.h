@@ -23,6 +23,8 @@ enum start_need start_need(const struct deployment *deployment, const struct dep
  * that fails. */
 bool start_begin(const struct deployment *deployment, struct start *start, enum start_need need,
                  const struct inherited *inherited);
+/* Returns whether the supervisor that start_begin has spawned still runs. */
+bool start_has_supervisor(const struct start *start);
 
 /* Blocks SIGINT and SIGTERM, so that only starts_await receives them. */
 void starts_hold_signals(void);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "server/tool/backup/schedule.h"
+#include "server/tool/console_node.h"
 #include "server/tool/etcd_note.h"
 #include "server/tool/status_report.h"
 #include "server/tool/tool.h"
@@ -161,11 +162,9 @@ static void states_print(struct status_report *report) {
     table_print(table);
 }
 
-/* Returns how many log records the node's replicas lack, compared with their primaries. The daemons
- * reply at slightly different times, so a few records of lag are normal under load. Returns false
- * if the lag is unknown, because a primary has not replied. */
-static bool node_lag(const struct status_report *report, const struct node_state *node,
-                     uint64_t *lag_out) {
+/* The daemons reply at slightly different times, so a few records of lag are normal under load. */
+bool node_lag(const struct status_report *report, const struct node_state *node,
+              uint64_t *lag_out) {
     *lag_out = 0;
     if (json_get(node->reply, "store") == NULL) return false;
     for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
@@ -318,6 +317,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     if (binlog[0] != '\0') printf("\n%s", binlog);
     if (report->backups != NULL) printf("\n%s", backups_text(report->backups, &report->arena));
     ports_print(report);
+    if (!report->is_remote) console_node_print(&report->deployment, "\n");
     if (notes[0] != '\0') printf("\n%s", notes);
     moves_print(report);
     printf("%s", report_blockers(report, BLOCKERS_NAME).text);
@@ -406,6 +406,8 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     json_add_text(&json, "upgrade", report_upgrade_note(report));
     if (!report->is_remote) {
         json_add_text(&json, "data", deployment->directory);
+        char console[FILE_STATUS_BYTES_MAX];
+        if (console_node_url(deployment, console)) json_add_text(&json, "console", console);
         if (deployment->sql > 0) {
             port_describe(deployment, "clients", port, &json);
             port_describe(deployment, "redis", deployment->clients.redis_port, &json);

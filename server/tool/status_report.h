@@ -154,11 +154,16 @@ struct verdict {
 /* `data_option` is appended to a suggested command (tool_data_option). */
 struct verdict status_verdict_of(struct status_report *report, const char *data_option);
 const char *health_name(enum health health);
+/* Returns the number of a shard's working in-sync replicas, or 0 if the shard is unavailable. */
+uint32_t shard_copy_count(const struct status_report *report, const struct json *shard);
 
 /* ---- status_print.c ---- */
 
 void report_print(struct status_report *report, const struct verdict *verdict);
 void report_print_json(struct status_report *report, const struct verdict *verdict);
+/* Gets how many log records the node's replicas lack, compared with their primaries. Returns false
+ * if that is unknown, because a primary has not replied. */
+bool node_lag(const struct status_report *report, const struct node_state *node, uint64_t *lag_out);
 /* Returns the notes of all nodes, one on each line. */
 const char *report_notes_text(struct status_report *report);
 /* Formats a size with about three digits, such as 1.5G. */

@@ -191,9 +191,8 @@ static bool report_has_controller(const struct status_report *report) {
            !json_is_text(json_get(json_get(controller->reply, "meta"), "state"), "standby");
 }
 
-/* Returns the number of working in-sync replicas, or 0 if the shard is unavailable
- * (STATUS-VERDICT-1). */
-static uint32_t shard_copy_count(const struct status_report *report, const struct json *shard) {
+/* STATUS-VERDICT-1 */
+uint32_t shard_copy_count(const struct status_report *report, const struct json *shard) {
     const struct json *in_sync = json_get(shard, "in_sync");
     uint64_t primary = json_as_number(json_get(shard, "primary"));
     uint32_t count = 1;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "row/json/json_build.h"
+#include "server/tool/console_node.h"
 #include "server/tool/etcd_member.h"
 #include "server/tool/root_password.h"
 #include "server/tool/status_request.h"
@@ -51,7 +52,7 @@ bool up_clients_apply(struct up_clients *clients, struct deployment *deployment)
         const size_t size = value_size(&given[i]);
         if (!clients->was_given[i] && !clients->is_complete) continue;
         if (memcmp(kept[i].value, given[i].value, size) == 0) continue;
-        if (is_any_sql_running(deployment)) {
+        if (i < CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT && is_any_sql_running(deployment)) {
             log_error("--%s cannot change while a SQL daemon runs. Run `tessera down` first.",
                       given[i].name);
             return false;
@@ -138,9 +139,10 @@ void up_clients_print(const struct deployment *deployment, const char *given_dir
     char host[SOCKET_HOST_BYTES_MAX];
     tool_data_option(given_directory, data_option);
     host_print(deployment, data_option);
+    listeners_print(deployment);
+    console_node_print(deployment, "");
     if (deployment->sql == 0) return;
     bool is_open = root_is_open(deployment);
-    listeners_print(deployment);
     if (!deployment->is_embedded && deployment->host.address[0] == '\0')
         printf(TOOL_CONTROLLER_NOTE);
     tool_print_safe_mode(deployment);

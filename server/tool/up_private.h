@@ -22,6 +22,7 @@ struct up {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     enum start_need needs[DEPLOYMENT_NODES_MAX];
     struct start starts[DEPLOYMENT_NODES_MAX]; /* One entry for each node, and for etcd. */
+    struct start console;
     uint32_t node_count, start_count;
     int lock_fd;
 };

@@ -7,9 +7,11 @@
 #include "server/process/secret.h"
 #include "server/tool/backup/schedule.h"
 #include "server/tool/binlog.h"
+#include "server/tool/console_node.h"
 #include "server/tool/foreground.h"
 #include "server/tool/host.h"
 #include "server/tool/root_password.h"
+#include "server/tool/supervisor.h"
 #include "server/tool/up_private.h"
 
 /* Creates the certificates of a host with a new address, or with none left. */
@@ -24,8 +26,9 @@ static bool up_provide_certificates(const struct up *up) {
                                                            : host_found(deployment);
 }
 
-static const char *const up_files[] = {
-    "cluster.conf", "etcd1", "secret", "tls", CERTIFICATE_FOLDER, ROOT_PASSWORD_FILE, UP_LOCK};
+static const char *const up_files[] = {"cluster.conf",     "console", "etcd1",
+                                       "secret",           "tls",     CERTIFICATE_FOLDER,
+                                       ROOT_PASSWORD_FILE, UP_LOCK};
 
 /* Builds the path of the i-th entry that a first `up` creates. The entries are up_files, followed
  * by the nodes' directories. */
@@ -80,6 +83,18 @@ static bool up_start_etcd(struct up *up) {
     return start_begin(&up->deployment, start, need, &inherited);
 }
 
+/* The console starts with the daemons, so that it shows a long recovery. It is restarted if its
+ * address has changed. The cluster does not need it, so its failure is not one of this command. */
+static void up_start_console(struct up *up) {
+    const struct client_options *now = &up->deployment.clients, *before = &up->clients_before;
+    if (!up->is_new && (now->has_no_console != before->has_no_console ||
+                        now->console_port != before->console_port ||
+                        strcmp(now->bind_address, before->bind_address) != 0 ||
+                        strcmp(up->deployment.host.address, up->host_before.address) != 0))
+        (void)supervisor_end(&up->deployment, &DEPLOYMENT_CONSOLE, SUPERVISOR_END_NODE);
+    console_node_start(&up->deployment, &up->console);
+}
+
 static bool up_start_all(struct up *up) {
     if (!up_start_etcd(up)) return false;
     uint32_t first_sql = up->node_count - (uint32_t)up->deployment.sql;
@@ -96,6 +111,7 @@ static bool up_start_all(struct up *up) {
         if (inherited.ports.own >= 0) close(inherited.ports.own);
     }
     if (up->shared_port_fd >= 0) close(up->shared_port_fd);
+    up_start_console(up);
     fflush(stdout);
     return true;
 }
@@ -104,6 +120,7 @@ static bool up_start_all(struct up *up) {
  * (TOOL-UP-2). */
 static void up_undo(struct up *up) {
     starts_undo(&up->deployment, up->starts, up->start_count);
+    starts_undo(&up->deployment, &up->console, 1);
     if (!up->is_new) {
         /* A new socket or port may be the cause, and must not fail the next start too. */
         up->deployment.clients = up->clients_before;
@@ -141,6 +158,7 @@ static int up_report_late(struct up *up, const struct start *failed) {
                            "any cause that is named above, or raise --timeout, and try again.");
     snprintf(text, sizeof text, "%s is running but is not ready yet. `tessera status` shows why.",
              failed->node.name);
+    console_node_print(&up->deployment, "");
     int outcome = up_refuse(text);
     if (!up->is_in_background && !foreground_claim(&up->deployment)) return outcome;
     file_unlock(up->lock_fd);
@@ -158,6 +176,7 @@ static int up_finish(struct up *up) {
         return up_fail(up, "the start was undone");
     bool has_zone = zone[0] == '\0' || host_label_zone(deployment, deployment->host.name, zone);
     bool has_archiver = schedule_start_archiver(deployment);
+    console_node_await(deployment, &up->console);
     up_clients_print(deployment, up->given_directory);
     file_unlock(up->lock_fd);
     if (!up->is_in_background) return foreground_run(&up->deployment);

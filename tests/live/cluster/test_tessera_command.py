@@ -247,7 +247,7 @@ def test_an_embedded_server_is_one_daemon_that_serves_within_a_second(tmp_path_f
     embedded = Directory(tmp_path_factory.mktemp("embedded") / "data", "--embedded")
     try:
         assert embedded.start_seconds < 1
-        assert sum(f"data={embedded.path}" in line for line in embedded.processes()) == 1
+        assert sum(f"data={embedded.path}/" in line for line in embedded.processes()) == 1
         assert embedded.serves_clients()
     finally:
         embedded.tool("down")
@@ -263,6 +263,6 @@ def test_a_new_daemon_stops_cleanly_while_it_generates_its_keys(tmp_path_factory
         assert daemon.returncode == 0, said
 
 
-@pytest.mark.parametrize("command", "up plan down status sql logs restart start stop kill pause resume pid supervise reset-root recover demo".split())
+@pytest.mark.parametrize("command", "up plan down status sql logs restart start stop kill pause resume pid supervise reset-root recover demo top console".split())
 def test_command_has_a_help_text(command):
     succeeds(TOOL, command, "--help", saying=f"tessera {command}")

@@ -120,7 +120,11 @@ class Cluster:
         self.up()
 
     def nodes(self):
-        return sorted(os.path.basename(os.path.dirname(path)) for path in glob.glob(f"{self.data}/*/pid"))
+        """Returns the names of the nodes that have ever run, except for the console, which is no part of the database."""
+        return sorted({os.path.basename(os.path.dirname(path)) for path in glob.glob(f"{self.data}/*/pid")} - {"console"})
+
+    def console_url(self):
+        return json.loads(self.tool("status", "--json"))["console"]
 
     def log_tails(self, lines=15):
         tails = []
