@@ -18,6 +18,7 @@ _tessera() {
         return
         ;;
     *:--durability:*) words="sync replicated" ;;
+    *:--sort:*) words="time calls p99 rows locks errors" ;;
     *:--api:*) words="prepared text library redis redis-hash" ;;
     *:--ssl:* | *:--source-ssl:*) words="preferred disabled required" ;;
     *:-*) words=$("$tool" "$command" --help 2>/dev/null | sed -n 's/^  \(-h, \)\?\(--[a-z-]*\).*/\2/p') ;;

@@ -18,6 +18,7 @@ static const char usage[] =
     "  join         Add this machine to a cluster, and start its daemons.\n"
     "  down         Stop all daemons.\n"
     "  status       Say whether the cluster is healthy, and show the state of each daemon.\n"
+    "  top          Watch the running statements, their waits and the costliest statements.\n"
     "  replicas     Change the number of copies of each row, while the cluster serves.\n"
     "  scale        Change the numbers of this host's daemons, while the cluster serves.\n"
     "  leave        Move the rows of a running or dead host elsewhere, and remove the host.\n"
@@ -78,6 +79,7 @@ static const struct {
     {"etcd-member", tool_etcd_member},
     {"archiver", tool_archiver},
     {"console", console_command},
+    {"top", tool_top},
     {"replicas", tool_replicas},
     {"scale", tool_scale},
     {"leave", tool_leave},

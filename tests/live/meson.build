@@ -81,6 +81,7 @@ live_tests = {
     'monitoring/diagnose': [],
     'monitoring/metrics': [],
     'monitoring/prometheus': ['extended'],
+    'monitoring/top': [],
     'schema/alter_table': [],
     'schema/alter_under_load': ['extended'],
     'schema/atomic_statements': [],
