@@ -7,6 +7,7 @@
 #ifndef IO_IO_H
 #define IO_IO_H
 
+#include "io/append_log.h"
 #include "io/certificate.h"
 #include "io/cgroup.h"
 #include "io/channel.h"

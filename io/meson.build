@@ -1,4 +1,5 @@
 io_sources = files(
+    'append_log.c',
     'certificate.c',
     'cgroup.c',
     'channel.c',

@@ -432,7 +432,9 @@ void reply_infile_request(struct protocol *protocol, struct slice file_name) {
 
 uint32_t protocol_capabilities(const struct protocol *protocol) { return protocol->capabilities; }
 
-bool protocol_was_denied(const struct protocol *protocol) { return protocol->was_denied != 0; }
+struct protocol_denial protocol_denial(const struct protocol *protocol) {
+    return protocol->denial;
+}
 
 const char *protocol_compression_name(const struct protocol *protocol) {
     switch ((enum compression)protocol->compression) {

@@ -54,7 +54,7 @@ struct protocol {
     uint8_t compression;          /* The enum compression that is in effect. */
     uint8_t zstd_level;
     uint8_t transport; /* An enum transport. */
-    uint8_t was_denied;
+    struct protocol_denial denial;
     bool lacks_packet; /* The last attempt to take a packet found no whole one. */
     uint32_t capabilities, packet_bytes_max;
     struct protocol_options options;

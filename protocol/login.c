@@ -83,7 +83,9 @@ static void text_of(struct slice bytes, char *text, size_t size) {
 static void login_deny(struct protocol *protocol) {
     const struct exchange *exchange = protocol->exchange;
     char user[128], host[256], message[MYSQL_ERROR_TEXT_MAX];
-    protocol->was_denied = 1;
+    protocol->denial = (struct protocol_denial){
+        exchange->denial != ER_NONE ? exchange->denial : ER_ACCESS_DENIED_ERROR,
+        exchange->password_used != 0};
     if (exchange->denial != ER_NONE) {
         connection_fail(protocol, (enum mysql_error)exchange->denial,
                         slice_of(exchange->denial_text, exchange->denial_size));

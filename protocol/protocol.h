@@ -354,8 +354,11 @@ void protocol_end(struct protocol *protocol, enum mysql_error error, struct slic
 /* ---- Negotiated settings ---- */
 
 uint32_t protocol_capabilities(const struct protocol *protocol);
-/* Returns whether the connection is closing because authentication failed. */
-bool protocol_was_denied(const struct protocol *protocol);
+struct protocol_denial {
+    uint16_t error; /* ER_NONE unless the connection is closing because authentication failed. */
+    bool has_used_password;
+};
+struct protocol_denial protocol_denial(const struct protocol *protocol);
 /* Returns the value of the status variable Compression_algorithm. */
 const char *protocol_compression_name(const struct protocol *protocol);
 void protocol_set_packet_bytes_max(struct protocol *protocol, uint32_t bytes);

@@ -42,6 +42,7 @@ server_sources = files(
     'front/events.c',
     'front/front.c',
     'front/http_dialect.c',
+    'front/log_files.c',
     'front/login.c',
     'front/mysql.c',
     'front/open_work.c',

@@ -19,11 +19,11 @@
 #include "row/mysql_error.h"
 #include "row/type/value.h"
 #include "sql/common/key_batch.h"
+#include "sql/common/log_files.h"
 #include "sql/common/redis_client.h"
 #include "sql/common/source_link.h"
 #include "sql/common/spill.h"
 
-struct log_files;
 struct meter;
 struct sql_server;
 struct session;

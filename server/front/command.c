@@ -309,11 +309,13 @@ static void on_statement_reset(struct connection *connection, uint32_t id) {
         return;
     }
     statement_drop_long_data(statement);
+    session_log_command(connection->session, "Reset stmt", SLICE_EMPTY);
     session_statement_reset(connection->session, prepared);
     reply_plain_ok(connection);
 }
 
 static void on_statement_close(struct connection *connection, uint32_t id) {
+    session_log_command(connection->session, "Close stmt", SLICE_EMPTY);
     statement_free(map_remove(&connection->statements, id));
     if (session_prepared(connection->session, id) != NULL)
         session_statement_close(connection->session, id);
@@ -324,11 +326,13 @@ static void on_statement_close(struct connection *connection, uint32_t id) {
 static void on_init_db(struct connection *connection, struct slice database) {
     struct result *result = &connection->result;
     enum status status = session_use(connection->session, database, &result->sink);
+    if (status == STATUS_OK) session_log_command(connection->session, "Init DB", database);
     if (status == STATUS_OK && result->reply_count == 0) reply_plain_ok(connection);
 }
 
 static void on_kill(struct connection *connection, uint32_t id) {
     char message[MYSQL_ERROR_TEXT_MAX];
+    session_log_command(connection->session, "Kill", SLICE_EMPTY);
     switch ((int)session_kill(connection->session, id, KILL_CONNECTION)) {
     case STATUS_OK: reply_plain_ok(connection); return;
     case STATUS_DENIED:
@@ -342,6 +346,7 @@ static void on_kill(struct connection *connection, uint32_t id) {
 }
 
 static void on_statistics(struct connection *connection) {
+    session_log_command(connection->session, "Statistics", SLICE_EMPTY);
     const struct front *front = connection->front;
     const struct sql_counters *counters = front->counters;
     uint64_t up_us = clock_wall_us() - counters->started_wall_us;
@@ -410,6 +415,7 @@ static void command_dispatch(struct connection *connection, struct task *task,
     case COMMAND_QUERY: session_query(connection->session, command->query.text, sink); return;
     case COMMAND_INIT_DB: on_init_db(connection, command->text); return;
     case COMMAND_FIELD_LIST:
+        session_log_command(connection->session, "Field List", command->field_list.table);
         connection->result.form = RESULT_FIELD_LIST;
         session_field_list(connection->session, command->field_list.table,
                            command->field_list.wildcard, sink);

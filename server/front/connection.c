@@ -29,6 +29,7 @@
 
 #include <stdlib.h>
 
+#include "server/front/login.h"
 #include "server/front/password.h"
 #include "server/front/shared_listener.h"
 
@@ -166,6 +167,7 @@ static void wake_for_client(struct connection *connection) {
 
 void connection_close_session(struct connection *connection) {
     if (connection->session == NULL) return;
+    login_log_end(connection);
     if (connection->dialect->forget_session != NULL)
         connection->dialect->forget_session(connection);
     session_close(connection->session);

@@ -20,6 +20,7 @@ struct connection {
     bool is_client;     /* The connection counts in the daemon's load and in Threads_connected. */
     bool may_start_tls; /* The next byte is the first, and tells whether the client uses TLS. */
     bool is_relayed;   /* `peer` is the client of a trusted proxy, such as the console (MYSQL-1). */
+    bool is_announced; /* The logs have been told of the session's login. */
     bool has_sent_all; /* The client has closed its half of the connection. */
     struct loop_watch watch;
     struct meter meter; /* Accounts for all memory of the connection and its session. */
@@ -56,6 +57,7 @@ struct connection {
             struct map statements;
             uint16_t collation_id;
             bool may_be_relayed; /* The next bytes are the first on a Unix socket (MYSQL-1). */
+            char *proving_user;  /* The user of a login whose outcome is open, or NULL. */
         };
     };
 };
@@ -112,6 +114,8 @@ void credential_log_in(struct connection *connection, const struct login *login)
 /* Called when the connection ends. Counts a failed login for the account if the password was wrong.
  */
 void credential_note_end(struct connection *connection);
+/* Logs a login that is still under way as failed. */
+void credential_give_up(struct connection *connection);
 
 /* Executes one command and writes its reply. It runs on the connection's fiber (command.c). */
 void command_execute(struct connection *connection, struct task *task,

@@ -7,7 +7,12 @@
  *       looks the same and fails only at its end, so it does not reveal which accounts exist.
  *   (CREDENTIAL-2) An account that counts its failed logins has no fast path. That path tells the
  *       client whether a guess is right, and the client could then leave before a failure counts.
+ *   (CREDENTIAL-3) For the same reason, a client that leaves during the exchange is logged as a
+ *       failed login.
  */
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "server/front/login.h"
 #include "server/front/password.h"
 
@@ -30,15 +35,34 @@ void credential_give_public_key(struct connection *connection) {
     protocol_give_public_key(connection->protocol, rsa_public_key(connection->front->rsa));
 }
 
+/* Logs the outcome of the login that credential_give has begun. */
+static void outcome_log(struct connection *connection, struct slice database,
+                        const struct sql_refusal *refusal) {
+    if (connection->proving_user == NULL) return;
+    login_log(connection, slice_of_text(connection->proving_user), database, refusal);
+    free(connection->proving_user);
+    connection->proving_user = NULL;
+}
+
+static void proving_begin(struct connection *connection, struct slice user) {
+    free(connection->proving_user);
+    connection->proving_user = strndup(user.size > 0 ? (const char *)user.data : "",
+                                       MIN(user.size, (size_t)IDENTIFIER_BYTES_MAX));
+    if (connection->proving_user == NULL) die_no_memory("a login");
+}
+
 void credential_give(struct connection *connection, const struct login *login) {
     struct sql_refusal refusal;
     struct sql_account account = {0};
+    proving_begin(connection, login->user);
     /* The address of a relayed client was not known when its connection was accepted. */
     if (connection->is_relayed && login_host_is_refused(connection)) {
         connection->front->counters->aborted_connects++;
         protocol_end(connection->protocol, ER_HOST_NOT_PRIVILEGED,
                      mysql_error_print(ER_HOST_NOT_PRIVILEGED, refusal.text, sizeof refusal.text,
                                        connection->peer.host));
+        refusal.error = ER_HOST_NOT_PRIVILEGED;
+        outcome_log(connection, SLICE_EMPTY, &refusal);
         return;
     }
     enum status status = login_find_account(connection, login->user, &account);
@@ -73,6 +97,10 @@ static bool credential_use(struct connection *connection, struct slice database)
     enum status status = session_use(connection->session, database, &result->sink);
     if (status != STATUS_OK) {
         uint16_t number = result->error_number == 0 ? ER_BAD_DB_ERROR : result->error_number;
+        struct sql_refusal refusal = {.error = number};
+        snprintf(refusal.text, sizeof refusal.text, "%s",
+                 arena_text(&arena, result->error_message));
+        outcome_log(connection, database, &refusal);
         connection_close_session(connection);
         protocol_refuse(connection->protocol, (enum mysql_error)number, result->error_message);
     }
@@ -81,8 +109,24 @@ static bool credential_use(struct connection *connection, struct slice database)
 }
 
 void credential_note_end(struct connection *connection) {
-    if (protocol_was_denied(connection->protocol))
+    if (protocol_denial(connection->protocol).error != ER_NONE)
         sql_account_failed(connection->front->server, &connection->account);
+    credential_give_up(connection);
+}
+
+void credential_give_up(struct connection *connection) {
+    const struct protocol_denial denial = protocol_denial(connection->protocol);
+    struct sql_refusal refusal = {.error = denial.error};
+    if (connection->proving_user == NULL) return;
+    if (denial.error == ER_NONE) { /* CREDENTIAL-3 */
+        refusal =
+            (struct sql_refusal){ER_HANDSHAKE_ERROR, "The connection ended during authentication"};
+    } else {
+        mysql_error_print(ER_ACCESS_DENIED_ERROR, refusal.text, sizeof refusal.text,
+                          connection->proving_user, connection->peer.host,
+                          denial.has_used_password ? "YES" : "NO");
+    }
+    outcome_log(connection, SLICE_EMPTY, &refusal);
 }
 
 void credential_log_in(struct connection *connection, const struct login *login) {
@@ -93,6 +137,7 @@ void credential_log_in(struct connection *connection, const struct login *login)
                                           .attributes = login->attributes.bytes};
     struct sql_refusal refusal;
     if (!login_open_session(connection, &connection->account, &request, &refusal)) {
+        outcome_log(connection, login->database, &refusal);
         protocol_refuse(protocol, (enum mysql_error)refusal.error, slice_of_text(refusal.text));
         return;
     }
@@ -101,6 +146,7 @@ void credential_log_in(struct connection *connection, const struct login *login)
     protocol_set_packet_bytes_max(
         protocol, (uint32_t)MIN(session_packet_bytes_max(connection->session), PACKET_BYTES_MAX));
     if (!credential_use(connection, login->database)) return;
+    outcome_log(connection, login->database, NULL);
     protocol_accept(protocol,
                     &(struct reply_ok){.status = session_status_flags(connection->session)});
 }

@@ -22,6 +22,7 @@ enum dialect_step {
 };
 
 struct dialect {
+    const char *name; /* The protocol's name in the audit log. */
     /* The client sends the first bytes. If they begin a TLS handshake, the whole connection is
      * encrypted. Such a client may also close its half of the connection after its last request,
      * and still gets the replies. */

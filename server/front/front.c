@@ -24,6 +24,7 @@
 #include "server/front/channels.h"
 #include "server/front/connection.h"
 #include "server/front/events.h"
+#include "server/front/log_files.h"
 #include "server/front/open_work.h"
 #include "server/front/password.h"
 #include "server/front/readiness.h"
@@ -358,6 +359,7 @@ static struct sql_server *front_open_server(struct front *front) {
         .tls_context = front,
         .clock_ns = clock_monotonic_ns,
         .spill_files = front->spill_files,
+        .log_files = front->log_files,
         .log = front_log,
     };
     struct sql_server *opened = sql_server_open(&server);
@@ -392,8 +394,10 @@ struct front *front_open(const struct front_options *options) {
     list_open(&front->dirty);
     admission_open(&front->admission);
     front->compressor = compressor_open(options->source);
-    if (options->data_directory != NULL)
+    if (options->data_directory != NULL) {
         front->spill_files = spill_files_open(options->data_directory, options->loop);
+        front->log_files = log_files_open(options->data_directory);
+    }
     front->server = front_open_server(front);
     front->counters = sql_server_counters(front->server);
     front->counters->started_wall_us = clock_wall_us();
@@ -484,6 +488,7 @@ void front_close(struct front *front) {
     tasks_close(&front->tasks);
     sql_server_close(front->server);
     if (front->spill_files != NULL) spill_files_close(front->spill_files);
+    if (front->log_files != NULL) log_files_close(front->log_files);
     password_cache_clear(front);
     deadline_close(&front->deadlines);
     compressor_close(front->compressor);

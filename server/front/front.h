@@ -28,7 +28,8 @@ struct front_options {
     uint16_t node;
     const char *certificate_directory;      /* An existing directory for the TLS and RSA keys. */
     const char *host_certificate_directory; /* The host's certificates, or NULL. */
-    const char *data_directory; /* The directory for spill files, or NULL to disable them. */
+    const char
+        *data_directory; /* The directory for spill files and logs, or NULL to disable them. */
     /* The values of system variables that come from options, such as @@port. */
     const struct front_variable *variables;
     uint32_t variable_count;

@@ -296,6 +296,7 @@ static void on_end(struct connection *connection, enum mysql_error error) {
 }
 
 const struct dialect http_dialect = {
+    .name = "http",
     .client_speaks_first = true,
     .serves_probes = true,
     .open = on_open,

@@ -184,6 +184,37 @@ bool login_open_session(struct connection *connection, const struct sql_account 
     return false;
 }
 
+/* ---- the general and audit logs ---- */
+
+static struct sql_access access_of(const struct connection *connection) {
+    return (struct sql_access){.connection_id = connection->id,
+                               .protocol = connection->dialect->name,
+                               .host = connection_host(connection),
+                               .is_over_tcp = connection->peer.port != 0,
+                               .is_encrypted = connection->tls != NULL};
+}
+
+void login_log(struct connection *connection, struct slice user, struct slice database,
+               const struct sql_refusal *refusal) {
+    struct sql_access access = access_of(connection);
+    access.user = user;
+    access.database = database;
+    access.refusal = refusal;
+    if (refusal == NULL) {
+        access.session = connection->session;
+        connection->is_announced = true;
+    }
+    sql_log_login(connection->front->server, &access);
+}
+
+void login_log_end(struct connection *connection) {
+    if (!connection->is_announced) return;
+    struct sql_access access = access_of(connection);
+    access.session = connection->session;
+    connection->is_announced = false;
+    sql_log_logout(connection->front->server, &access);
+}
+
 /* ---- clear-text passwords ---- */
 
 bool login_host_is_refused(const struct connection *connection) {
@@ -214,6 +245,7 @@ bool login_by_password(struct connection *connection, const struct password_logi
         refusal_out->error = ER_HOST_NOT_PRIVILEGED;
         mysql_error_print(ER_HOST_NOT_PRIVILEGED, refusal_out->text, sizeof refusal_out->text,
                           connection->peer.host);
+        login_log(connection, login->user, SLICE_EMPTY, refusal_out);
         return false;
     }
     const struct arena_mark mark = arena_mark(login->arena);
@@ -226,6 +258,7 @@ bool login_by_password(struct connection *connection, const struct password_logi
     bool is_open = login_authenticate(connection, login, is_known ? &account : NULL, refusal_out) &&
                    login_open_session(connection, &account, &request, refusal_out);
     arena_release(login->arena, &mark);
+    login_log(connection, login->user, SLICE_EMPTY, is_open ? NULL : refusal_out);
     return is_open;
 }
 

@@ -27,6 +27,14 @@ bool login_is_current(struct connection *connection, struct slice user);
 /* (fiber) Closes the session, if there is one. The connection then counts as not logged in. */
 void login_end(struct connection *connection);
 
+/* ---- the general and audit logs ---- */
+
+/* Logs the outcome of a login. `refusal` is NULL if it has succeeded. */
+void login_log(struct connection *connection, struct slice user, struct slice database,
+               const struct sql_refusal *refusal);
+/* Logs the end of the connection's session, if login_log has reported its beginning. */
+void login_log_end(struct connection *connection);
+
 /* ---- the single steps, for a protocol with an exchange of its own ---- */
 
 struct login_request {

@@ -18,13 +18,18 @@ enum { PROXY_HEADER_BYTES_MAX = 107 };
 
 /* While no account has a password, clients from other hosts are refused (FRONT-2). */
 static bool mysql_refuse(struct front *front, int fd, const struct socket_peer *peer) {
-    char message[MYSQL_ERROR_TEXT_MAX];
+    struct sql_refusal error = {.error = ER_HOST_NOT_PRIVILEGED};
     uint8_t memory[512];
     size_t sent;
     if (peer->is_local || !sql_server_is_open_to_all(front->server)) return false;
     front->counters->aborted_connects++;
-    mysql_error_print(ER_HOST_NOT_PRIVILEGED, message, sizeof message, peer->host);
-    struct slice refusal = protocol_refusal(ER_HOST_NOT_PRIVILEGED, message, memory, sizeof memory);
+    mysql_error_print(ER_HOST_NOT_PRIVILEGED, error.text, sizeof error.text, peer->host);
+    sql_log_login(front->server, &(struct sql_access){.protocol = mysql_dialect.name,
+                                                      .host = slice_of_text(peer->host),
+                                                      .is_over_tcp = true,
+                                                      .refusal = &error});
+    struct slice refusal =
+        protocol_refusal(ER_HOST_NOT_PRIVILEGED, error.text, memory, sizeof memory);
     (void)!socket_send(fd, refusal, &sent);
     socket_close(fd);
     return true;
@@ -52,6 +57,7 @@ static void mysql_open(struct connection *connection) {
 }
 
 static void mysql_close(struct connection *connection) {
+    credential_give_up(connection);
     protocol_close(connection->protocol);
     map_close(&connection->statements);
 }
@@ -133,6 +139,7 @@ static void mysql_end(struct connection *connection, enum mysql_error error) {
 }
 
 const struct dialect mysql_dialect = {
+    .name = "mysql",
     .refuse = mysql_refuse,
     .open = mysql_open,
     .close = mysql_close,

@@ -23,6 +23,7 @@ struct front {
     struct tasks tasks;
     struct sql_server *server;
     struct spill_files *spill_files; /* NULL if there is no data directory. */
+    struct log_files *log_files;     /* NULL if there is no data directory. */
     struct sql_counters *counters;
     struct client_tls tls;
     struct worker *worker;

@@ -230,6 +230,7 @@ static void on_end(struct connection *connection, enum mysql_error error) {
 }
 
 const struct dialect redis_dialect = {
+    .name = "redis",
     .client_speaks_first = true,
     .open = on_open,
     .close = on_close,

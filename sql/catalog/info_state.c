@@ -6,6 +6,7 @@
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/session/digest_table.h"
+#include "sql/session/log/query_log.h"
 #include "sql/session/plan_cache.h"
 
 enum status info_nothing(struct info_row *row) {
@@ -185,6 +186,17 @@ static uint32_t put_row_locks(const struct sql_server *server, struct counter *o
     return ARRAY_COUNT(list);
 }
 
+static uint32_t put_logs(const struct sql_server *server, struct counter *out) {
+    static const char *const names[QUERY_LOG_COUNT] = {
+        [QUERY_LOG_SLOW] = "Tessera_slow_log_dropped",
+        [QUERY_LOG_GENERAL] = "Tessera_general_log_dropped",
+        [QUERY_LOG_AUDIT] = "Tessera_audit_log_dropped"};
+    for (enum query_log_kind kind = 0; kind < QUERY_LOG_COUNT; kind++)
+        out[kind] =
+            (struct counter){names[kind], query_log_dropped_count(server, kind), COUNTER_ADDS};
+    return QUERY_LOG_COUNT;
+}
+
 /* Fills `out` with all counters, starting with the Com_* ones, and returns their number. */
 static uint32_t counters_of(const struct sql_server *server, const struct work_counts *work,
                             struct counter out[COUNTERS_MAX]) {
@@ -200,6 +212,7 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
     out[count++] = (struct counter){"Performance_schema_digest_lost",
                                     digest_table_lost_count(server->digests), COUNTER_ADDS};
     count += put_row_locks(server, out + count);
+    count += put_logs(server, out + count);
     CHECK(count <= COUNTERS_MAX);
     return count;
 }

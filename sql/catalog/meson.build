@@ -34,6 +34,7 @@ sources = files(
     'monitor/hot_keys.c',
     'monitor/lock_survey.c',
     'monitor/lock_tables.c',
+    'monitor/log_tables.c',
     'monitor/metadata_locks.c',
     'monitor/open_transactions.c',
     'monitor/session_rows.c',

@@ -12,6 +12,7 @@
 #include "sql/catalog/consumer.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/monitor/log_tables.h"
 #include "sql/catalog/monitor/session_rows.h"
 #include "sql/catalog/monitor/statement_pages.h"
 #include "sql/catalog/persisted.h"
@@ -279,6 +280,8 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         quota_connections_answer(server, question->text, &text);
     } else if (question->topic == SQL_PEER_REPLICAS) {
         consumers_answer(server, &text);
+    } else if (question->topic == SQL_PEER_LOGS) {
+        status = log_tables_answer(server, &reader, &text);
     } else if (question->topic == SQL_PEER_SUPERSEDE) {
         consumers_supersede_answer(server, &reader, &arena);
     } else if (question->topic == SQL_PEER_INSERT_LIMIT) {

@@ -37,6 +37,7 @@ enum sql_peer_topic {
     /* These request a page of statement statistics, and reset them (monitor/statement_pages.c). */
     SQL_PEER_STATEMENTS = 50,
     SQL_PEER_RESET_STATEMENTS,
+    SQL_PEER_LOGS = 70, /* Reads, truncates or reopens a daemon's logs (monitor/log_tables.c). */
 };
 
 #define SQL_PEER_TIMEOUT_MS 1000

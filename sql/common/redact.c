@@ -8,8 +8,11 @@
 
 static const struct {
     const char *first, *second;
-} introducers[] = {
-    {"identified", "by"}, {"identified", "with"}, {"set", "password"}, {"source_password", ""}};
+} introducers[] = {{"identified", "by"},
+                   {"identified", "with"},
+                   {"set", "password"},
+                   {"source_password", ""},
+                   {"master_password", ""}};
 
 static bool has_at(struct slice text, size_t offset, const char *word) {
     struct slice wanted = slice_of_text(word);
@@ -50,10 +53,23 @@ static size_t introducer_end(struct slice text, size_t offset) {
     return 0;
 }
 
+/* Returns whether START REPLICA or a relative stands at `offset`. Its password follows the plain
+ * word PASSWORD, which elsewhere is a common name of a column. */
+static bool starts_replica(struct slice text, size_t offset) {
+    if (!has_at(text, offset, "start")) return false;
+    size_t second = skip_space(text, offset + strlen("start"));
+    return has_at(text, second, "replica") || has_at(text, second, "slave") ||
+           has_at(text, second, "group_replication") || is_comment_mark(text, second);
+}
+
 struct slice redact_passwords(struct slice text, struct arena *arena) {
+    bool is_of_replica = false;
     for (size_t offset = 0; offset < text.size; offset++) {
         uint8_t letter = text.data[offset] | 0x20;
-        size_t end = letter == 'i' || letter == 's' ? introducer_end(text, offset) : 0;
+        size_t end =
+            letter == 'i' || letter == 's' || letter == 'm' ? introducer_end(text, offset) : 0;
+        is_of_replica = is_of_replica || (letter == 's' && starts_replica(text, offset));
+        if (is_of_replica && has_at(text, offset, "password")) end = offset + strlen("password");
         if (end == 0) continue;
         struct buffer shown = buffer_of(arena);
         buffer_append(&shown, slice_part(text, 0, end));

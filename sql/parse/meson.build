@@ -19,6 +19,7 @@ sources = files(
     'packed_rows.c',
     'parse.c',
     'statement_digest.c',
+    'secrets.c',
     'steps/body.c',
     'steps/declare.c',
     'steps/event.c',

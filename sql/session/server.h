@@ -74,7 +74,7 @@ struct sql_server {
     struct work_counts flushed_counts;
     struct quotas quotas;
     struct wait_total wait_totals[WAIT_REASON_COUNT]; /* The waits of all finished statements. */
-    struct query_logs *logs; /* The slow, general and audit logs (sql/session/query_log.c). */
+    struct query_logs *logs; /* The slow, general and audit logs (sql/session/log/query_log.h). */
 
     /* The global variables that differ from their defaults (settings.c). */
     struct variable_store globals;

@@ -17,6 +17,7 @@
 #include "sql/expr/expr.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/rule.h"
+#include "sql/session/log/query_log.h"
 #include "sql/session/session.h"
 #include "sql/session/switch.h"
 
@@ -59,7 +60,8 @@ static struct value setting(const struct session *session, enum variable variabl
 struct value settings_read(struct session *session, enum ast_scope scope, enum variable variable) {
     const struct variable_info *info = variable_info(variable);
     bool is_global = scope == AST_SCOPE_GLOBAL || (info->scope & VARIABLE_SESSION) == 0;
-    if (is_global) return settings_global(session->server, variable);
+    const struct value *path = query_log_path(session->server, variable);
+    if (is_global) return path != NULL ? *path : settings_global(session->server, variable);
     switch ((int)variable) {
     case VARIABLE_identity:
     case VARIABLE_last_insert_id: return value_of_uint(session->frame->recall->last_insert_id);
@@ -172,6 +174,13 @@ static void load_origin(struct session *session) {
         session->origin_server_id = 0;
 }
 
+static void load_logging(struct session *session) {
+    struct settings *settings = &store_of(session)->settings;
+    settings->long_query_us = (uint64_t)(setting(session, VARIABLE_long_query_time).d * 1e6);
+    settings->examined_rows_min = number_of(session, VARIABLE_min_examined_row_limit);
+    settings->is_log_off = number_of(session, VARIABLE_sql_log_off) != 0;
+}
+
 static void settings_load(struct session *session) {
     struct settings *settings = &store_of(session)->settings;
     load_modes(session);
@@ -180,6 +189,7 @@ static void settings_load(struct session *session) {
     load_rules(session);
     load_sharding(session);
     load_origin(session);
+    load_logging(session);
     settings->keep_bytes = number_of(session, VARIABLE_tmp_table_size);
     session->memory.bytes_max = number_of(session, VARIABLE_connection_memory_limit);
     settings->null_is_inserted_id = number_of(session, VARIABLE_sql_auto_is_null) != 0;
@@ -202,8 +212,6 @@ static void settings_load(struct session *session) {
     settings->tracks_schema = number_of(session, VARIABLE_session_track_schema) != 0;
     settings->tracks_state = number_of(session, VARIABLE_session_track_state_change) != 0;
     settings->max_execution_ms = (uint32_t)number_of(session, VARIABLE_max_execution_time);
-    settings->long_query_us =
-        (uint64_t)(settings_read(session, AST_SCOPE_NONE, VARIABLE_long_query_time).d * 1e6);
     settings->wait_timeout_s = (uint32_t)number_of(session, VARIABLE_wait_timeout);
     settings->table_lock_wait_s = (uint32_t)number_of(session, VARIABLE_lock_wait_timeout);
     settings->interactive_timeout_s = (uint32_t)number_of(session, VARIABLE_interactive_timeout);
@@ -483,6 +491,8 @@ static enum status check_text(struct session *session, enum variable variable, s
         return complete_switch(session, variable, before, value);
     if (variable == VARIABLE_default_storage_engine) return check_engine(session, value);
     if (variable == VARIABLE_event_scheduler) return check_scheduler(session, before, value);
+    if (variable == VARIABLE_slow_query_log_file || variable == VARIABLE_general_log_file)
+        return query_log_check_name(session, variable, value);
     return STATUS_OK;
 }
 
@@ -618,6 +628,7 @@ void settings_apply_global(struct sql_server *server, enum variable variable,
     keep_old_value(server, variable);
     variable_store_put(&server->globals, variable, value);
     quotas_renew(server);
+    query_logs_renew(server);
     if (variable == VARIABLE_read_only) server->is_read_only = value->i != 0;
     if (variable == VARIABLE_super_read_only) server->is_super_read_only = value->i != 0;
     if (variable == VARIABLE_global_connection_memory_limit) memory_set_totals(server);

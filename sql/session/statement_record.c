@@ -12,6 +12,7 @@
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
 #include "sql/session/digest_table.h"
+#include "sql/session/log/query_log.h"
 #include "sql/session/session.h"
 #include "sql/session/statement_metrics.h"
 
@@ -108,6 +109,7 @@ void statement_record_set_parameters(struct session *session, const struct value
                                      uint32_t count) {
     history_of(session)->parameters = values;
     history_of(session)->parameter_count = count;
+    if (query_log_is_on(session->server, QUERY_LOG_GENERAL)) general_log_statement(session);
 }
 
 struct statement_digest *statement_record_digest_of(struct session *session,
@@ -129,6 +131,10 @@ void statement_record_identify(struct session *session, struct statement_digest 
     if (session->record->digest != NULL) return;
     session->record->digest = digest;
     digest->use_count++;
+    /* An execution is logged once its parameters are known. */
+    if (query_log_is_on(session->server, QUERY_LOG_GENERAL) &&
+        session->record->origin != STATEMENT_EXECUTE)
+        general_log_statement(session);
 }
 
 void statement_record_identify_parsed(struct session *session,

@@ -7,6 +7,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"
+#include "sql/catalog/monitor/log_tables.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/replica_state.h"
 #include "sql/common/quote.h"
@@ -35,12 +36,18 @@ static enum status flush_binlog(struct session *session) {
 }
 
 static enum status flush_word(struct session *session, struct slice word) {
-    if (slice_equal_nocase(word, SLICE_LITERAL("LOGS")) ||
-        slice_equal_nocase(word, SLICE_LITERAL("BINARY LOGS")))
-        return flush_binlog(session);
-    static const char *const accepted[] = {
-        "PRIVILEGES",  "STATUS", "HOSTS", "ERROR LOGS",     "GENERAL LOGS",   "SLOW LOGS",
-        "ENGINE LOGS", "TABLES", "TABLE", "USER_RESOURCES", "OPTIMIZER_COSTS"};
+    if (slice_equal_nocase(word, SLICE_LITERAL("LOGS"))) {
+        enum status status = log_tables_flush(session, BIT(QUERY_LOG_COUNT) - 1);
+        return status == STATUS_OK ? flush_binlog(session) : status;
+    }
+    if (slice_equal_nocase(word, SLICE_LITERAL("BINARY LOGS"))) return flush_binlog(session);
+    if (slice_equal_nocase(word, SLICE_LITERAL("SLOW LOGS")))
+        return log_tables_flush(session, BIT(QUERY_LOG_SLOW));
+    if (slice_equal_nocase(word, SLICE_LITERAL("GENERAL LOGS")))
+        return log_tables_flush(session, BIT(QUERY_LOG_GENERAL));
+    static const char *const accepted[] = {"PRIVILEGES", "STATUS",         "HOSTS",
+                                           "ERROR LOGS", "ENGINE LOGS",    "TABLES",
+                                           "TABLE",      "USER_RESOURCES", "OPTIMIZER_COSTS"};
     /* These options succeed without any work here, because Tessera has no such cache or log to
      * flush (ADMIN-1). flush_run handles STATUS and USER_RESOURCES. */
     for (size_t i = 0; i < ARRAY_COUNT(accepted); i++)

@@ -16,6 +16,7 @@
 #include "sql/catalog/sql_peer.h"
 #include "sql/query/table_lock.h"
 #include "sql/session/digest_table.h"
+#include "sql/session/log/query_log.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/statement_metrics.h"
 #include "sql/statement/purger.h"
@@ -104,6 +105,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     map_open(&server->sessions_by_waiter, server->source);
     server->deadlocks = deadlock_log_open(server);
     globals_load(server, options);
+    query_logs_open(server);
     quotas_open(server);
     if (options->connections_max != 0)
         quota_set_total(server, QUOTA_CONNECTIONS, options->connections_max);
@@ -122,6 +124,7 @@ void sql_server_close(struct sql_server *server) {
     digest_table_close(server->digests);
     table_lock_list_close(server->table_locks);
     quotas_close(&server->quotas);
+    query_logs_close(server);
     limit_list_close(server->limits);
     account_list_close(server->accounts);
     map_close(&server->sessions_by_id);

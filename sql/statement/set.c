@@ -7,6 +7,7 @@
 #include "sql/catalog/binlog.h"
 #include "sql/statement/statement.h"
 
+#include "sql/catalog/monitor/log_tables.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
@@ -15,6 +16,7 @@
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_only.h"
 #include "sql/query/transaction.h"
+#include "sql/session/log/query_log.h"
 #include "sql/session/user_variable.h"
 
 struct setting_value {
@@ -151,7 +153,10 @@ static enum status persist_all(struct session *session, const struct ast_set *se
 /* Runs SET GLOBAL on this SQL daemon, and then sends the value to the other running ones. */
 static enum status set_global(struct session *session, const struct setting_value *computed) {
     enum status status = settings_put_global(session, computed->variable, &computed->value);
-    return status == STATUS_OK ? sql_peers_set(session, computed->variable) : status;
+    if (status == STATUS_OK) status = sql_peers_set(session, computed->variable);
+    /* As in MySQL, a log's file exists, or is complete, when the statement returns. */
+    bool changes_files = status == STATUS_OK && query_log_is_file_variable(computed->variable);
+    return changes_files ? log_tables_flush(session, 0) : status;
 }
 
 /* Commits the open transaction after autocommit was turned on. If the commit fails, turns

@@ -26,6 +26,7 @@
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
+#include "sql/session/log/query_log.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
@@ -329,13 +330,18 @@ void statement_announce_more(struct session *session, enum more_results more) {
     own_of(session)->command.has_more_results = more == MORE_RESULTS;
 }
 
-void statement_end_keeping(struct session *session) {
-    uint64_t slow_at_us = session->command->since_wall_us + session->settings->long_query_us;
-    if (session->server->wall_us > slow_at_us && session->command->kind != COMMAND_SLEEPS)
-        session->server->counters.slow_queries++;
+static void log_finished(struct session *session) {
+    const struct statement_record *record = session->record;
     wait_totals_add(session->server->wait_totals, &session->waiter->waits);
+    /* A statement with a digest has entered the general log before it ran. */
+    if (record->digest == NULL && record->error_number == 0) general_log_statement(session);
+    slow_log_on_end(session);
+}
+
+void statement_end_keeping(struct session *session) {
     CHECK(session->frame == &session->lowest);
     statement_record_finish(session);
+    if (session->record->origin != STATEMENT_INTERNAL) log_finished(session);
     if (session->schema != NULL) schema_release(session_cluster(session), session->schema);
     session->schema = NULL;
     session->frame->sink = NULL;
@@ -362,10 +368,9 @@ bool statement_is_ddl(const struct ast_statement *statement) {
     return (flags_of(&rules[statement->kind], statement) & RULE_DDL) == RULE_DDL;
 }
 
-static bool sets_autocommit(const struct ast_set *set) {
+static bool sets_variable(const struct ast_set *set, enum variable variable) {
     for (uint32_t i = 0; i < set->count; i++)
-        if (set->items[i].kind == AST_SET_SYSTEM &&
-            variable_find(set->items[i].name) == VARIABLE_autocommit)
+        if (set->items[i].kind == AST_SET_SYSTEM && variable_find(set->items[i].name) == variable)
             return true;
     return false;
 }
@@ -385,7 +390,7 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
         return diagnostics_error(diagnostics, ER_STMT_NOT_ALLOWED_IN_SF_OR_TRG,
                                  statement->kind == AST_FLUSH ? "FLUSH" : "RESET");
     case AST_SET:
-        if (!sets_autocommit(statement->set)) break;
+        if (!sets_variable(statement->set, VARIABLE_autocommit)) break;
         return diagnostics_error(diagnostics, ER_SP_CANT_SET_AUTOCOMMIT);
     case AST_SET_PASSWORD: return diagnostics_error(diagnostics, ER_SP_CANT_SET_AUTOCOMMIT);
     case AST_BEGIN:
@@ -500,7 +505,8 @@ static enum status create_for_rows(struct session *session, const struct ast_sta
     return status;
 }
 
-enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
+static enum status dispatch_with_gtid(struct session *session,
+                                      const struct ast_statement *statement) {
     if (session->gtid_next == NULL) return dispatch(session, statement);
     if (creates_for_rows(session, statement)) return create_for_rows(session, statement);
     enum gtid_next_use use = gtid_use_of(statement);
@@ -510,6 +516,54 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     bool ends = use == GTID_NEXT_DDL || statement->kind == AST_COMMIT;
     return status == STATUS_OK && ends && session->gtid_next != NULL ? gtid_next_record(session)
                                                                      : status;
+}
+
+static bool sets_global(const struct ast_set *set) {
+    for (uint32_t i = 0; i < set->count; i++) {
+        enum ast_scope scope = set->items[i].scope;
+        if (set->items[i].kind == AST_SET_SYSTEM && scope != AST_SCOPE_NONE &&
+            scope != AST_SCOPE_SESSION)
+            return true;
+    }
+    return false;
+}
+
+static bool sets_audit_log(const struct ast_statement *statement) {
+    return statement->kind == AST_SET && sets_variable(statement->set, VARIABLE_tessera_audit_log);
+}
+
+static enum audit_class audit_class_of(const struct ast_statement *statement) {
+    switch ((int)statement->kind) {
+    case AST_CREATE_USER:
+    case AST_ALTER_USER:
+    case AST_DROP_USER:
+    case AST_RENAME_USER:
+    case AST_CREATE_ROLE:
+    case AST_DROP_ROLE:
+    case AST_SET_PASSWORD:
+    case AST_SET_ROLE:
+    case AST_SET_DEFAULT_ROLE:
+    case AST_GRANT:
+    case AST_REVOKE: return AUDIT_PRIVILEGE;
+    case AST_SET: return sets_global(statement->set) ? AUDIT_SETTING : AUDIT_NONE;
+    case AST_RESET:
+    case AST_ALTER_INSTANCE:
+    case AST_CHANGE_SOURCE:
+    case AST_CHANGE_FILTER:
+    case AST_START_REPLICA:
+    case AST_STOP_REPLICA:
+    case AST_RESET_REPLICA: return AUDIT_SETTING;
+    }
+    return statement_is_ddl(statement) ? AUDIT_DDL : AUDIT_NONE;
+}
+
+enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
+    const enum audit_class class = audit_class_of(statement);
+    if (class == AUDIT_NONE) return dispatch_with_gtid(session, statement);
+    if (class == AUDIT_SETTING && sets_audit_log(statement)) audit_log_attempt(session, statement);
+    const enum status status = dispatch_with_gtid(session, statement);
+    audit_log_statement(session, statement, class, status);
+    return status;
 }
 
 /* ---- statements of stored programs ---- */

@@ -142,3 +142,47 @@ Test(wait, small_pieces_of_work_add_up_to_a_turn) {
     cr_assert_not(fiber_is_live(&guest.fiber));
     guest_close(&guest);
 }
+
+/* ---- the time of waits (WAIT-8) ---- */
+
+/* Opens a guest that has been waiting for a shard since the time 1000. */
+static void guest_wait_for_shard(struct guest *guest, struct wait_queue *queue) {
+    wait_queue_open(queue);
+    guest_open(guest, queue, WAIT_CLUSTER);
+    wait_queue_run(queue, 1000);
+}
+
+static void reply(struct guest *guest, enum wait_reason reason, uint64_t us, uint64_t now_us) {
+    const struct wait_part part = {reason, us};
+    waiter_refine(&guest->waiter, WAIT_CLUSTER, &(struct wait_parts){&part, 1, now_us});
+}
+
+Test(wait, parallel_requests_share_the_elapsed_time) {
+    struct wait_queue queue;
+    struct guest guest;
+    guest_wait_for_shard(&guest, &queue);
+    for (uint64_t i = 0; i < 4; i++) reply(&guest, WAIT_LOG_SYNC, 100, 5000 + i);
+    cr_assert_eq(guest.waiter.waits.us[WAIT_LOG_SYNC], 103);
+    cr_assert_eq(guest.waiter.waits.us[WAIT_CLUSTER], 3900);
+    guest_close(&guest);
+}
+
+Test(wait, a_short_wait_does_not_hide_a_long_parallel_one) {
+    struct wait_queue queue;
+    struct guest guest;
+    guest_wait_for_shard(&guest, &queue);
+    reply(&guest, WAIT_LOG_SYNC, 10, 4900);
+    reply(&guest, WAIT_ROW_LOCK, 3950, 5000);
+    cr_assert_eq(guest.waiter.waits.us[WAIT_ROW_LOCK], 3940);
+    guest_close(&guest);
+}
+
+Test(wait, a_reply_cannot_claim_more_time_than_has_passed) {
+    struct wait_queue queue;
+    struct guest guest;
+    guest_wait_for_shard(&guest, &queue);
+    reply(&guest, WAIT_ROW_LOCK, UINT64_MAX, 3000);
+    cr_assert_eq(guest.waiter.waits.us[WAIT_ROW_LOCK], 2000);
+    cr_assert_eq(guest.waiter.waits.us[WAIT_CLUSTER], 0);
+    guest_close(&guest);
+}

@@ -372,3 +372,15 @@ uint32_t sql_find_blockers(struct sql_server *server, const struct blocker_searc
     *sessions_out = NULL;
     return 0;
 }
+
+/* ---- the logs ---- */
+
+void sql_log_login(struct sql_server *server, const struct sql_access *access) {
+    (void)server, (void)access;
+}
+void sql_log_logout(struct sql_server *server, const struct sql_access *access) {
+    (void)server, (void)access;
+}
+void session_log_command(struct session *session, const char *name, struct slice argument) {
+    (void)session, (void)name, (void)argument;
+}

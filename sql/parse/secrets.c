@@ -1,0 +1,70 @@
+/* secrets.c: finds the passwords of a statement by the tokens that precede them.
+ *
+ *     IDENTIFIED [WITH plugin] BY 'new' [REPLACE 'old']     IDENTIFIED WITH plugin AS 'hash'
+ *     SET PASSWORD [FOR account] = 'new' [REPLACE 'old']    SOURCE_PASSWORD = 'text'
+ *
+ * Any other string may hold a statement for PREPARE, so it goes through redact_passwords.
+ */
+#include "sql/parse/secrets.h"
+
+#include "sql/common/redact.h"
+#include "sql/parse/grammar.h"
+#include "sql/parse/lexer.h"
+
+/* What the tokens so far say about a literal that would come next. */
+struct context {
+    bool is_of_password; /* The statement has had a keyword that introduces passwords. */
+    bool is_set_password, is_secret_next;
+    struct slice previous;
+};
+
+static bool ends_with_password(struct slice word) {
+    const struct slice suffix = SLICE_LITERAL("password");
+    return word.size >= suffix.size &&
+           slice_equal_nocase(slice_part(word, word.size - suffix.size, suffix.size), suffix);
+}
+
+static bool is_word(struct slice token, const char *word) {
+    return slice_equal_nocase(token, slice_of_text(word));
+}
+
+static void context_follow(struct context *context, struct slice token) {
+    bool assigns = is_word(token, "=") || is_word(token, ":=");
+    context->is_set_password |= is_word(context->previous, "set") && is_word(token, "password");
+    context->is_of_password |= context->is_set_password || is_word(token, "identified");
+    if (assigns)
+        context->is_secret_next = context->is_set_password || ends_with_password(context->previous);
+    else if (is_word(token, "by") || is_word(token, "as") || is_word(token, "replace"))
+        context->is_secret_next = context->is_of_password;
+    else if (token.data[0] != '_' && token.data[0] != '(') /* A character set may precede it. */
+        context->is_secret_next = is_word(token, "password");
+    context->previous = token;
+}
+
+static bool is_literal(const struct token *token) {
+    return token->kind == TOKEN_TEXT_STRING || token->kind == TOKEN_NATIONAL_STRING ||
+           token->kind == TOKEN_HEX_STRING || token->kind == TOKEN_BIT_STRING;
+}
+
+void secrets_append_without(struct slice text, uint32_t mode, size_t bytes_max,
+                            struct buffer *out) {
+    struct lexer lexer = lexer_of(text, 0, mode);
+    struct context context = {0};
+    for (const uint8_t *end = NULL; out->size < bytes_max;) {
+        const struct token token = lexer_next(&lexer);
+        if (token.kind == TOKEN_END_OF_INPUT || token.kind == TOKEN_ILLEGAL) return;
+        const struct slice bytes = slice_of(token.data, MIN((size_t)token.size, bytes_max));
+        if (end != NULL && token.data != end) buffer_append_byte(out, ' ');
+        end = token.data + token.size;
+        if (!is_literal(&token)) {
+            buffer_append(out, bytes);
+            if (bytes.size > 0) context_follow(&context, bytes);
+        } else if (context.is_secret_next) {
+            buffer_append(out, SLICE_LITERAL("<secret>"));
+        } else {
+            const struct slice shown = redact_passwords(bytes, out->arena);
+            buffer_append(out, shown);
+            if (shown.data != bytes.data) buffer_append_byte(out, bytes.data[bytes.size - 1]);
+        }
+    }
+}
