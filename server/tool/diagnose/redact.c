@@ -8,7 +8,7 @@
  *       They do not escape quotes within a value, so its end cannot be found. Only an error number
  *       at the end of the line stays.
  *   (REDACT-2) The message of a scheduled event goes in the same way, because SIGNAL can put any
- *       value there without quotes. That of a replication channel follows the channel's quoted name.
+ *       value there without quotes. That of a replication channel follows its quoted name.
  *   (REDACT-3) The host's own secrets, the user and password of a URL, and long hexadecimal numbers
  *       such as join tokens are removed.
  */

@@ -1,4 +1,4 @@
-/* test_redact.c: what `tessera diagnose` removes from logs and status reports, and what it keeps. */
+/* test_redact.c: what `tessera diagnose` removes from logs and reports, and what it keeps. */
 #include <criterion/criterion.h>
 
 #include "io/io.h"
