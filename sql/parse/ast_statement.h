@@ -197,6 +197,7 @@ struct ast_show {
     enum ast_show_kind kind;
     bool is_full, is_extended;
     bool if_not_exists;   /* As in SHOW CREATE DATABASE IF NOT EXISTS. */
+    bool has_old_names;   /* Set for SHOW SLAVE STATUS. */
     enum ast_scope scope; /* The scope of SHOW STATUS and SHOW VARIABLES. */
     /* The table, view or routine. SHOW CREATE DATABASE has its database in name.object. */
     struct ast_name name;

@@ -3,6 +3,7 @@
  * The report names no table, account or statement, and its size does not depend on the workload.
  */
 #include "row/json/json_build.h"
+#include "sql/session/log/query_log.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/statement_metrics.h"
 #include "sql/statement/replica/replica.h"
@@ -19,6 +20,14 @@ static void waits_describe(const struct sql_server *server, struct json_builder 
         json_add(&waits, wait_reason_name(reason), &wait.value);
     }
     json_add(json, "waits", &waits.value);
+}
+
+static void logs_describe(const struct sql_server *server, struct json_builder *json) {
+    struct json_builder dropped = json_build_object(json->arena);
+    json_add_number(&dropped, "slow", query_log_dropped_count(server, QUERY_LOG_SLOW));
+    json_add_number(&dropped, "general", query_log_dropped_count(server, QUERY_LOG_GENERAL));
+    json_add_number(&dropped, "audit", query_log_dropped_count(server, QUERY_LOG_AUDIT));
+    json_add(json, "dropped_log_entries", &dropped.value);
 }
 
 void sql_server_describe(const struct sql_server *server, struct json_builder *json) {
@@ -38,5 +47,6 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
     json_add_number(json, "purged_rows", server->purge_counts.rows);
     statement_metrics_describe(server->metrics, json);
     waits_describe(server, json);
+    logs_describe(server, json);
     channel_runs_describe(server, json);
 }

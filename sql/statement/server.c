@@ -95,6 +95,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->routines =
         routine_cache_open(&server->arena, options->source, random_u64(&server->random));
     server->metrics = statement_metrics_open(&server->arena);
+    server->applier_rows = replica_worker_rows;
     server->routine_host = &statement_routine_host;
     server->call_routine = routine_function;
     server->events = event_scheduler_open(server);

@@ -62,6 +62,11 @@ show(A) ::= REPLICAS. { A = build_show(p, AST_SHOW_REPLICAS); }
 /* MySQL 8.4 removed this spelling, but pt-online-schema-change before 3.7 fails without it. */
 show(A) ::= SLAVE HOSTS. { A = build_show(p, AST_SHOW_REPLICAS); }
 show(A) ::= REPLICA STATUS channel_opt(C). { A = build_show(p, AST_SHOW_REPLICA_STATUS); A->channel = C; }
+/* This one is removed too, but Debian 12's mysqld_exporter and MySQLTuner know no other. */
+show(A) ::= SLAVE STATUS channel_opt(C). {
+    A = build_show(p, AST_SHOW_REPLICA_STATUS);
+    A->channel = C;
+    A->has_old_names = true; }
 show(A) ::= PROCEDURE STATUS like_opt. { A = build_show(p, AST_SHOW_PROCEDURE_STATUS); }
 show(A) ::= FUNCTION STATUS like_opt. { A = build_show(p, AST_SHOW_FUNCTION_STATUS); }
 show(A) ::= PROCEDURE CODE table_name(N). { A = build_show_table(p, AST_SHOW_PROCEDURE_CODE, N); }

@@ -1,10 +1,13 @@
-/* status.c: SHOW REPLICA STATUS, which any SQL daemon answers from the stored state.
+/* status.c: SHOW REPLICA STATUS and replication_applier_status_by_worker, which any SQL daemon
+ * answers from the stored state.
  *
  * A channel has no relay log, so what it has read is what it has applied. The columns about the
  * relay log are empty, and the two "threads" of MySQL run and stop together.
  */
 #include "row/type/temporal.h"
 #include "sql/catalog/binlog.h"
+#include "sql/catalog/info_schema.h"
+#include "sql/catalog/privilege.h"
 #include "sql/query/answer.h"
 #include "sql/statement/replica/channel.h"
 #include "sql/statement/replica/replica.h"
@@ -148,21 +151,37 @@ static void fill_cells(const struct shown_channel *shown, struct status_cell *ce
     memcpy(cells_out, cells, sizeof cells);
 }
 
-static void send_columns(const struct shown_channel *empty) {
+/* Returns the name that the column has in SHOW SLAVE STATUS. */
+static const char *old_name_of(const char *name, struct arena *arena) {
+    static const char *const words[][2] = {
+        {"Source_", "Master_"}, {"_Source", "_Master"}, {"Replica_", "Slave_"}};
+    if (strcmp(name, "Get_Source_public_key") == 0) return "Get_master_public_key";
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
+        const char *at = strstr(name, words[i][0]);
+        if (at != NULL)
+            return arena_printf(arena, "%.*s%s%s", (int)(at - name), name, words[i][1],
+                                at + strlen(words[i][0]));
+    }
+    return name;
+}
+
+static void send_columns(const struct shown_channel *empty, const struct ast_show *show) {
     struct arena *arena = empty->session->frame->arena;
     struct result_column *columns = arena_array(arena, struct result_column, COLUMN_COUNT);
     struct status_cell cells[COLUMN_COUNT];
     fill_cells(empty, cells);
     for (uint32_t i = 0; i < COLUMN_COUNT; i++)
         columns[i] = (struct result_column){
-            .name = slice_of_text(cells[i].name),
+            .name = slice_of_text(show->has_old_names ? old_name_of(cells[i].name, arena)
+                                                      : cells[i].name),
             .type = cells[i].value.kind == VALUE_STRING
                         ? column_type_varchar(1024, COLLATION_UTF8MB3_GENERAL_CI)
                         : column_type_bigint(COLUMN_UNSIGNED)};
     answer_columns(empty->session, columns, COLUMN_COUNT);
 }
 
-static enum status send_row(struct shown_channel *shown) {
+/* Reads the status of shown->channel. Errors are reported. */
+static enum status read_status(struct shown_channel *shown) {
     struct session *session = shown->session;
     const struct channel_status *stored = &shown->status;
     const struct replica_state state = replica_state_begin(session, session->frame->arena);
@@ -177,6 +196,13 @@ static enum status send_row(struct shown_channel *shown) {
     /* START REPLICA clears the errors, even before the new run has written its status. */
     if (shown->is_running && !is_current)
         shown->status.io_error = shown->status.sql_error = (struct channel_error){0};
+    return STATUS_OK;
+}
+
+static enum status send_row(struct shown_channel *shown) {
+    struct session *session = shown->session;
+    enum status status = read_status(shown);
+    if (status != STATUS_OK) return status;
     /* The set is read after the status, so that it is final if the channel is shown as stopped. */
     struct binlog_status position;
     status = binlog_position(session, &position);
@@ -200,8 +226,53 @@ enum status show_replica_status(struct session *session, const struct ast_show *
         return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CHANNEL_DOES_NOT_EXIST,
                                  arena_text(arena, name));
     *shown = (struct shown_channel){.session = session, .executed = text("")};
-    send_columns(shown);
+    send_columns(shown, show);
     while (status == STATUS_OK && channel_next(session->schema, &cursor, arena, &shown->channel))
         if (name.size == 0 || slice_equal(name, shown->channel.name)) status = send_row(shown);
+    return status;
+}
+
+/* ---- performance_schema.replication_applier_status_by_worker ---- */
+
+/* As in MySQL, a time that is not known is the zero date, because tools cannot read a NULL here. */
+static void put_time(struct info_row *row, uint64_t time_s) {
+    const struct value zero = value_of_temporal(VALUE_DATETIME, 0, 6);
+    if (time_s == 0)
+        info_value(row, &zero);
+    else
+        info_precise_time(row, time_s * US_PER_SECOND);
+}
+
+static enum status worker_emit(struct info_row *row, const struct shown_channel *shown) {
+    const struct channel_status *status = &shown->status;
+    info_text(row, shown->channel.name);
+    info_uint(row, 0); /* MySQL gives this WORKER_ID to an applier that has a single thread. */
+    info_null(row);
+    info_literal(row, shown->is_running ? "ON" : "OFF");
+    info_int(row, status->sql_error.number);
+    info_copy(row, slice_of_text(status->sql_error.text));
+    put_time(row, status->sql_error.number == 0 ? 0 : status->sql_error.time_s);
+    info_null(row); /* LAST_APPLIED_TRANSACTION, which has four times. */
+    for (uint32_t i = 0; i < 4; i++) put_time(row, 0);
+    info_null(row); /* APPLYING_TRANSACTION, of whose three times only the second is stored. */
+    put_time(row, 0);
+    put_time(row, shown->is_connected ? status->behind_since_s : 0);
+    put_time(row, 0);
+    info_nulls(row, row->count - row->at);
+    return info_emit(row);
+}
+
+enum status replica_worker_rows(struct info_row *row) {
+    struct shown_channel *shown = arena_new(row->arena, struct shown_channel);
+    struct session *session = shown->session = row->session;
+    struct schema_cursor cursor = {0};
+    /* An error's text can quote a row, so this needs the privilege of SHOW REPLICA STATUS. */
+    enum status status =
+        privilege_check_global(session, PRIVILEGE(REPLICATION_CLIENT) | PRIVILEGE(SUPER));
+    while (status == STATUS_OK &&
+           channel_next(session->schema, &cursor, row->arena, &shown->channel)) {
+        status = read_status(shown);
+        if (status == STATUS_OK) status = worker_emit(row, shown);
+    }
     return status;
 }

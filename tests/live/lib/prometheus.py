@@ -40,7 +40,7 @@ class Samples:
 
 def target_of(cluster):
     """Returns the HOST:PORT at which a host serves its metrics."""
-    return urllib.parse.urlsplit(json.loads(cluster.tool("status", "--json"))["console"]).netloc
+    return urllib.parse.urlsplit(cluster.console_url()).netloc
 
 
 def scrape(target):
