@@ -99,25 +99,42 @@ static void print_fixed(const struct row_column *column, struct slice part, stru
 /* The order in which characters are tried. Lower case comes first, because a collation that ignores
  * case gives both cases the same weights. */
 static const char alphabet[] = "abcdefghijklmnopqrstuvwxyz0123456789"
-                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ !\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~";
-enum { ALPHABET_COUNT = sizeof alphabet - 1 };
+                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~";
+/* A collation that pads with spaces encodes a run of them as a whole (COLLATION-1). */
+static const char spaces_and_letter[] = "    a";
+enum {
+    ALPHABET_COUNT = sizeof alphabet - 1,
+    SPACES_MAX = sizeof spaces_and_letter - 2,
+    PIECE_COUNT = ALPHABET_COUNT + SPACES_MAX,
+};
+
+/* Returns a character, or a run of spaces that a letter follows in memory. */
+static struct slice piece_text(uint32_t piece) {
+    if (piece < ALPHABET_COUNT) return slice_of(&alphabet[piece], 1);
+    const uint32_t count = piece - ALPHABET_COUNT + 1;
+    return slice_of(&spaces_and_letter[SPACES_MAX - count], count);
+}
 
 /* Returns a string of ASCII characters whose weights are a prefix of the sort key. */
 static struct slice string_guess(uint16_t collation, struct slice sort_key, struct arena *arena) {
     struct buffer weights = buffer_of(arena), text = buffer_of(arena);
-    size_t starts[ALPHABET_COUNT + 1] = {0};
-    for (uint32_t i = 0; i < ALPHABET_COUNT; i++) {
-        collation_prefix_key(collation, slice_of(&alphabet[i], 1), &weights);
+    size_t starts[PIECE_COUNT + 1] = {0};
+    for (uint32_t i = 0; i < PIECE_COUNT; i++) {
+        struct slice piece = piece_text(i);
+        /* Trailing spaces may have no weights, so they are weighed before the letter a. */
+        if (i >= ALPHABET_COUNT) piece.size++;
+        collation_prefix_key(collation, piece, &weights);
+        if (i >= ALPHABET_COUNT) weights.size -= MIN(starts[1], weights.size - starts[i]);
         starts[i + 1] = weights.size;
     }
-    for (uint32_t i = 0; i < ALPHABET_COUNT && text.size < STRING_CHARS_MAX;) {
+    for (uint32_t i = 0; i < PIECE_COUNT && text.size < STRING_CHARS_MAX;) {
         const struct slice weight =
             slice_part(buffer_slice(&weights), starts[i], starts[i + 1] - starts[i]);
         if (weight.size == 0 || !slice_equal(slice_part(sort_key, 0, weight.size), weight)) {
             i++;
             continue;
         }
-        buffer_append_byte(&text, (uint8_t)alphabet[i]);
+        buffer_append(&text, piece_text(i));
         sort_key = slice_part(sort_key, weight.size, sort_key.size);
         i = 0;
     }

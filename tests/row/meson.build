@@ -18,6 +18,7 @@ row_tests = [
     'format/row',
     'text/search',
     'format/key',
+    'format/key_print',
     'format/shard_key',
     'type/value',
     'type/arithmetic',
