@@ -79,6 +79,7 @@ static const struct {
     [FAULT_CACHE_UNDONE] = {"cache-undone", FOUND_GHOST, SCENARIO_CACHED},
     [FAULT_CACHE_OVER_SNAPSHOT] = {"cache-over-snapshot", FOUND_SNAPSHOT, SCENARIO_CACHED},
     [FAULT_DEFER_ENTRIES] = {"defer-entries", FOUND_TWICE, SCENARIO_CACHED},
+    [FAULT_FORGET_REPORT_CURSOR] = {"forget-report-cursor", FOUND_REPORT, SCENARIO_MONITOR},
     [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
     [FAULT_OMIT_OWN_SHARDS] = {"omit-own-shards", FOUND_INDEX, SCENARIO_LOOKUPS},
     [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, SCENARIO_LOOKUPS},
@@ -471,6 +472,7 @@ static enum scenario world_of(const char *name) {
     if (strcmp(name, "backups") == 0) return SCENARIO_BACKUPS;
     if (strcmp(name, "lookups") == 0) return SCENARIO_LOOKUPS;
     if (strcmp(name, "cached") == 0) return SCENARIO_CACHED;
+    if (strcmp(name, "monitor") == 0) return SCENARIO_MONITOR;
     if (strcmp(name, "replicated") == 0) return SCENARIO_REPLICATED;
     if (strcmp(name, "expiry") == 0) return SCENARIO_EXPIRY;
     if (strcmp(name, "keys") == 0) return SCENARIO_KEYS;
@@ -516,6 +518,7 @@ static const char usage[] =
     "                  backups: clients read kept snapshots while tables change and go.\n"
     "                  lookups: keys move between shards while clients look them up.\n"
     "                  cached: transactions read and write rows that they have locked.\n"
+    "                  monitor: clients read the tables of transactions and locks.\n"
     "                  replicated: clients read the copies of a fully replicated table.\n"
     "                  expiry: rows expire and are purged while the daemons' clocks differ.\n"
     "                  keys: clients run key batches, and reads that overlap.\n"

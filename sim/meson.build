@@ -40,6 +40,7 @@ sim_sources = files(
     'migration_checker.c',
     'migration_client.c',
     'mix_up.c',
+    'monitor_client.c',
     'node_memory.c',
     'order_client.c',
     'rebuild_client.c',

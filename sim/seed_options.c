@@ -195,6 +195,14 @@ static void add_cache_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->oltp_client_count = 0;
 }
 
+static void add_monitor_clients(struct sim_cluster_options *sim_cluster) {
+    sim_cluster->step_rows = 32; /* The locks of one transaction then fill several pages. */
+    sim_cluster->has_monitor_clients = true;
+    sim_cluster->sql_node_count = 2;
+    sim_cluster->client_count = 1;
+    sim_cluster->oltp_client_count = 0;
+}
+
 /* Adds the clients of SCENARIO_REPLICATED, in two SQL daemons that each keep a copy. */
 static void add_replicated_clients(struct sim_cluster_options *sim_cluster) {
     sim_cluster->has_replicated_clients = true;
@@ -353,6 +361,7 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     add_migration_clients(side_random, scenario, &sim_cluster);
     add_rebuild_clients(side_random, scenario, &sim_cluster);
     if (scenario == SCENARIO_CACHED) add_cache_clients(&sim_cluster);
+    if (scenario == SCENARIO_MONITOR) add_monitor_clients(&sim_cluster);
     if (scenario == SCENARIO_LOOKUPS) add_lookup_clients(&sim_cluster);
     if (scenario == SCENARIO_REPLICATED) add_replicated_clients(&sim_cluster);
     if (scenario == SCENARIO_EXPIRY) add_expiry_clients(&sim_cluster);

@@ -20,6 +20,7 @@ enum scenario {
     SCENARIO_ROUTING, /* Like SCENARIO_LOCK_ORDER, but the table has short runs of ids (K2). */
     SCENARIO_LOOKUPS,
     SCENARIO_CACHED,
+    SCENARIO_MONITOR,
     SCENARIO_REPLICATED,
     SCENARIO_EXPIRY,
     SCENARIO_KEYS,

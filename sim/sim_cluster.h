@@ -73,6 +73,7 @@ struct sim_cluster_options {
     bool has_xa_clients, has_lock_clients, has_order_clients, has_column_clients;
     uint32_t order_run_length; /* See struct order_client. */
     bool has_cache_clients;
+    bool has_monitor_clients;
     bool has_rebuild_clients, has_nearest_clients, has_lookup_clients, has_replicated_clients;
     bool has_key_clients, has_expiry_clients;
     bool has_applier_clients;

@@ -12,6 +12,7 @@
 #include "sim/cache_client.h"
 #include "sim/expiry_client.h"
 #include "sim/lookup_client.h"
+#include "sim/monitor_client.h"
 #include "sim/replicated_client.h"
 #include "sim/sim_cluster_private.h"
 #include "sim/upgrade.h"
@@ -40,6 +41,7 @@ struct sql_node_machine {
     struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
     struct backup_client backup_clients[BACKUP_ROLE_COUNT];
     struct sql_client cache_clients[CACHE_CLIENT_COUNT];
+    struct sql_client monitor_clients[MONITOR_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
@@ -129,6 +131,15 @@ static void sql_node_open_cache_clients(struct sql_node_machine *sql_node,
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         cache_client_open(&sql_node->cache_clients[i], &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->cache_clients[i];
+    }
+}
+
+static void sql_node_open_monitor_clients(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    for (uint32_t i = 0; i < MONITOR_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        monitor_client_open(&sql_node->monitor_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->monitor_clients[i];
     }
 }
 
@@ -290,10 +301,11 @@ static bool has_sql_clients(const struct sim_cluster_options *options) {
            options->has_applier_clients || options->has_ddl_clients || options->has_xa_clients ||
            options->has_lock_clients || options->has_order_clients || options->has_column_clients ||
            options->has_migration_clients || options->has_rebuild_clients ||
-           options->has_cache_clients || options->has_lookup_clients ||
-           options->has_nearest_clients || options->has_backup_clients ||
-           options->has_replicated_clients || options->has_expiry_clients ||
-           options->has_key_clients || options->has_upgrades || options->has_bucket_clients;
+           options->has_cache_clients || options->has_monitor_clients ||
+           options->has_lookup_clients || options->has_nearest_clients ||
+           options->has_backup_clients || options->has_replicated_clients ||
+           options->has_expiry_clients || options->has_key_clients || options->has_upgrades ||
+           options->has_bucket_clients;
 }
 
 static void plant_sql_fault(const struct sim_cluster_options *options,
@@ -379,6 +391,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
     if (options->has_nearest_clients) sql_node_open_nearest_clients(sql_node, common);
     if (options->has_cache_clients) sql_node_open_cache_clients(sql_node, common);
+    if (options->has_monitor_clients) sql_node_open_monitor_clients(sql_node, common);
     if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
     if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
     if (options->has_expiry_clients) sql_node_open_expiry_clients(sql_node, common);

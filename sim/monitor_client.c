@@ -1,0 +1,95 @@
+/* sim/monitor_client.c: the workload that reads the tables of transactions and locks. The
+ * invariants are in monitor_client.h. */
+#include "sim/monitor_client.h"
+
+#define PAUSE_US_MAX    40000
+#define SHARED_ROWS     4   /* All clients update these rows, one statement for each. */
+#define ABSENT_KEYS_MAX 200 /* A client also locks up to this many keys without a row. */
+
+/* Runs a query of one number. Returns -1 if it fails, or warns that its result is incomplete. */
+static int64_t number_seen(struct sql_client *client, const char *query) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    if (!sql_run(&answer, "%s", query)) return -1;
+    const int64_t number = answer.row_count == 0 ? 0 : answer.numbers[0];
+    return sql_run(&answer, "SELECT @@warning_count") && answer.numbers[0] == 0 ? number : -1;
+}
+
+/* Takes locks, and returns their number, or 0 after a failure. */
+static int64_t locks_take(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    const uint64_t first = random_below(&client->random, SHARED_ROWS);
+    const uint64_t second =
+        (first + random_range(&client->random, 1, SHARED_ROWS - 1)) % SHARED_ROWS;
+    const uint64_t absent_count = random_range(&client->random, 1, ABSENT_KEYS_MAX);
+    struct buffer search = buffer_of(&client->arena);
+    buffer_printf(&search, "SELECT id FROM watched WHERE id IN (%d", SHARED_ROWS);
+    for (uint64_t i = 1; i < absent_count; i++)
+        buffer_printf(&search, ", %d", SHARED_ROWS + (int)i);
+    buffer_printf(&search, ") FOR UPDATE");
+    if (!sql_run(&answer, "UPDATE watched SET n = n + 1 WHERE id = %d", (int)first)) return 0;
+    sql_client_sleep(client, random_below(&client->random, PAUSE_US_MAX));
+    const bool is_locked =
+        sql_run(&answer, "UPDATE watched SET n = n + 1 WHERE id = %d", (int)second) &&
+        sql_run_text(&answer, buffer_slice(&search));
+    return is_locked ? 2 + (int64_t)absent_count : 0;
+}
+
+static void check_own_locks(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    const int64_t held = sql_run(&answer, "BEGIN") ? locks_take(client) : 0;
+    if (held == 0) {
+        sql_roll_back(&answer);
+        return;
+    }
+    const int64_t listed =
+        number_seen(client, "SELECT COUNT(*) FROM performance_schema.data_locks "
+                            "WHERE thread_id = CONNECTION_ID() AND lock_type = 'RECORD'");
+    const int64_t counted =
+        number_seen(client, "SELECT trx_rows_locked FROM information_schema.innodb_trx "
+                            "WHERE trx_mysql_thread_id = CONNECTION_ID()");
+    const bool is_wrong = (listed >= 0 && listed != held) || (counted >= 0 && counted != held);
+    /* COMMIT also succeeds if one of those queries has ended the transaction. */
+    const bool is_open = number_seen(client, "SELECT COUNT(*) FROM "
+                                             "performance_schema.events_transactions_current "
+                                             "WHERE thread_id = CONNECTION_ID()") == 1;
+    if (sql_run(&answer, "COMMIT") && is_open && is_wrong)
+        history_violation(client->options.common.history, FOUND_REPORT,
+                          "monitor: of %lld locks, %lld were listed and %lld counted",
+                          (long long)held, (long long)listed, (long long)counted);
+}
+
+static void check_others(struct sql_client *client) {
+    (void)number_seen(client, "SELECT COUNT(*) FROM sys.innodb_lock_waits");
+    (void)number_seen(client, "SELECT COUNT(*) FROM tessera.hot_keys");
+    if (number_seen(client, "SELECT COUNT(*) FROM tessera.deadlocks "
+                            "WHERE trx_id = blocking_trx_id") > 0)
+        history_violation(client->options.common.history, FOUND_REPORT,
+                          "monitor: a side of a deadlock waits for itself");
+}
+
+static void make_tables(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    static_assert(SHARED_ROWS == 4, "the INSERT lists the rows");
+    client->has_tables =
+        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS monitor") &&
+        sql_run(&answer, "USE monitor") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS watched (id INT PRIMARY KEY, n INT)") &&
+        sql_run(&answer, "INSERT IGNORE INTO watched VALUES (0, 0), (1, 0), (2, 0), (3, 0)");
+}
+
+static void monitor_turn(struct sql_client *client) {
+    if (*client->options.common.phase == WORKLOAD_AUDIT) return;
+    if (!client->has_tables)
+        make_tables(client);
+    else if (random_below(&client->random, 4) == 0)
+        check_others(client);
+    else
+        check_own_locks(client);
+}
+
+void monitor_client_open(struct sql_client *client, const struct sql_client_options *options) {
+    struct sql_client_options own = *options;
+    own.pause_us_max = PAUSE_US_MAX;
+    own.turn = monitor_turn;
+    sql_client_open(client, &own);
+}
