@@ -80,6 +80,7 @@ live_tests = {
     'limits/yielding': ['extended'],
     'monitoring/audit_log': [],
     'monitoring/diagnose': [],
+    'monitoring/locks': [],
     'monitoring/metrics': [],
     'monitoring/prometheus': ['extended'],
     'monitoring/query_logs': [],
