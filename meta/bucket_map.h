@@ -60,6 +60,8 @@ struct bucket_orders {
     uint64_t tick_us;     /* When to look at the orders again, if there are any. */
     /* The rate of progress, and the start of the interval over which the next one is measured. */
     uint64_t bytes_per_second, measured_us, measured_bytes;
+    /* When buckets began to move, or 0 if none has to, and bucket_map.sent_bytes at that time. */
+    uint64_t began_us, began_bytes;
 };
 
 /* ---- bucket_map.c ---- */

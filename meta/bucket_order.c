@@ -119,6 +119,16 @@ static void rate_measure(struct controller *controller) {
     orders->measured_bytes = controller->bucket_map.sent_bytes;
 }
 
+static void beginning_note(struct controller *controller) {
+    struct bucket_orders *orders = &controller->bucket_orders;
+    if (bucket_orders_count_left(&controller->state.placement) == 0) {
+        orders->began_us = 0;
+    } else if (orders->began_us == 0) {
+        orders->began_us = controller->now_us;
+        orders->began_bytes = controller->bucket_map.sent_bytes;
+    }
+}
+
 void bucket_orders_work(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     struct bucket_orders *orders = &controller->bucket_orders;
@@ -127,6 +137,7 @@ void bucket_orders_work(struct controller *controller) {
         return;
     orders->revision = placement->revision;
     rate_measure(controller);
+    beginning_note(controller);
     orders_review(controller);
     if (placement->wanted != NULL && !placement->is_repair_due && !controller->recover.is_active)
         orders_fill(controller);

@@ -76,6 +76,7 @@ struct controller *controller_open(const struct controller_options *options, uin
     controller->options.node_name = arena_copy(&arena, options->node_name);
     controller->options.node_address = arena_copy(&arena, options->node_address);
     controller->options.node_host = arena_copy(&arena, options->node_host);
+    controller->event_log = event_log_open(&arena);
     controller->process_arena = arena;
     controller->out = out;
     controller->now_us = now_us;
@@ -439,7 +440,8 @@ static void log_store_full(struct controller *controller, enum status status) {
     const char *text = is_full ? "the disk of the configuration store is full, so failovers are "
                                  "blocked. Free space on that disk."
                                : "the configuration store is writable again";
-    effects_log(controller->out, is_full ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, slice_of_text(text));
+    event_log_print(controller, CLUSTER_EVENT_CLUSTER, is_full ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO,
+                    text);
 }
 
 static void on_changed(struct controller *controller, const struct config_store_done *done) {
@@ -714,4 +716,5 @@ void controller_describe(const struct controller *controller, struct json_builde
     zones_describe(placement, json);
     shape_describe(controller, json);
     binlog_describe(placement, json);
+    event_log_describe(controller, json);
 }

@@ -14,6 +14,7 @@
 #include "meta/bucket_map.h"
 #include "meta/dictionary_store.h"
 #include "meta/election.h"
+#include "meta/event_log.h"
 #include "meta/move.h"
 #include "meta/placement_store.h"
 #include "meta/reachability.h"
@@ -377,6 +378,7 @@ struct controller {
     struct election election;
     struct placement_store placement_store;
     uint32_t failing_members; /* The last mask of controller_set_failing_members. */
+    struct event_log *event_log;
     /* controller_start_over clears all fields from here on. */
     struct arena controller_arena;
     struct machine machine;

@@ -1,4 +1,4 @@
-/* decision_log.c: writes log lines for the controller's decisions about nodes and shards.
+/* decision_log.c: the log lines and events for the controller's decisions.
  *
  * A decision is logged after the store has committed it and before it is applied. At that moment,
  * both the old placement and the new one are in memory and can be compared.
@@ -13,8 +13,9 @@ struct report {
 static struct buffer line_begin(const struct report *report) {
     return buffer_of(report->controller->out->arena);
 }
-static void line_end(const struct report *report, enum log_level level, const struct buffer *text) {
-    effects_log(report->controller->out, level, buffer_slice(text));
+static void line_end(const struct report *report, enum cluster_event_kind kind,
+                     enum log_level level, const struct buffer *text) {
+    event_log_print(report->controller, kind, level, arena_text(text->arena, buffer_slice(text)));
 }
 
 static void append_node(const struct report *report, uint16_t number, struct buffer *text) {
@@ -45,7 +46,7 @@ static void log_node(const struct report *report, const struct meta_node *node) 
     else
         buffer_printf(&text, " is declared dead: %s", member_evidence(report->controller, node));
     bool is_expected = is_new || node->is_live || node_was_told_to_end(node);
-    line_end(report, is_expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, &text);
+    line_end(report, CLUSTER_EVENT_NODE, is_expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, &text);
 }
 
 static bool is_same_shard(const struct configuration_shard *a,
@@ -56,6 +57,44 @@ static bool is_same_shard(const struct configuration_shard *a,
     for (uint32_t i = 0; i < a->replica_count; i++)
         if (a->replicas[i].node != b->replicas[i].node) return false;
     return true;
+}
+
+/* A change of the primary is a failover unless the old one stays in sync, as after a hand-over. */
+static void note_primary(const struct report *report, const struct configuration_shard *before,
+                         const struct configuration_shard *after) {
+    if (before->primary == after->primary) return;
+    const bool has_failed =
+        before->primary != 0 &&
+        (after->primary == 0 || configuration_replica_find(after, before->primary) == NULL);
+    struct buffer text = line_begin(report);
+    if (after->primary == 0) {
+        buffer_printf(&text, "there is no primary");
+    } else {
+        append_node(report, after->primary, &text);
+        buffer_printf(&text, " becomes the primary");
+    }
+    if (before->primary != 0) {
+        buffer_printf(&text, has_failed ? " after the failure of " : " in place of ");
+        append_node(report, before->primary, &text);
+    }
+    event_log_add_shard(report->controller,
+                        has_failed ? CLUSTER_EVENT_FAILOVER : CLUSTER_EVENT_SHARD,
+                        has_failed ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, after->shard,
+                        arena_text(text.arena, buffer_slice(&text)));
+}
+
+/* Records an event for each in-sync replica that `shard` has and `other` lacks. */
+static void note_replicas(const struct report *report, const struct configuration_shard *shard,
+                          const struct configuration_shard *other, const char *change,
+                          enum log_level level) {
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        if (configuration_replica_find(other, shard->replicas[i].node) != NULL) continue;
+        struct buffer text = line_begin(report);
+        append_node(report, shard->replicas[i].node, &text);
+        buffer_printf(&text, " %s", change);
+        event_log_add_shard(report->controller, CLUSTER_EVENT_SHARD, level, shard->shard,
+                            arena_text(text.arena, buffer_slice(&text)));
+    }
 }
 
 static void log_shard(const struct report *report, const struct configuration_shard *shard) {
@@ -74,7 +113,12 @@ static void log_shard(const struct report *report, const struct configuration_sh
         before != NULL &&
         (shard->primary == 0 ||
          shard->replica_count < MIN(before->replica_count, report->after->replicas_wanted));
-    line_end(report, is_degraded ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, &text);
+    effects_log(report->controller->out, is_degraded ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
+                buffer_slice(&text));
+    if (before == NULL) return;
+    note_primary(report, before, shard);
+    note_replicas(report, before, shard, "is no longer in sync", LOG_LEVEL_WARNING);
+    note_replicas(report, shard, before, "is in sync", LOG_LEVEL_INFO);
 }
 
 static uint32_t live_on_host(const struct placement *placement, struct slice host) {
@@ -101,7 +145,7 @@ static void log_host(const struct report *report, const struct meta_node *node) 
     buffer_printf(&text, "host %.*s is down: its last %u storage nodes are declared dead",
                   (int)node->host.size, (const char *)node->host.data,
                   live_on_host(report->before, node->host));
-    line_end(report, LOG_LEVEL_WARNING, &text);
+    line_end(report, CLUSTER_EVENT_HOST, LOG_LEVEL_WARNING, &text);
 }
 
 static void log_host_record(const struct report *report, const struct host_record *host) {
@@ -114,7 +158,7 @@ static void log_host_record(const struct report *report, const struct host_recor
     buffer_printf(&text, "host %.*s at %.*s %s the cluster", (int)host->name.size,
                   (const char *)host->name.data, (int)host->address.size,
                   (const char *)host->address.data, stays ? "becomes a voter of" : change);
-    line_end(report, LOG_LEVEL_INFO, &text);
+    line_end(report, CLUSTER_EVENT_HOST, LOG_LEVEL_INFO, &text);
 }
 
 void decision_log(struct controller *controller, const struct decision *decision) {
@@ -133,5 +177,5 @@ void decision_log(struct controller *controller, const struct decision *decision
         return;
     struct buffer text = line_begin(&report);
     buffer_printf(&text, "the format level is raised to %u", report.after->format_level);
-    line_end(&report, LOG_LEVEL_INFO, &text);
+    line_end(&report, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO, &text);
 }

@@ -412,10 +412,9 @@ void election_on_committed(struct controller *controller) {
         election->leader.has_resigned = false;
     }
     if (!election->has_stood_by && !has_other_controllers(controller)) return;
-    effects_log(
-        controller->out, LOG_LEVEL_INFO,
-        slice_of_text(arena_printf(controller->out->arena, "this controller leads, with epoch %u",
-                                   election->epoch)));
+    event_log_print(controller, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO,
+                    arena_printf(controller->out->arena, "this controller leads, with epoch %u",
+                                 election->epoch));
     leader_beat(controller);
 }
 

@@ -18,6 +18,7 @@ meta_sources = files(
     'dictionary_push.c',
     'dictionary_store.c',
     'election.c',
+    'event_log.c',
     'exchange.c',
     'hosts.c',
     'job.c',

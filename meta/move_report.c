@@ -33,7 +33,10 @@ static const char *copy_describe(const struct controller *controller, const stru
                      (unsigned long long)((total + MIB - 1) / MIB));
     json_add_number(json, "percent", percent);
     json_add_number(json, "copied_bytes", done);
+    json_add_number(json, "total_bytes", total);
+    if (known->copy_since_us != 0) json_add_number(json, "elapsed_us", elapsed_us);
     if (known->copy_since_us == 0 || elapsed_us < ESTIMATE_US || gained == 0) return text;
+    json_add_number(json, "bytes_per_second", gained * 1000 / (elapsed_us / 1000));
     double left_s = (double)(total - done) / (double)gained * (double)elapsed_us / 1e6;
     uint64_t seconds = 1 + (uint64_t)MIN(left_s, 1e9);
     json_add_number(json, "seconds_left", seconds);
@@ -170,6 +173,6 @@ void moves_log(struct controller *controller, const struct meta_node *before,
     else if (before->departure != after->departure)
         text = stages[after->departure];
     if (text == NULL) return;
-    effects_log(controller->out, LOG_LEVEL_INFO,
-                slice_of_text(arena_printf(arena, "%s %s", node_text(after, arena), text)));
+    event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_INFO,
+                    arena_printf(arena, "%s %s", node_text(after, arena), text));
 }

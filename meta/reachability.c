@@ -48,7 +48,7 @@ static void reachability_on_news(struct controller *controller, const struct met
                                     "Check the network between them.",
                                     (int)reporter->name.size, (const char *)reporter->name.data,
                                     (int)node->name.size, (const char *)node->name.data);
-    effects_log(controller->out, LOG_LEVEL_WARNING, slice_of_text(text));
+    event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_WARNING, text);
 }
 
 void reachability_on_report(struct controller *controller, const struct message *message) {

@@ -154,6 +154,11 @@ void shape_describe(const struct controller *controller, struct json_builder *js
     json_add_number(&state, "buckets_left", progress.bucket_count);
     json_add_number(&state, "bytes_left", progress.bytes);
     json_add_number(&state, "bytes_per_second", orders->count == 0 ? 0 : orders->bytes_per_second);
+    if (orders->began_us != 0) {
+        json_add_number(&state, "elapsed_us", controller->now_us - orders->began_us);
+        json_add_number(&state, "bytes_done",
+                        controller->bucket_map.sent_bytes - orders->began_bytes);
+    }
     if (progress.obstacle != NULL) json_add_text(&state, "obstacle", progress.obstacle);
     if (note != NULL) json_add_text(&state, "note", note);
     json_add(&state, "moves", &moves.value);
@@ -177,7 +182,7 @@ void shape_describe_shard(const struct controller *controller,
 /* ---- the log ---- */
 
 static void log_line(struct controller *controller, const char *text) {
-    effects_log(controller->out, LOG_LEVEL_INFO, slice_of_text(text));
+    event_log_print(controller, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO, text);
 }
 
 void shape_log(struct controller *controller, const struct placement *after) {

@@ -150,6 +150,6 @@ bool takeover_decide(struct controller *controller) {
         "Check the network between their hosts.",
         (int)estranged->name.size, (const char *)estranged->name.data, (int)leader->name.size,
         (const char *)leader->name.data);
-    effects_log(controller->out, LOG_LEVEL_WARNING, slice_of_text(text));
+    event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_WARNING, text);
     return true;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "row/json/json_build.h"
 #include "server/driver/config_store_jobs.h"
 #include "server/machines.h"
 
@@ -18,6 +19,8 @@ static void set_failing_members(void *machine, uint32_t mask) {
 }
 static void describe_controller(const void *machine, struct json_builder *json) {
     controller_describe(machine, json);
+    /* The controller has no wall clock. Adding this to its times gives the time since 1970. */
+    json_add_number(json, "clock_offset_us", clock_wall_us() - clock_monotonic_us());
 }
 
 /* Reads and removes the request for a recovery, if the directory has one (RECOVER_FILE). */
