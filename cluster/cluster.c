@@ -68,6 +68,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_open(lists[i]);
     map_open(&cluster->sequences.counters, options->source);
     map_open(&cluster->statistics, options->source);
+    map_open(&cluster->table_io, options->source);
     cluster_register(cluster);
     effects_deadline(out, cluster->register_at_us);
     return cluster;
@@ -82,6 +83,7 @@ void cluster_close(struct cluster *cluster) {
     scans_close(cluster);
     committers_close(cluster);
     statistics_close(cluster);
+    cluster_reset_io(cluster);
     table_copies_close(&cluster->table_copies);
     snapshots_close(&cluster->snapshots);
     name_requests_close(&cluster->name_requests);
@@ -451,6 +453,12 @@ static void on_status_request(struct cluster *cluster, const struct message *mes
         (struct status_reply){message->status_request.nonce, json_build_text(&json)};
 }
 
+/* The reply comes from a process's driver, so its header has no incarnation and no load. */
+static void on_status_reply(struct cluster *cluster, const struct message *message) {
+    struct rpc *rpc = rpc_on_answer(cluster, message);
+    if (rpc != NULL) cluster_on_rpc_done(cluster, rpc);
+}
+
 static void on_disk_full(struct cluster *cluster, const struct disk_full *disk_full) {
     size_t size = MIN(disk_full->description.size, sizeof cluster->full_disk - 1);
     if (size > 0) memcpy(cluster->full_disk, disk_full->description.data, size);
@@ -487,6 +495,7 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     case MESSAGE_BEAT: on_beat(cluster, message); return;
     case MESSAGE_DISK_FULL: on_disk_full(cluster, &message->disk_full); return;
     case MESSAGE_STATUS_REQUEST: on_status_request(cluster, message); return;
+    case MESSAGE_STATUS_REPLY: on_status_reply(cluster, message); return;
     }
     /* Drop replies and queries that were addressed to this daemon before it was declared dead and
      * registered again. */

@@ -29,6 +29,8 @@
 #include "cluster/expiry/expiry.h"
 #include "cluster/fault.h"
 #include "cluster/kept/kept.h"
+#include "cluster/monitor/node_status.h"
+#include "cluster/monitor/tables.h"
 #include "cluster/rpc/sql_peer.h"
 #include "cluster/txn/lock_report.h"
 #include "cluster/txn/work.h"
@@ -571,6 +573,13 @@ enum scan_extent {
     SCAN_WHOLE_STATEMENT
 };
 
+/* How a scan's rows count in the statistics of table I/O (cluster/monitor/tables.h). */
+enum scan_counting {
+    SCAN_UNCOUNTED, /* The server reads for itself, as for a foreign key or a backfill. */
+    SCAN_COUNTS_FOR_INDEX,
+    SCAN_COUNTS_FOR_TABLE, /* It is a full table scan, which does not count as a use of an index. */
+};
+
 /* These functions append a key or a key range to the list of those that a scan will read
  * (scan_spec.positions). Add them in key order. Only points of the primary key that are read
  * without locks in SCAN_ANY_ORDER may come in any order, and may repeat. */
@@ -597,6 +606,7 @@ struct scan_spec {
     uint8_t flags; /* enum read_flags */
     enum scan_order order;
     enum scan_extent extent;
+    enum scan_counting counting;
     uint32_t row_limit; /* The most rows to return from all shards together. 0 means no limit. */
     /* A locking scan also locks the scanned ranges against inserts, from REPEATABLE READ upwards
      * (X12). Without this flag it locks only existing rows. */

@@ -83,6 +83,8 @@ struct cluster {
     uint32_t statistics_pending;
     /* The cursor in `statistics` at which the search for entries of dropped tables continues. */
     uint64_t statistics_cursor;
+    struct map table_io;      /* Maps a table id to its counts (cluster/monitor/table_io.c). */
+    uint64_t table_io_cursor; /* The same as statistics_cursor, for that map. */
     /* The number of temporary tables created so far, from which their ids are derived. */
     uint64_t temp_table_count;
     uint64_t commit_count, abort_count, request_count;

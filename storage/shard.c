@@ -19,6 +19,7 @@
 #include "storage/replica/durable.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
+#include "storage/table_sizes.h"
 #include "storage/txn/backup_read.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
@@ -234,6 +235,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOCK_REPORT: lock_report_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
+    case MESSAGE_SIZES: table_sizes_on_request(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
     case MESSAGE_DICTIONARY_WRITE: shard_dictionary_on_write(shard, message, out); return;
     case MESSAGE_DICTIONARY_READ: shard_dictionary_on_read(shard, message, out); return;
@@ -297,6 +299,7 @@ static bool kind_needs_primary(uint8_t kind) {
     case MESSAGE_FETCH:
     case MESSAGE_FENCE:
     case MESSAGE_LOW_WATERMARK:
+    case MESSAGE_SIZES:
     case MESSAGE_STATISTICS:
     case MESSAGE_DICTIONARY_WRITE:
     case MESSAGE_DICTIONARY_READ:

@@ -1,7 +1,9 @@
-/* table_sizes.c: finds the tables with the most rows in a shard. */
+/* table_sizes.c: a shard's largest tables for `tessera status`, and the memory of given tables. */
 #include "storage/table_sizes.h"
 
 #include "row/json/json_build.h"
+#include "storage/row_count.h"
+#include "storage/state/message.h"
 
 /* Smaller tables are not listed, and neither are more than LISTED_MAX. */
 enum { LISTED_MAX = 16, LISTED_ROWS_MIN = 100 };
@@ -63,4 +65,36 @@ void table_sizes_describe(const struct shard *shard, struct json_builder *json) 
     json_add(&tables, "largest", &largest.value);
     json_add_number(&tables, "other_rows_max", ranking.sizes[count].row_count);
     json_add(json, "tables", &tables.value);
+}
+
+static void sizes_append(struct shard *shard, uint32_t table_id, struct buffer *out) {
+    uint8_t
+        bytes[sizeof(uint64_t) + 1 + TABLE_INDEX_COUNT_MAX * (sizeof(uint32_t) + sizeof(uint64_t))];
+    struct writer writer = writer_of(bytes, sizeof bytes);
+    const struct shard_table *table = schema_peek(&shard->schema, table_id);
+    struct fragment_index_size indexes[TABLE_INDEX_COUNT_MAX];
+    const uint32_t count = table == NULL ? 0 : fragment_index_sizes(table->fragment, indexes);
+    writer_u64(&writer, table == NULL ? 0
+                                      : row_count_estimate(shard, table_id,
+                                                           fragment_row_count(table->fragment)));
+    writer_u8(&writer, (uint8_t)count);
+    for (uint32_t i = 0; i < count; i++) {
+        writer_u32(&writer, indexes[i].id);
+        writer_u64(&writer, indexes[i].bytes);
+    }
+    buffer_append(out, writer_written(&writer));
+}
+
+void table_sizes_on_request(struct shard *shard, const struct message *message,
+                            struct effects *out) {
+    const struct slice ids = message->sizes.table_ids;
+    if (ids.size % sizeof(uint32_t) != 0 || ids.size / sizeof(uint32_t) > SIZES_TABLES_MAX) {
+        shard_refuse(shard, message, STATUS_INVALID, out);
+        return;
+    }
+    struct buffer sizes = buffer_of(out->arena);
+    for (size_t at = 0; at < ids.size; at += sizeof(uint32_t))
+        sizes_append(shard, load_le32(ids.data + at), &sizes);
+    shard_answer(shard, message, MESSAGE_SIZES_REPLY, out)->sizes_reply =
+        (struct sizes_reply){.status = STATUS_OK, .sizes = buffer_slice(&sizes)};
 }

@@ -1,4 +1,4 @@
-/* storage/table_sizes.h: lists a shard's largest tables, from which `tessera status` finds skew. */
+/* storage/table_sizes.h: reports the sizes of a shard's tables. */
 #ifndef STORAGE_TABLE_SIZES_H
 #define STORAGE_TABLE_SIZES_H
 
@@ -11,5 +11,8 @@ struct json_builder;
  * exceeds. A shard that stores rows of a bucket move adds nothing, because its counts include them.
  */
 void table_sizes_describe(const struct shard *shard, struct json_builder *json);
+/* Answers SIZES. */
+void table_sizes_on_request(struct shard *shard, const struct message *message,
+                            struct effects *out);
 
 #endif

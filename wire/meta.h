@@ -104,8 +104,8 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
 /* blocked_us is the time for which the request has waited for other sessions. */
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status)                                                                                  \
-    F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)                                \
-        F(u64, blocked_us, FORMAT_LEVEL_KEYS)
+    F(u64, nonce)                                                                                  \
+    F(u32, version) F(u32, table_id) F(u64, revision) F(u64, blocked_us, FORMAT_LEVEL_KEYS)
 
 /* DICTIONARY_USE: SQL daemon -> controller. It asks how many bytes each account has in the
  * dictionary. Each entry in the reply, DICTIONARY_USED, is a u64 byte count followed by the u16
@@ -213,7 +213,7 @@ enum dictionary_entry {
     F(u16, node)                                                                                   \
     F(u32, version) F(bytes, outdated) F(u32, kept_version, 4) F(u32, kept_table_id_end, 4)
 
-/* STATUS_REQUEST: command-line tool -> any node. STATUS_REPLY holds the node's state as JSON. */
+/* STATUS_REQUEST: tool or SQL daemon -> any node. STATUS_REPLY holds the node's state as JSON. */
 #define STATUS_REQUEST_FIELDS(F) F(u64, nonce)
 #define STATUS_REPLY_FIELDS(F)   F(u64, nonce) F(bytes, json)
 

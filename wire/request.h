@@ -510,6 +510,14 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
     F(u64, bytes_used)                                                                             \
     F(bytes, distinct) F(bytes, samples) F(bytes, sample_rows) F(u64, backfilled_rows)
 
+/* SIZES: SQL daemon -> primary, from FORMAT_LEVEL_KEYS on. It asks for the memory of the stored
+ * tables whose ids it lists, each as a u32. For each of them in turn, SIZES_REPLY has a u64 count
+ * of rows, a u8 count of indexes, and each index's u32 id and u64 bytes. The first index includes
+ * the rows. A table that the shard does not know has no rows and no indexes. */
+#define SIZES_TABLES_MAX      1024
+#define SIZES_FIELDS(F)       F(bytes, table_ids, 5)
+#define SIZES_REPLY_FIELDS(F) F(u8, status, 5) F(bytes, sizes, 5)
+
 MESSAGE_STRUCT(read, READ_FIELDS)
 MESSAGE_STRUCT(rows, ROWS_FIELDS)
 MESSAGE_STRUCT(write, WRITE_FIELDS)
@@ -539,6 +547,8 @@ MESSAGE_STRUCT(sequence_reply, SEQUENCE_REPLY_FIELDS)
 MESSAGE_STRUCT(live, LIVE_FIELDS)
 MESSAGE_STRUCT(low_watermark, LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(named_lock, NAMED_LOCK_FIELDS)
+MESSAGE_STRUCT(sizes, SIZES_FIELDS)
+MESSAGE_STRUCT(sizes_reply, SIZES_REPLY_FIELDS)
 MESSAGE_STRUCT(statistics, STATISTICS_FIELDS)
 MESSAGE_STRUCT(statistics_reply, STATISTICS_REPLY_FIELDS)
 

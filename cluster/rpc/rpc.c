@@ -86,6 +86,8 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_SEQUENCE: return MESSAGE_SEQUENCE_REPLY;
     case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
+    case MESSAGE_SIZES: return MESSAGE_SIZES_REPLY;
+    case MESSAGE_STATUS_REQUEST: return MESSAGE_STATUS_REPLY;
     case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
     case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
     case MESSAGE_LOCK_REPORT: return MESSAGE_LOCK_REPORTED;
@@ -144,8 +146,9 @@ static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enu
     rpc->since_us = cluster->now_us;
     rpc->shard = 0;
     rpc->node = node;
-    if (!route_may_send(&cluster->route, cluster->options.node, node) ||
-        cluster->incarnation == 0 || rpc_table_is_full(&cluster->rpcs)) {
+    const bool is_reachable = node == cluster->options.node ||
+                              route_may_send(&cluster->route, cluster->options.node, node);
+    if (!is_reachable || cluster->incarnation == 0 || rpc_table_is_full(&cluster->rpcs)) {
         CHECK(rpc->state != RPC_SENT);
         rpc->state = RPC_LOST;
         return arena_new(cluster->out->arena, struct message);
@@ -176,74 +179,53 @@ void rpc_forget(struct cluster *cluster, struct rpc *rpc) {
     rpc->state = RPC_IDLE;
 }
 
+static inline void bytes_keep(struct arena *arena, struct slice *bytes_io) {
+    *bytes_io = arena == NULL ? SLICE_EMPTY : arena_copy(arena, *bytes_io);
+}
+
 /* Copies a reply into its RPC (RPC-2). Every `bytes` field of a reply must be handled here, because
  * it would otherwise point into a freed message. */
 static void rpc_keep(struct rpc *rpc, const struct message *message) {
     rpc->answer = *message;
     struct arena *arena = rpc->arena;
-    struct slice none = SLICE_EMPTY;
     switch (message->header.kind) {
     case MESSAGE_ROWS:
-        rpc->answer.rows.rows = arena == NULL ? none : arena_copy(arena, message->rows.rows);
-        rpc->answer.rows.resume = arena == NULL ? none : arena_copy(arena, message->rows.resume);
-        rpc->answer.rows.locked_rows =
-            arena == NULL ? none : arena_copy(arena, message->rows.locked_rows);
-        rpc->answer.rows.owners = none;
+        bytes_keep(arena, &rpc->answer.rows.rows);
+        bytes_keep(arena, &rpc->answer.rows.resume);
+        bytes_keep(arena, &rpc->answer.rows.locked_rows);
+        rpc->answer.rows.owners = SLICE_EMPTY;
         return;
     case MESSAGE_WRITTEN:
-        rpc->answer.written.resume =
-            arena == NULL ? none : arena_copy(arena, message->written.resume);
-        rpc->answer.written.locked_rows =
-            arena == NULL ? none : arena_copy(arena, message->written.locked_rows);
-        rpc->answer.written.owners = none;
+        bytes_keep(arena, &rpc->answer.written.resume);
+        bytes_keep(arena, &rpc->answer.written.locked_rows);
+        rpc->answer.written.owners = SLICE_EMPTY;
         return;
+    case MESSAGE_SIZES_REPLY: bytes_keep(arena, &rpc->answer.sizes_reply.sizes); return;
+    case MESSAGE_STATUS_REPLY: bytes_keep(arena, &rpc->answer.status_reply.json); return;
     case MESSAGE_STATISTICS_REPLY:
-        rpc->answer.statistics_reply.distinct =
-            arena == NULL ? none : arena_copy(arena, message->statistics_reply.distinct);
-        rpc->answer.statistics_reply.samples =
-            arena == NULL ? none : arena_copy(arena, message->statistics_reply.samples);
-        rpc->answer.statistics_reply.sample_rows =
-            arena == NULL ? none : arena_copy(arena, message->statistics_reply.sample_rows);
+        bytes_keep(arena, &rpc->answer.statistics_reply.distinct);
+        bytes_keep(arena, &rpc->answer.statistics_reply.samples);
+        bytes_keep(arena, &rpc->answer.statistics_reply.sample_rows);
         return;
     case MESSAGE_SNAPSHOT_REPLY:
         if (message->snapshot_reply.changes.size == 0) return;
-        rpc->answer.snapshot_reply.changes =
-            arena == NULL ? none : arena_copy(arena, message->snapshot_reply.changes);
+        bytes_keep(arena, &rpc->answer.snapshot_reply.changes);
         return;
-    case MESSAGE_BRANCH_LIST:
-        rpc->answer.branch_list.list =
-            arena == NULL ? none : arena_copy(arena, message->branch_list.list);
-        return;
+    case MESSAGE_BRANCH_LIST: bytes_keep(arena, &rpc->answer.branch_list.list); return;
     case MESSAGE_LOCK_WAIT_LIST:
-        rpc->answer.lock_wait_list.list =
-            arena == NULL ? none : arena_copy(arena, message->lock_wait_list.list);
-        rpc->answer.lock_wait_list.edges =
-            arena == NULL ? none : arena_copy(arena, message->lock_wait_list.edges);
+        bytes_keep(arena, &rpc->answer.lock_wait_list.list);
+        bytes_keep(arena, &rpc->answer.lock_wait_list.edges);
         return;
     case MESSAGE_LOCK_REPORTED:
-        rpc->answer.lock_reported.items =
-            arena == NULL ? none : arena_copy(arena, message->lock_reported.items);
-        rpc->answer.lock_reported.resume =
-            arena == NULL ? none : arena_copy(arena, message->lock_reported.resume);
+        bytes_keep(arena, &rpc->answer.lock_reported.items);
+        bytes_keep(arena, &rpc->answer.lock_reported.resume);
         return;
-    case MESSAGE_DICTIONARY_USED:
-        rpc->answer.dictionary_used.list =
-            arena == NULL ? none : arena_copy(arena, message->dictionary_used.list);
-        return;
-    case MESSAGE_PEER_ANSWER:
-        rpc->answer.peer_answer.text =
-            arena == NULL ? none : arena_copy(arena, message->peer_answer.text);
-        return;
-    case MESSAGE_BINLOG_LISTED:
-        rpc->answer.binlog_listed.files =
-            arena == NULL ? none : arena_copy(arena, message->binlog_listed.files);
-        return;
-    case MESSAGE_BINLOG_BYTES:
-        rpc->answer.binlog_bytes.bytes =
-            arena == NULL ? none : arena_copy(arena, message->binlog_bytes.bytes);
-        return;
-    case MESSAGE_DONE: rpc->answer.done.owners = none; return;
-    case MESSAGE_OUTCOME: rpc->answer.outcome.participants = none; return;
+    case MESSAGE_DICTIONARY_USED: bytes_keep(arena, &rpc->answer.dictionary_used.list); return;
+    case MESSAGE_PEER_ANSWER: bytes_keep(arena, &rpc->answer.peer_answer.text); return;
+    case MESSAGE_BINLOG_LISTED: bytes_keep(arena, &rpc->answer.binlog_listed.files); return;
+    case MESSAGE_BINLOG_BYTES: bytes_keep(arena, &rpc->answer.binlog_bytes.bytes); return;
+    case MESSAGE_DONE: rpc->answer.done.owners = SLICE_EMPTY; return;
+    case MESSAGE_OUTCOME: rpc->answer.outcome.participants = SLICE_EMPTY; return;
     }
 }
 
@@ -363,6 +345,7 @@ enum status rpc_status(const struct rpc *rpc) {
     case MESSAGE_SNAPSHOT_REPLY: return (enum status)answer->snapshot_reply.status;
     case MESSAGE_SEQUENCE_REPLY: return (enum status)answer->sequence_reply.status;
     case MESSAGE_BRANCH_LIST: return (enum status)answer->branch_list.status;
+    case MESSAGE_SIZES_REPLY: return (enum status)answer->sizes_reply.status;
     case MESSAGE_STATISTICS_REPLY: return (enum status)answer->statistics_reply.status;
     case MESSAGE_DDL_DONE: return (enum status)answer->ddl_done.status;
     case MESSAGE_DICTIONARY_USED: return (enum status)answer->dictionary_used.status;

@@ -83,7 +83,7 @@ struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum mes
                               const struct route_shard *backup);
 /* Starts an RPC to the controller, like rpc_to_shard. */
 struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc, enum message_kind kind);
-/* Starts an RPC to another SQL daemon or to a stream node, like rpc_to_shard. */
+/* Starts an RPC to a node itself and not to one of its shards, like rpc_to_shard. */
 struct message *rpc_to_member(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                               const struct configuration_node *node);
 /* Abandons the RPC, so that a later reply is ignored. It is safe to call in any state. */

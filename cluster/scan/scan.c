@@ -72,6 +72,7 @@ static struct scan *scan_take(struct txn *txn, const struct scan_spec *spec) {
     scan->copy = NULL;
     scan->expiry = spec->expiry != NULL ? *spec->expiry : expiry_filter_of(txn, spec->table);
     scan->is_cached = false;
+    scan->waited_us = 0;
     scan->examined = 0;
     return scan;
 }
@@ -554,8 +555,22 @@ static void part_charge(struct scan_part *part) {
         part_move_arenas(part, &meter->source);
 }
 
+/* As in MySQL, the search for a key or range counts as one row even if it finds none. */
+static void scan_count_io(const struct scan *scan) {
+    const struct scan_spec *spec = &scan->spec;
+    cluster_count_io(
+        scan->txn->cluster,
+        &(struct table_io){.table = spec->table,
+                           .index =
+                               spec->counting == SCAN_COUNTS_FOR_INDEX ? spec->index : IO_NO_INDEX,
+                           .kind = IO_FETCH,
+                           .row_count = MAX(scan->examined, (uint64_t)spec->position_count),
+                           .waited_us = scan->waited_us});
+}
+
 void scan_close(struct scan *scan) {
     struct cluster *cluster = scan->txn->cluster;
+    if (scan->spec.counting != SCAN_UNCOUNTED) scan_count_io(scan);
     if (scan->copy != NULL) table_copy_give(cluster, scan->copy);
     scan_unlock_rejected(scan);
     for (uint32_t i = 0; i < scan->part_count; i++) {
@@ -946,7 +961,9 @@ enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
     while (scan->failed == STATUS_OK) {
         scan_unlock_rejected(scan);
         if (spec->row_limit != 0 && scan->rows_given >= spec->row_limit) return STATUS_END;
+        const uint64_t since_us = scan->txn->cluster->now_us;
         enum status status = scan_await_batch(scan);
+        scan->waited_us += scan->txn->cluster->now_us - since_us;
         if (status != STATUS_OK) return status;
         status = scan_give_batch(scan, batch_out);
         if (status != STATUS_END) return status;

@@ -168,7 +168,8 @@ struct scan {
      * reply is returned next. */
     uint32_t turn;
     uint32_t rows_given;
-    uint64_t examined; /* The rows that the scan has looked at, before any filter. */
+    uint64_t waited_us; /* How long scan_next has waited for the shards. */
+    uint64_t examined;  /* The rows that the scan has looked at, before any filter. */
     /* The size of the last batch, which the caller has processed by its next call. */
     uint32_t rows_in_use;
     /* Range scans skip the transaction's own writes from this statement number on. */

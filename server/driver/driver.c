@@ -147,9 +147,28 @@ static void driver_answer_from_published_terms(struct driver *driver,
     driver->published_count++;
 }
 
+/* Returns the reply to a STATUS_REQUEST from this very process. Like the reply over a link, it
+ * describes the whole process and not only one state machine. */
+static const struct message *driver_status_reply(struct driver *driver,
+                                                 const struct message *request) {
+    struct json_builder json = json_build_object(&driver->turn_arena);
+    struct message *reply = arena_new(&driver->turn_arena, struct message);
+    driver_describe(driver, &json);
+    reply->header = (struct message_header){.kind = MESSAGE_STATUS_REPLY,
+                                            .wire_version = WIRE_VERSION,
+                                            .from_node = request->header.to_node,
+                                            .to_node = request->header.from_node,
+                                            .request_id = request->header.request_id};
+    reply->status_reply.json = json_build_text(&json);
+    return reply;
+}
+
 static void driver_send(struct driver *driver, const struct message *message) {
     driver_learn(driver, message);
-    if (driver_find(driver, message->header.to_node) != NULL) driver_post(driver, message);
+    if (driver_find(driver, message->header.to_node) != NULL)
+        driver_post(driver, message->header.kind == MESSAGE_STATUS_REQUEST
+                                ? driver_status_reply(driver, message)
+                                : message);
     /* A CHECK_LEADER asks a backup to confirm a primary's term. If the backup is on this host and
      * has published that term in shared memory, the driver answers in its place (PUBLISHED-TERM-3).
      */

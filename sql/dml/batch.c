@@ -28,8 +28,11 @@
 
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table) {
-    *batch = (struct dml_batch){
-        .execution = execution, .table = table, .arena = execution->arena, .first_row = 1};
+    *batch = (struct dml_batch){.execution = execution,
+                                .table = table,
+                                .found_by = IO_NO_INDEX,
+                                .arena = execution->arena,
+                                .first_row = 1};
 }
 
 void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
@@ -207,14 +210,27 @@ void dml_duplicate_warn(struct execution *execution, const struct txn_error *err
                           is_kept ? duplicate_text(execution, error, SLICE_EMPTY) : "");
 }
 
-void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint64_t count) {
+void dml_count_rows(struct execution *execution, const struct table_io *io) {
     struct exec_counts *counts = execution->context->counts;
+    cluster_count_io(execution->context->cluster, io);
     if (counts == NULL) return;
-    switch (kind) {
-    case ROW_INSERT: counts->rows_inserted += count; return;
-    case ROW_UPDATE: counts->rows_updated += count; return;
-    case ROW_DELETE: counts->rows_deleted += count; return;
-    }
+    if (io->kind == IO_INSERT) counts->rows_inserted += io->row_count;
+    if (io->kind == IO_UPDATE) counts->rows_updated += io->row_count;
+    if (io->kind == IO_DELETE) counts->rows_deleted += io->row_count;
+}
+
+/* Counts the writes of one request, and divides its time among them. */
+static void batch_count(const struct dml_batch *batch, const struct write_spec *spec,
+                        uint64_t waited_us) {
+    static const enum table_io_kind kinds[] = {
+        [ROW_INSERT] = IO_INSERT, [ROW_UPDATE] = IO_UPDATE, [ROW_DELETE] = IO_DELETE};
+    uint32_t counts[ARRAY_COUNT(kinds)] = {0};
+    for (uint32_t i = 0; i < spec->count; i++) counts[spec->writes[i].kind]++;
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        if (counts[i] > 0)
+            dml_count_rows(batch->execution,
+                           &(struct table_io){batch->table, batch->found_by, kinds[i], counts[i],
+                                              waited_us * counts[i] / spec->count});
 }
 
 static enum status batch_write(struct dml_batch *batch, const struct write_spec *spec,
@@ -224,11 +240,12 @@ static enum status batch_write(struct dml_batch *batch, const struct write_spec 
     const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena,
                                         batch->mirror};
     const struct arena_mark mark = arena_mark(arena);
+    const struct waiter *waiter = batch->execution->context->waiter;
+    const uint64_t since_us = waiter->now_us;
     enum status status = dml_send(&sending, spec);
     /* Frees the encoded requests. */
     if (arena != batch->execution->arena) arena_release(arena, &mark);
-    for (uint32_t i = 0; i < spec->count && status == STATUS_OK; i++)
-        dml_count_rows(batch->execution, spec->writes[i].kind, 1);
+    if (status == STATUS_OK) batch_count(batch, spec, waiter->now_us - since_us);
     return status;
 }
 

@@ -288,6 +288,15 @@ static uint32_t first_alias_of(const struct bound_modify *bound, uint32_t target
     return first_alias;
 }
 
+/* Returns the index through which the plan's first scan finds the target's rows. As in MySQL, the
+ * later tables of a join have none. */
+static uint32_t index_of_target(const struct plan_modify *plan, uint32_t target) {
+    const struct plan_node *node = plan->source;
+    while (node != NULL && node->kind != PLAN_SCAN) node = node->input;
+    const bool is_first = node != NULL && node->scan->bound == plan->bound->targets[target].table;
+    return is_first ? node->scan->path->index : IO_NO_INDEX;
+}
+
 static enum status target_open(struct modification *modification, uint32_t target) {
     struct execution *execution = modification->execution;
     const struct bound_modify *bound = modification->plan->bound;
@@ -295,6 +304,7 @@ static enum status target_open(struct modification *modification, uint32_t targe
     struct dml_batch *batch = &modification->batches[target];
     uint32_t first_alias = modification->first_aliases[target] = first_alias_of(bound, target);
     dml_batch_open(batch, execution, table);
+    batch->found_by = index_of_target(modification->plan, target);
     batch->arena = exec_arena_open(execution);
     batch->foreign_keys = dml_foreign_keys_open(execution, table, NULL);
     if (bound->is_ignore) batch->on_duplicate = DUPLICATE_IGNORE;

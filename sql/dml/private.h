@@ -167,6 +167,7 @@ struct dml_foreign_keys; /* Defined in foreign_key_private.h. */
 struct dml_batch {
     struct execution *execution;
     const struct table *table;
+    uint32_t found_by; /* The index for which the writes are counted, or IO_NO_INDEX. */
     struct dml_foreign_keys *foreign_keys;
     struct dml_mirror *mirror; /* Set at the first write to a table that has a successor. */
     enum dml_duplicate on_duplicate;
@@ -235,6 +236,6 @@ struct dml_mirror *dml_mirror_open(struct execution *execution, const struct tab
 MUST_USE enum status dml_mirror_writes(struct dml_mirror *mirror, const struct write_spec *spec);
 
 /* Adds written rows to the counters of SHOW STATUS. */
-void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint64_t count);
+void dml_count_rows(struct execution *execution, const struct table_io *io);
 
 #endif

@@ -124,6 +124,22 @@ static bool can_push_down(struct execution *execution, const struct plan_modify 
     return !plan->change->assigns_parent_index || !assigns_referenced(execution, target);
 }
 
+/* The shards read and write in one request, whose time counts for the writes if there are any. */
+static void count_change(struct execution *execution, const struct change_spec *spec,
+                         const struct change_result *result, uint64_t waited_us) {
+    const struct access_path *path = execution->context->plan->modify->change->path;
+    const bool is_table_scan = path->kind == ACCESS_FULL && spec->index == 0;
+    exec_count_read(execution, path, spec->position_count);
+    dml_count_rows(execution, &(struct table_io){
+                                  spec->table, is_table_scan ? IO_NO_INDEX : spec->index, IO_FETCH,
+                                  MAX(result->examined, (uint64_t)spec->position_count),
+                                  result->changed == 0 ? waited_us : 0});
+    dml_count_rows(execution,
+                   &(struct table_io){spec->table, spec->index,
+                                      spec->kind == CHANGE_DELETE ? IO_DELETE : IO_UPDATE,
+                                      result->changed, waited_us});
+}
+
 enum status dml_push_down(struct execution *execution, struct change_result *result_out) {
     const struct plan_modify *modify = execution->context->plan->modify;
     const struct plan_change *plan = modify->change;
@@ -136,12 +152,11 @@ enum status dml_push_down(struct execution *execution, struct change_result *res
      * at once. */
     if (exec_has_deferred_error(execution)) return STATUS_INVALID;
     struct change_result changed;
+    const uint64_t since_us = execution->context->waiter->now_us;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);
     if (is_value_error(status)) return value_refused(execution, status);
     if (status != STATUS_OK) return exec_report_failure(execution, status);
     *result_out = changed;
-    exec_count_read(execution, plan->path, spec.position_count);
-    dml_count_rows(execution, spec.kind == CHANGE_DELETE ? ROW_DELETE : ROW_UPDATE,
-                   changed.changed);
+    count_change(execution, &spec, &changed, execution->context->waiter->now_us - since_us);
     return STATUS_OK;
 }

@@ -241,6 +241,8 @@ enum status finder_fetch(struct finder *finder, struct execution *execution,
                              .index = finder->index == FINDER_NO_INDEX ? 0 : finder->index,
                              .position_kind = finder->is_unique ? POSITION_POINTS : POSITION_RANGES,
                              .lock_mode = LOCK_EXCLUSIVE,
+                             .counting = finder->index == FINDER_NO_INDEX ? SCAN_COUNTS_FOR_TABLE
+                                                                          : SCAN_COUNTS_FOR_INDEX,
                              .rejects_rows = !finder->is_unique};
     struct scan *scan;
     enum status status = collect(finder, changes, count);

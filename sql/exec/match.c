@@ -63,6 +63,7 @@ static enum status open_scan(struct searching *searching, const struct access_li
                                    .position_count = positions.count,
                                    .program = program,
                                    .order = SCAN_ANY_ORDER,
+                                   .counting = SCAN_COUNTS_FOR_INDEX,
                                    .extent = SCAN_PART};
     return scan_open(searching->execution->context->txn, &spec, searching->arena, out);
 }

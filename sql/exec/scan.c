@@ -92,6 +92,12 @@ static uint8_t scan_flags(const struct plan_scan *plan) {
            (plan->is_one_enough ? READ_ONE_OF_EACH : 0);
 }
 
+static enum scan_counting scan_counting_of(const struct plan_scan *plan) {
+    const bool is_table_scan = plan->path->kind == ACCESS_FULL && plan->path->index == 0 &&
+                               plan->order != SCAN_INDEX_ORDER;
+    return is_table_scan ? SCAN_COUNTS_FOR_TABLE : SCAN_COUNTS_FOR_INDEX;
+}
+
 void exec_count_read(struct execution *execution, const struct access_path *path,
                      uint32_t position_count) {
     struct exec_counts *counts = execution->context->counts;
@@ -139,6 +145,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                                  run->takes_previews && is_updated(execution, plan),
                              .is_collected = plan->is_grouped || plan->is_top,
                              .flags = scan_flags(plan),
+                             .counting = scan_counting_of(plan),
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
                              .extent = SCAN_PART};
     if (plan->is_whole_statement && execution->context->statement_extent) {

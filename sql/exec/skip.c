@@ -73,6 +73,7 @@ enum status exec_index_seek(struct execution *execution, const struct index_seek
                                    .positions = positions.packed,
                                    .position_count = positions.count,
                                    .order = SCAN_INDEX_ORDER,
+                                   .counting = SCAN_COUNTS_FOR_INDEX,
                                    .row_limit = 1};
     struct scan *scan;
     struct scan_batch batch;

@@ -641,6 +641,18 @@ uint64_t fragment_used_bytes(const struct fragment *fragment) {
     return bytes;
 }
 
+uint32_t fragment_index_sizes(const struct fragment *fragment,
+                              struct fragment_index_size sizes_out[TABLE_INDEX_COUNT_MAX]) {
+    uint64_t left_bytes = fragment_used_bytes(fragment);
+    for (uint32_t i = fragment->index_count; i-- > 0;) {
+        const struct fragment_index *index = &fragment->indexes[i];
+        sizes_out[i] = (struct fragment_index_size){
+            index->id, i == 0 ? left_bytes : ordered_index_bytes(&index->tree)};
+        left_bytes -= sizes_out[i].bytes;
+    }
+    return fragment->index_count;
+}
+
 void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out) {
     CHECK(fragment->state == FRAGMENT_OPEN);

@@ -460,6 +460,13 @@ struct fragment_statistics {
 };
 void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out);
+struct fragment_index_size {
+    uint32_t id; /* the index's id in the table definition */
+    uint64_t bytes;
+};
+/* Divides used_bytes among the indexes, and returns their number. The first has the rows. */
+uint32_t fragment_index_sizes(const struct fragment *fragment,
+                              struct fragment_index_size sizes_out[TABLE_INDEX_COUNT_MAX]);
 /* Returns the row_count of the statistics, without the cost of the estimates. */
 uint64_t fragment_row_count(const struct fragment *fragment);
 /* The row_count of each bucket. Start with a zeroed struct and an empty last_key. */
