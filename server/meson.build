@@ -136,6 +136,7 @@ server_sources = files(
     'tool/sql_link.c',
     'tool/sql_servers.c',
     'tool/plan_machine.c',
+    'tool/progress_link.c',
     'tool/promotion.c',
     'tool/recover.c',
     'tool/start.c',

@@ -7,6 +7,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/catalog/monitor/operations.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
@@ -127,33 +128,20 @@ void connections_answer(const struct sql_server *server, struct reader *question
 struct connection_row {
     struct value values[CONNECTION_VALUES];
     enum stage_kind stage;
-    bool has_progress;
-    uint64_t rows_done, rows_estimated;
+    struct stage_progress progress;
 };
 
 typedef enum status connection_visitor(struct info_row *row,
                                        const struct connection_row *connection);
 
-/* Completes the progress of a stage that reads rows from the statistics of its table. They give the
- * number of rows, and how far the shards have come with their backfills. */
 static enum status progress_estimate(struct session *self, struct connection_row *connection) {
     const struct value *values = connection->values;
-    struct cluster *cluster = session_cluster(self);
-    if (connection->stage == STAGE_NONE || values[AT_PASS_COUNT].u == 0) return STATUS_OK;
-    const struct table *table = schema_table_by_id(self->schema, values[AT_TABLE_ID].u);
-    if (table == NULL) return STATUS_OK;
-    enum status status = cluster_statistics_refresh(cluster, self->waiter, table);
-    const struct table_statistics *statistics = cluster_statistics(cluster, table);
-    if (status != STATUS_OK || statistics == NULL) return status;
-    connection->has_progress = true;
-    connection->rows_done = values[AT_ROWS_DONE].u;
-    /* Until the change has made its first step, the shards report the previous index build. */
-    if (connection->stage == STAGE_BUILD_INDEX &&
-        table->definition->schema_version != values[AT_TABLE_VERSION].u)
-        connection->rows_done += statistics->backfilled_rows;
-    connection->rows_estimated =
-        MAX(connection->rows_done, statistics->rows * values[AT_PASS_COUNT].u);
-    return STATUS_OK;
+    const struct session_stage stage = {.kind = connection->stage,
+                                        .table_id = values[AT_TABLE_ID].u,
+                                        .table_version = values[AT_TABLE_VERSION].u,
+                                        .pass_count = (uint32_t)values[AT_PASS_COUNT].u,
+                                        .rows_done = values[AT_ROWS_DONE].u};
+    return stage_estimate(self, &stage, &connection->progress);
 }
 
 static enum status visit_encoded(struct info_row *row, struct slice text,
@@ -200,12 +188,12 @@ static enum status each_connection(struct info_row *row, connection_visitor *vis
 static void add_process(struct info_row *row, const struct connection_row *connection) {
     for (uint32_t i = AT_ID; i < AT_STATE; i++) info_value(row, &connection->values[i]);
     struct slice state = sql_peer_text(&connection->values[AT_STATE]);
-    if (connection->has_progress &&
+    if (connection->progress.is_known &&
         slice_equal(state, slice_of_text(stage_state(connection->stage))))
         info_literal(row, arena_printf(row->arena, "%s: %llu of %llu rows",
                                        stage_state(connection->stage),
-                                       (unsigned long long)connection->rows_done,
-                                       (unsigned long long)connection->rows_estimated));
+                                       (unsigned long long)connection->progress.rows_done,
+                                       (unsigned long long)connection->progress.rows_estimated));
     else
         info_value(row, &connection->values[AT_STATE]);
     info_value(row, &connection->values[AT_INFO]);
@@ -237,9 +225,9 @@ static enum status emit_stage(struct info_row *row, const struct connection_row 
     info_uint(row, 0);
     info_uint(row, values[AT_STAGE_US].u * PICOSECONDS_PER_US);
     info_uint(row, values[AT_STAGE_US].u * PICOSECONDS_PER_US);
-    if (connection->has_progress) {
-        info_uint(row, connection->rows_done);
-        info_uint(row, connection->rows_estimated);
+    if (connection->progress.is_known) {
+        info_uint(row, connection->progress.rows_done);
+        info_uint(row, connection->progress.rows_estimated);
     } else {
         info_nulls(row, 2);
     }

@@ -8,6 +8,7 @@
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/catalog/monitor/table_window.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
@@ -18,6 +19,9 @@
 #define SIZES_WAIT_US 1000000
 
 #define CATALOG "def"
+
+/* The position of the column TABLE_ROWS in two tables. */
+enum { TABLES_ROWS_COLUMN = 7, PARTITIONS_ROWS_COLUMN = 12 };
 
 /* ---- walking ---- */
 
@@ -164,8 +168,8 @@ static bool is_read(const struct info_row *row, uint32_t count) {
     return (row->columns >> row->at & (((uint64_t)1 << count) - 1)) != 0;
 }
 
-/* Returns fresh statistics, so that the sizes are right just after a bulk load. After SIZES_WAIT_US
- * it returns the cached ones instead, so that a list of very many tables stays fast. */
+/* Returns fresh statistics, so that a cardinality is right just after a bulk load. After
+ * SIZES_WAIT_US it returns the cached ones, so that a list of very many tables stays fast. */
 static const struct table_statistics *statistics_of(struct info_row *row,
                                                     const struct table *base) {
     struct cluster *cluster = session_cluster(row->session);
@@ -178,15 +182,18 @@ static const struct table_statistics *statistics_of(struct info_row *row,
 }
 
 static void put_sizes(struct info_row *row, const struct table *base) {
-    const struct table_statistics *statistics = is_read(row, 3) ? statistics_of(row, base) : NULL;
-    uint64_t rows = statistics == NULL ? 0 : statistics->rows;
-    uint64_t bytes = statistics == NULL ? 0 : statistics->bytes;
-    info_uint(row, rows);
-    info_uint(row, rows == 0 ? 0 : bytes / rows);
-    info_uint(row, bytes);
-    info_uint(row, 0);
-    info_uint(row, 0);
-    info_uint(row, 0);
+    if (base != NULL)
+        info_put_sizes(row, ALL_PARTITIONS);
+    else
+        for (uint32_t i = 0; i < SIZE_COLUMN_COUNT; i++) info_uint(row, 0);
+}
+
+/* Asks the shards only if the query reads one of the sizes, which begin with TABLE_ROWS. */
+static enum status each_with_sizes(struct info_row *row, uint32_t table_rows_column,
+                                   info_on_table *visit) {
+    const bool has_sizes =
+        (row->columns >> table_rows_column & ((1u << SIZE_COLUMN_COUNT) - 1)) != 0;
+    return has_sizes ? info_each_sized_table(row, visit) : info_each_table(row, visit);
 }
 
 static enum status row_of_view(struct info_row *row, const struct table_definition *definition) {
@@ -233,7 +240,9 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
     return info_emit(row);
 }
 
-enum status info_tables(struct info_row *row) { return info_each_table(row, row_of_table); }
+enum status info_tables(struct info_row *row) {
+    return each_with_sizes(row, TABLES_ROWS_COLUMN, row_of_table);
+}
 
 /* ---- VIEWS ---- */
 
@@ -494,17 +503,6 @@ static void put_partition_levels(struct info_row *row, const struct table_defini
     put_partition_expression(row, definition, sub);
 }
 
-/* Adds the sizes of one partition. The shards store it as a table of its own, which has its own
- * statistics. */
-static void put_partition_sizes(struct info_row *row, const struct table *base, uint32_t place) {
-    struct arena *arena = row->session->frame->arena;
-    const struct stored_table stored = {.partition = place + 1};
-    struct table own = *base;
-    own.definition = table_of_stored(base->definition, &stored, arena);
-    own.partitions = NULL;
-    put_sizes(row, &own);
-}
-
 /* mysqldump finds the tablespaces of a database in this column. */
 static void put_tablespace(struct info_row *row, const struct table_definition *definition) {
     const struct slice name = tablespace_of_table(row->session, definition);
@@ -538,7 +536,7 @@ static enum status row_of_one(struct info_row *row, const struct table *base, ui
     info_text(row, definition->name);
     put_partition_levels(row, definition, place);
     info_text_or_null(row, buffer_slice(&values));
-    put_partition_sizes(row, base, place);
+    info_put_sizes(row, place);
     info_time(row, definition->created_epoch_s * 1000000);
     info_nulls(row, 3);
     info_text(row, partition->comment);
@@ -569,4 +567,6 @@ static enum status row_of_partition(struct info_row *row, const struct table_def
     return info_emit(row);
 }
 
-enum status info_partitions(struct info_row *row) { return info_each_table(row, row_of_partition); }
+enum status info_partitions(struct info_row *row) {
+    return each_with_sizes(row, PARTITIONS_ROWS_COLUMN, row_of_partition);
+}

@@ -13,8 +13,10 @@
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/monitor/log_tables.h"
+#include "sql/catalog/monitor/operations.h"
 #include "sql/catalog/monitor/session_rows.h"
 #include "sql/catalog/monitor/statement_pages.h"
+#include "sql/catalog/monitor/table_window.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
@@ -33,15 +35,16 @@ enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, 
                                session->frame->arena, answers_out);
 }
 
-void sql_peers_warn(struct session *session, const struct peer_query_answers *answers) {
+bool sql_peers_warn(struct session *session, const struct peer_query_answers *answers) {
     uint32_t missing_count = answers->asked_count;
     for (uint32_t i = 0; i < answers->count; i++)
         missing_count -= answers->items[i].status == STATUS_OK;
-    if (missing_count == 0) return;
+    if (missing_count == 0) return false;
     diagnostics_warn_text(session->frame->diagnostics, ER_UNKNOWN_ERROR,
                           "%u of %u SQL daemons did not answer, so this statement does not cover "
                           "them; run 'tessera status' to check them",
                           missing_count, answers->asked_count + 1);
+    return true;
 }
 
 /* ---- the account that looks at other sessions ---- */
@@ -128,6 +131,8 @@ static enum status kill_here(struct sql_server *server, const struct kill_order 
         return STATUS_DENIED;
     if (order->kind == KILL_CONNECTION) {
         sql_peer_kill_connection(victim);
+    } else if (victim->stage->report != NULL) {
+        victim->stage->report->is_cancelled = true;
     } else if (victim->command->kind != COMMAND_SLEEPS) {
         waiter_cancel(victim->waiter, CANCEL_QUERY);
     }
@@ -278,6 +283,12 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
         quota_use_answer(server, &text);
     } else if (question->topic == SQL_PEER_QUOTA_CONNECTIONS) {
         quota_connections_answer(server, question->text, &text);
+    } else if (question->topic == SQL_PEER_TABLE_IO) {
+        table_io_answer(server->options.cluster, &reader, &text);
+    } else if (question->topic == SQL_PEER_RESET_TABLE_IO) {
+        cluster_reset_io(server->options.cluster);
+    } else if (question->topic == SQL_PEER_OPERATIONS) {
+        operations_answer(server, &text);
     } else if (question->topic == SQL_PEER_REPLICAS) {
         consumers_answer(server, &text);
     } else if (question->topic == SQL_PEER_LOGS) {

@@ -37,7 +37,10 @@ enum sql_peer_topic {
     /* These request a page of statement statistics, and reset them (monitor/statement_pages.c). */
     SQL_PEER_STATEMENTS = 50,
     SQL_PEER_RESET_STATEMENTS,
-    SQL_PEER_LOGS = 70, /* Reads, truncates or reopens a daemon's logs (monitor/log_tables.c). */
+    SQL_PEER_TABLE_IO = 60,  /* Requests the reads and writes of some tables (info_table_io.c). */
+    SQL_PEER_RESET_TABLE_IO, /* Sets those counts to zero. */
+    SQL_PEER_OPERATIONS, /* Requests the long operations of a daemon's sessions (operations.c). */
+    SQL_PEER_LOGS = 70,  /* Reads, truncates or reopens a daemon's logs (monitor/log_tables.c). */
 };
 
 #define SQL_PEER_TIMEOUT_MS 1000
@@ -46,8 +49,9 @@ enum sql_peer_topic {
  * arena. A daemon that does not answer within a second is left out. */
 MUST_USE enum status sql_peers_query(struct session *session, enum sql_peer_topic topic,
                                      struct slice text, struct peer_query_answers *answers_out);
-/* Adds a warning if a daemon has not answered, or has answered with a status other than OK. */
-void sql_peers_warn(struct session *session, const struct peer_query_answers *answers);
+/* Adds a warning if a daemon has not answered, or has answered with a status other than OK.
+ * Returns whether it has added one. */
+bool sql_peers_warn(struct session *session, const struct peer_query_answers *answers);
 
 /* Returns the bytes of a value that another daemon sent, or an empty slice if it is not a string.
  */

@@ -28,7 +28,8 @@ void session_stage_begin(struct session *session, enum stage_kind kind,
     *stage = (struct session_stage){.kind = kind,
                                     .serial = stage->serial + 1,
                                     .since_wall_us = session->server->wall_us,
-                                    .table_id = stage->kind == STAGE_NONE ? 0 : stage->table_id};
+                                    .table_id = stage->kind == STAGE_NONE ? 0 : stage->table_id,
+                                    .report = stage->report};
     if (table == NULL) return;
     stage->table_id = table->id;
     stage->table_version = table->schema_version;

@@ -2,7 +2,7 @@
  *
  * The process list and performance_schema.events_stages_current show them. The statement only
  * counts the rows that it has done. The reader of those tables computes the estimate from the
- * table's statistics (sql/catalog/info_process.c), so an unobserved change sends no message for it.
+ * table's statistics (stage_estimate), so an unobserved change sends no message for it.
  */
 #ifndef SQL_SESSION_STAGE_H
 #define SQL_SESSION_STAGE_H
@@ -21,6 +21,16 @@ enum stage_kind {
     STAGE_COUNT
 };
 
+/* The progress that a backup, restore or import has last reported over this connection. The
+ * operation is shown in tessera.operations until the connection ends. */
+struct progress_report {
+    char kind[33], target[256], step[33], unit[33];
+    uint64_t done, total;
+    uint64_t gained, elapsed_us; /* What the command has done itself, and in which time. */
+    uint64_t wall_us;            /* When the report arrived. */
+    bool is_cancelled; /* KILL QUERY has named the connection, so the next report fails. */
+};
+
 struct session_stage {
     enum stage_kind kind;
     uint64_t serial; /* The number of stages that the session has begun. */
@@ -29,6 +39,7 @@ struct session_stage {
     uint64_t table_id, table_version;
     uint32_t pass_count; /* How often the stage reads each row of the table. */
     uint64_t rows_done;  /* This count omits the rows that the shards backfill on their own. */
+    struct progress_report *report; /* NULL unless the client has sent one. */
 };
 
 void session_stage_open(struct session *session);

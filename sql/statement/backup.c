@@ -1,8 +1,8 @@
 /* backup.c: recognizes the calls of the built-in procedures for backups, and checks their arguments
  * and privileges.
  *
- * They are procedures and not statements, because only the `tessera` tool uses them. No state lies
- * in the session, so the tool can repeat any call on a new connection to any SQL daemon.
+ * They are procedures and not statements, because only the `tessera` tool uses them. No call
+ * depends on the session's state, so the tool can repeat it on a new connection to any SQL daemon.
  */
 #include "sql/statement/backup.h"
 
@@ -11,9 +11,10 @@
 #include "row/type/convert.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
+#include "sql/session/stage.h"
 #include "sql/statement/authorize.h"
 
-#define ARGUMENTS_MAX 6
+#define ARGUMENTS_MAX 8
 #define LEASE_S_MAX   86400
 /* A snapshot and the dictionary disagree only if a schema change commits within about one round
  * trip of it. So even under constant DDL, few attempts are needed. */
@@ -142,6 +143,39 @@ static enum status run_checksum(struct session *session, const struct argument *
     return status == STATUS_OK ? backup_send_checksum(session, table) : status;
 }
 
+/* Copies the printable ASCII characters that fit, and a question mark for each other byte. */
+static void text_keep(char *kept, size_t capacity, struct slice text) {
+    const size_t size = MIN(text.size, capacity - 1);
+    for (size_t i = 0; i < size; i++)
+        kept[i] = text.data[i] >= ' ' && text.data[i] <= '~' ? (char)text.data[i] : '?';
+    kept[size] = '\0';
+}
+
+/* Administrators act on tessera.operations, so only an account that could run a backup, a restore
+ * or an import may add a row to it. */
+static enum status run_report(struct session *session, const struct argument *arguments) {
+    const uint64_t enough = PRIVILEGE(BACKUP_ADMIN) | PRIVILEGE(SUPER);
+    if ((privilege_database(session, SYSTEM_DATABASE) & PRIVILEGE(INSERT)) == 0) {
+        const enum status status = privilege_check_global(session, enough);
+        if (status != STATUS_OK) return status;
+    }
+    if (session->stage->report == NULL)
+        session->stage->report = arena_new(&session->arena, struct progress_report);
+    struct progress_report *report = session->stage->report;
+    if (report->is_cancelled)
+        return diagnostics_error(session->frame->diagnostics, ER_QUERY_INTERRUPTED);
+    text_keep(report->kind, sizeof report->kind, arguments[0].bytes);
+    text_keep(report->target, sizeof report->target, arguments[1].bytes);
+    text_keep(report->step, sizeof report->step, arguments[2].bytes);
+    text_keep(report->unit, sizeof report->unit, arguments[3].bytes);
+    report->done = arguments[4].number;
+    report->total = arguments[5].number;
+    report->gained = arguments[6].number;
+    report->elapsed_us = arguments[7].number;
+    report->wall_us = session->server->wall_us;
+    return STATUS_OK;
+}
+
 static const struct procedure {
     const char *name;
     const char *parameters; /* One letter for each: n for a number, and b for bytes. */
@@ -154,6 +188,7 @@ static const struct procedure {
     {"tessera_backup_end", "nn", true, run_end},
     {"tessera_restore_rows", "bb", false, run_restore},
     {"tessera_restore_checksum", "bb", false, run_checksum},
+    {"tessera_report_progress", "bbbbnnnn", false, run_report},
 };
 
 /* ---- CALL ---- */
@@ -171,7 +206,7 @@ static const struct procedure *procedure_find(const struct session *session,
 enum status backup_authorize_call(struct session *session, const struct ast_statement *statement) {
     const struct procedure *procedure = procedure_find(session, &statement->call->name);
     if (procedure == NULL) return needs_for_call(session, statement);
-    if (!procedure->reads_everything) return STATUS_OK; /* table_find checks the privileges. */
+    if (!procedure->reads_everything) return STATUS_OK; /* The procedure checks the privileges. */
     enum status status = privilege_check_global(session, PRIVILEGE(BACKUP_ADMIN));
     return status == STATUS_OK ? privilege_check_global(session, PRIVILEGE(SELECT)) : status;
 }

@@ -6,9 +6,11 @@
  *     mysql.tessera_backup_end(cluster, snapshot)
  *     mysql.tessera_restore_rows(database, table)             inserts rows that the client sends
  *     mysql.tessera_restore_checksum(database, table)
+ *     mysql.tessera_report_progress(kind, target, step, unit, done, total, gained, elapsed_us)
  *
- * The first four need BACKUP_ADMIN and SELECT on everything. The last two need INSERT and SELECT on
- * their table, and tessera_restore_rows also needs INSERT on `mysql`.
+ * The first four need BACKUP_ADMIN and SELECT on everything. The next two need INSERT and SELECT on
+ * their table, and tessera_restore_rows also needs INSERT on `mysql`. The last one makes the
+ * connection a row of tessera.operations, and needs BACKUP_ADMIN, SUPER or INSERT on `mysql`.
  * docs/internals/formats.md describes the results.
  */
 #ifndef SQL_STATEMENT_BACKUP_H

@@ -8,6 +8,7 @@
 
 #include "row/mysql_error.h"
 #include "server/tool/backup/restore_private.h"
+#include "server/tool/progress_link.h"
 
 /* Numbered pieces of work, of which each job takes the next. */
 struct batch {
@@ -17,6 +18,7 @@ struct batch {
     const char *done_phrase;         /* Such as "files loaded". */
     const struct row_sums *expected; /* For a comparison, the sums of each table. */
     const char *advice;
+    struct progress_link progress; /* The caller sets its step and its unit. */
     /* The mutex protects the following fields. */
     uint32_t next, done_count, tick_count;
     bool has_failed;
@@ -43,17 +45,28 @@ static void batch_work(struct parallel *parallel, void *context, uint32_t index)
 
 static void batch_tick(struct parallel *parallel, void *context) {
     struct batch *batch = context;
-    if (++batch->tick_count % JOB_PRINT_TICKS != 0) return;
     parallel_lock(parallel);
     const uint32_t done_count = batch->done_count;
     parallel_unlock(parallel);
+    if (!progress_link_report(&batch->progress, done_count, batch->count,
+                              &batch->restore->main.arena)) {
+        parallel_lock(parallel);
+        batch->has_failed = true;
+        parallel_unlock(parallel);
+    }
+    if (++batch->tick_count % JOB_PRINT_TICKS != 0) return;
     job_print(batch->restore->access, "  %" PRIu32 " of %" PRIu32 " %s\n", done_count, batch->count,
               batch->done_phrase);
 }
 
 static bool batch_run(struct batch *batch) {
+    batch->progress.servers = batch->restore->access->servers;
+    batch->progress.kind = "restore";
+    batch->progress.target = batch->restore->backup.id;
+    batch->progress.began_us = clock_monotonic_us();
     parallel_run(&(struct parallel_work){job_count_of(batch->restore->access), batch_work,
                                          batch_tick, JOB_TICK_MS, batch});
+    progress_link_close(&batch->progress);
     return !batch->has_failed;
 }
 
@@ -134,7 +147,11 @@ static bool file_load(struct batch *batch, struct job *job, uint32_t index) {
 }
 
 bool restore_load_files(struct restore *restore) {
+    struct progress_link progress = {.step = "loading", .unit = "files"};
+    for (uint32_t i = 0; i < restore->backup.manifest.file_count; i++)
+        progress.done_before += restore->is_loaded[i];
     return batch_run(&(struct batch){.restore = restore,
+                                     .progress = progress,
                                      .count = restore->backup.manifest.file_count,
                                      .run = file_load,
                                      .done_phrase = "files"});
@@ -189,6 +206,7 @@ bool restore_compare(struct restore *restore, const char *advice) {
     return batch_run(&(struct batch){.restore = restore,
                                      .count = manifest->table_count,
                                      .run = table_compare,
+                                     .progress = {.step = "comparing", .unit = "tables"},
                                      .done_phrase = "tables compared",
                                      .expected = expected,
                                      .advice = advice});

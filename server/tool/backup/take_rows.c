@@ -18,6 +18,7 @@
 
 #include "base/grow.h"
 #include "server/tool/backup/take_private.h"
+#include "server/tool/progress_link.h"
 
 enum { ROWS_TIMEOUT_S = 60, CURSOR_BYTES_MAX = 65536 };
 /* The record of progress grows with the backup, so a large one is written less often. */
@@ -37,6 +38,8 @@ struct sharing {
     uint64_t name_next;
     bool has_failed;
     uint32_t tick_count, saved_file_count;
+    struct progress_link progress; /* Only the main thread uses these two. */
+    uint64_t estimated_row_count;
 };
 
 /* ---- tasks ---- */
@@ -220,6 +223,18 @@ static struct slice sharing_encode(struct sharing *sharing, struct arena *arena)
     return manifest_encode(&manifest, arena);
 }
 
+/* Returns false if the backup was cancelled. A short backup never asks for the estimate. */
+static bool sharing_report(struct sharing *sharing, uint64_t row_count) {
+    struct job *main = &sharing->take->main;
+    const struct slice query =
+        SLICE_LITERAL("SELECT SUM(table_rows) FROM information_schema.tables");
+    if (sharing->estimated_row_count == 0 && sql_link_is_open(&main->link) &&
+        job_query_number(main, query, &sharing->estimated_row_count) == STATUS_OK)
+        sharing->estimated_row_count = MAX(sharing->estimated_row_count, (uint64_t)1);
+    return progress_link_report(&sharing->progress, row_count, sharing->estimated_row_count,
+                                &main->arena);
+}
+
 static void sharing_tick(struct parallel *parallel, void *context) {
     struct sharing *sharing = context;
     struct take *take = sharing->take;
@@ -240,7 +255,8 @@ static void sharing_tick(struct parallel *parallel, void *context) {
                   size_text_of(totals.size).text);
     const bool is_sound =
         has_failed ||
-        (take_stay_alive(take) && (progress.size == 0 || take_write_progress(take, progress)));
+        (take_stay_alive(take) && (progress.size == 0 || take_write_progress(take, progress)) &&
+         sharing_report(sharing, totals.row_count));
     arena_release(&take->main.arena, &mark);
     if (is_sound) return;
     parallel_lock(parallel);
@@ -256,6 +272,14 @@ bool take_rows(struct take *take) {
                               .saved_file_count = manifest->file_count};
     /* The names of a run follow each other, and so keep the files in the order of their start. */
     sharing.name_next = entropy_u64() << 24;
+    sharing.progress =
+        (struct progress_link){.servers = take->access->servers,
+                               .kind = "backup",
+                               .target = take->backup.id,
+                               .step = "reading rows",
+                               .unit = "rows",
+                               .began_us = clock_monotonic_us(),
+                               .done_before = manifest_totals_of(manifest).row_count};
     list_open(&sharing.tasks);
     for (uint32_t i = 0; i < manifest->task_count; i++) task_add(&sharing, manifest->tasks[i]);
     manifest->task_count = 0;
@@ -263,5 +287,6 @@ bool take_rows(struct take *take) {
     parallel_run(&(struct parallel_work){job_count_of(take->access), sharing_run, sharing_tick,
                                          JOB_TICK_MS, &sharing});
     LIST_EACH(link, &sharing.tasks) task_remove(CONTAINER_OF(link, struct open_task, link));
+    progress_link_close(&sharing.progress);
     return !sharing.has_failed;
 }

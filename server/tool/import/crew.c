@@ -15,6 +15,7 @@
 #include "base/grow.h"
 #include "row/mysql_error.h"
 #include "server/tool/import/import.h"
+#include "server/tool/progress_link.h"
 
 #define CHUNK_ROWS       50000
 #define TABLE_CHUNKS_MAX 4096
@@ -42,7 +43,8 @@ struct crew {
     struct chunk *chunks;
     uint32_t chunk_count, chunk_capacity;
     bool (*work)(struct worker *worker, const struct chunk *chunk);
-    const char *verb; /* What the progress line says was done to the rows. */
+    const char *verb;              /* What the progress line says was done to the rows. */
+    struct progress_link progress; /* Only the main thread uses it. */
     /* The mutex of the threads guards the rest. */
     uint32_t chunks_taken, chunks_done;
     uint32_t *chunks_left; /* for each table */
@@ -187,23 +189,37 @@ static void crew_print(const struct crew *crew) {
 }
 
 static void crew_on_tick(struct parallel *parallel, void *context) {
+    struct crew *crew = context;
     parallel_lock(parallel);
-    crew_print(context);
+    crew_print(crew);
+    const uint32_t done_count = crew->chunks_done;
+    parallel_unlock(parallel);
+    if (progress_link_report(&crew->progress, done_count, crew->chunk_count, crew->import->arena))
+        return;
+    parallel_lock(parallel);
+    crew->has_failed = true;
     parallel_unlock(parallel);
 }
 
 /* Runs crew->work on the chunks of all tables that are not marked as copied. */
-static bool crew_run(struct crew *crew) {
+static bool crew_run(struct crew *crew, const char *step) {
     const struct import *import = crew->import;
     crew->chunks_left = arena_array(import->arena, uint32_t, import->catalog.table_count);
     crew->is_different = arena_array(import->arena, bool, import->catalog.table_count);
     for (uint32_t i = 0; i < import->catalog.table_count; i++)
         if (!import->catalog.tables[i].is_copied && !crew_divide(crew, i)) return false;
+    crew->progress = (struct progress_link){.servers = &import->target_servers,
+                                            .kind = "import",
+                                            .target = import->source_servers.addresses[0].name,
+                                            .step = step,
+                                            .unit = "chunks",
+                                            .began_us = clock_monotonic_us()};
     parallel_run(&(struct parallel_work){.thread_count = import->thread_count,
                                          .run = worker_run,
                                          .tick = crew_on_tick,
                                          .tick_ms = PROGRESS_MS,
                                          .context = crew});
+    progress_link_close(&crew->progress);
     crew_print(crew);
     return !crew->has_failed;
 }
@@ -288,7 +304,7 @@ static bool chunk_copy(struct worker *worker, const struct chunk *chunk) {
 bool crew_copy(struct crew *crew) {
     crew->work = chunk_copy;
     crew->verb = "copied";
-    return crew_run(crew);
+    return crew_run(crew, "copying");
 }
 
 /* ---- comparing ---- */
@@ -323,7 +339,7 @@ static bool chunk_compare(struct worker *worker, const struct chunk *chunk) {
 bool crew_compare(struct crew *crew) {
     crew->work = chunk_compare;
     crew->verb = "compared";
-    bool is_equal = crew_run(crew);
+    bool is_equal = crew_run(crew, "comparing");
     for (uint32_t i = 0; is_equal && i < crew->import->catalog.table_count; i++)
         is_equal = !crew->is_different[i];
     return is_equal;
