@@ -11,7 +11,17 @@ struct table;
 
 /* ---- table_io.c: the rows that this daemon's statements have read and written ---- */
 
-enum table_io_kind { IO_FETCH, IO_INSERT, IO_UPDATE, IO_DELETE, IO_KIND_COUNT };
+/* The last two kinds count waits for a table lock in place of rows, and have no index. */
+enum table_io_kind {
+    IO_FETCH,
+    IO_INSERT,
+    IO_UPDATE,
+    IO_DELETE,
+    IO_WAIT_TO_READ,
+    IO_WAIT_TO_WRITE,
+    IO_KIND_COUNT
+};
+#define IO_ROWS_END IO_WAIT_TO_READ
 /* Stands for an index in inserts and in full table scans. */
 #define IO_NO_INDEX UINT32_MAX
 

@@ -128,6 +128,14 @@ bool info_schema_can_truncate(const struct virtual_table *table) {
     return listed_of(table)->truncate != NULL;
 }
 
+enum status info_check_performance_table(struct session *session, const char *table) {
+    const struct slice name = slice_of_text(table);
+    const uint64_t held = privilege_table(session, SLICE_LITERAL("performance_schema"), name);
+    if ((held & PRIVILEGE(SELECT)) != 0 || (privilege_global(session) & PRIVILEGE(PROCESS)) != 0)
+        return STATUS_OK;
+    return privilege_refuse_table(session, "SELECT", name);
+}
+
 enum status info_schema_truncate(struct session *session, const struct virtual_table *table) {
     const struct table_definition *definition = table->definition;
     if ((privilege_table(session, definition->database, definition->name) & PRIVILEGE(DROP)) == 0)

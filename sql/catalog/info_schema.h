@@ -29,6 +29,10 @@ MUST_USE enum status info_schema_truncate(struct session *session,
 
 /* ---- for the functions that generate rows ---- */
 
+/* Checks that the session may read a table of performance_schema about all accounts' work. That
+ * needs SELECT on it, as in MySQL, or PROCESS. Fails with ER_TABLEACCESS_DENIED_ERROR (1142). */
+MUST_USE enum status info_check_performance_table(struct session *session, const char *table);
+
 /* The state of generating a virtual table's rows. A generator adds one value for each column, from
  * left to right, and then calls info_emit. */
 struct info_row {
@@ -76,6 +80,8 @@ void info_value(struct info_row *row, const struct value *value);
 /* Returns false if the query's conditions exclude all rows of this database or, unless `table` is
  * empty, of this table. A generator uses it to skip work. */
 bool info_wants(struct info_row *row, struct slice database, struct slice table);
+/* Does the same for a table whose first column is a name, such as that of a variable. */
+bool info_wants_name(struct info_row *row, const char *name);
 /* Sends the row, which must have a value for every column, and starts the next one. */
 MUST_USE enum status info_emit(struct info_row *row);
 

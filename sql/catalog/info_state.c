@@ -4,6 +4,7 @@
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
+#include "sql/catalog/monitor/resources.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/session/digest_table.h"
 #include "sql/session/log/query_log.h"
@@ -14,7 +15,7 @@ enum status info_nothing(struct info_row *row) {
     return STATUS_OK;
 }
 
-static bool wants_name(struct info_row *row, const char *name) {
+bool info_wants_name(struct info_row *row, const char *name) {
     if (row->wants == NULL) return true;
     row->values[0] = value_of_string(slice_of_text(name), COLLATION_UTF8MB3_GENERAL_CI);
     return row->wants(row->to, row->values, 1);
@@ -22,7 +23,8 @@ static bool wants_name(struct info_row *row, const char *name) {
 
 /* Drivers list a few variables at each login, which must not wait for the stream nodes. */
 static bool wants_variable(struct info_row *row, enum variable variable) {
-    return !binlog_variable_is_remote(variable) || wants_name(row, variable_info(variable)->name);
+    return !binlog_variable_is_remote(variable) ||
+           info_wants_name(row, variable_info(variable)->name);
 }
 
 static enum status rows_of_variables(struct info_row *row, enum ast_scope scope) {
@@ -277,7 +279,7 @@ static enum status rows_of_row_locks(struct info_row *row, const struct counter 
         {"Innodb_row_lock_time_avg", wait_ms / MAX(wait_count, (uint64_t)1), COUNTER_ADDS},
         {"Innodb_row_lock_current_waits", 0, COUNTER_ADDS}};
     struct lock_reports reports;
-    if (!wants_name(row, counters[1].name)) return rows_of_counters(row, counters, 1);
+    if (!info_wants_name(row, counters[1].name)) return rows_of_counters(row, counters, 1);
     enum status status = cluster_lock_report(session_cluster(row->session), row->session->waiter,
                                              LOCK_REPORT_WAIT_COUNT, row->arena, &reports);
     if (status == STATUS_CANCELLED) return status;
@@ -316,6 +318,7 @@ static enum status rows_of_status(struct info_row *row, enum ast_scope scope) {
     if (scope != AST_SCOPE_GLOBAL) counters_take_own(row->session, counters);
     status = rows_of_counters(row, counters, count);
     if (status == STATUS_OK) status = rows_of_row_locks(row, counters, count);
+    if (status == STATUS_OK) status = resources_emit_status(row);
     return status == STATUS_OK ? rows_of_tls(row) : status;
 }
 

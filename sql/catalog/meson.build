@@ -41,6 +41,7 @@ sources = files(
     'monitor/metadata_locks.c',
     'monitor/open_transactions.c',
     'monitor/operations.c',
+    'monitor/resources.c',
     'monitor/session_rows.c',
     'monitor/statement_events.c',
     'monitor/statement_pages.c',

@@ -311,6 +311,21 @@ static void wait_begin(struct session *session, const struct obstacle *obstacle,
     metadata_wait_begin(session, METADATA_WAIT_USE, &objects);
 }
 
+/* Ends the record of wait_begin, and counts the wait for table_lock_waits_summary_by_table. */
+static void wait_end(struct session *session, const struct table_access *wanted,
+                     uint64_t since_us) {
+    struct cluster *cluster = session_cluster(session);
+    const struct schema *schema = schema_current(cluster);
+    const struct table_io wait = {
+        .table = schema == NULL ? NULL : schema_table(schema, wanted->database, wanted->table),
+        .index = IO_NO_INDEX,
+        .kind = wanted->mode == TABLE_LOCK_WRITE ? IO_WAIT_TO_WRITE : IO_WAIT_TO_READ,
+        .row_count = 1,
+        .waited_us = session->waiter->now_us - since_us};
+    (void)metadata_wait_end(session);
+    if (wait.table != NULL) cluster_count_io(cluster, &wait);
+}
+
 /* Waits for a table lock on behalf of a statement in a trigger or stored function. The calling
  * statements still use the session's dictionary version, so it cannot be released. The wait is
  * short, because the owner of the lock may be waiting for their pins to be released. */
@@ -320,13 +335,14 @@ static enum status pass_inner(struct session *session, const struct needs *needs
     struct table_access wanted;
     enum status status = !obstacle->exists ? STATUS_OLD_SCHEMA : STATUS_BUSY;
     wait.until_us = MIN(wait.until_us, session->waiter->now_us + INNER_WAIT_US);
+    const uint64_t since_us = session->waiter->now_us;
     wait_begin(session, obstacle, &wanted);
     while (status == STATUS_BUSY) {
         status = table_wait_for(session, &wait, &obstacle->lock);
         if (status == STATUS_OK) status = check_incarnation(session);
         if (status == STATUS_OK) status = gate_pass(session, needs, obstacle);
     }
-    (void)metadata_wait_end(session);
+    wait_end(session, &wanted, since_us);
     if (status == STATUS_OK) return STATUS_OK;
     session->table_locks->was_blocked = status == STATUS_TIMEOUT;
     return table_lock_refused(session, status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
@@ -346,11 +362,12 @@ static enum status wait_for_obstacle(struct session *session, const struct obsta
     }
     wait.until_us = answer->lock_wait_until_us;
     lock.access = table_access_copy(&lock.access, session->frame->arena);
+    const uint64_t since_us = session->waiter->now_us;
     wait_begin(session, obstacle, &wanted);
     enum status status;
     do status = table_wait_for(session, &wait, &lock);
     while (status == STATUS_OK && table_lock_remains(session, &lock, &wanted));
-    (void)metadata_wait_end(session);
+    wait_end(session, &wanted, since_us);
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
 }
 

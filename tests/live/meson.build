@@ -88,6 +88,8 @@ live_tests = {
     'monitoring/tables': [],
     'monitoring/top': [],
     'monitoring/waits': [],
+    'monitoring/resources': [],
+    'monitoring/tools': ['extended'],
     'schema/alter_table': [],
     'schema/alter_under_load': ['extended'],
     'schema/atomic_statements': [],

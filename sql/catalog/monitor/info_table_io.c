@@ -130,10 +130,10 @@ static void put_object(struct info_row *row, const struct table_definition *defi
 }
 
 static enum status summaries_emit(struct info_row *row, const struct index_io *io) {
-    put_summary(row, io, IO_FETCH, IO_KIND_COUNT);  /* STAR */
-    put_summary(row, io, IO_FETCH, IO_INSERT);      /* READ */
-    put_summary(row, io, IO_INSERT, IO_KIND_COUNT); /* WRITE */
-    for (uint32_t kind = 0; kind < IO_KIND_COUNT; kind++) put_summary(row, io, kind, kind + 1);
+    put_summary(row, io, IO_FETCH, IO_ROWS_END);  /* STAR */
+    put_summary(row, io, IO_FETCH, IO_INSERT);    /* READ */
+    put_summary(row, io, IO_INSERT, IO_ROWS_END); /* WRITE */
+    for (uint32_t kind = 0; kind < IO_ROWS_END; kind++) put_summary(row, io, kind, kind + 1);
     return info_emit(row);
 }
 
@@ -167,7 +167,7 @@ static enum status indexes_emit(struct info_row *row, const struct table_definit
         info_text(row, definition->indexes[index].name);
         status = summaries_emit(row, &sums[index]);
     }
-    for (uint32_t kind = 0; kind < IO_KIND_COUNT; kind++) rest_count += rest->of[kind].row_count;
+    for (uint32_t kind = 0; kind < IO_ROWS_END; kind++) rest_count += rest->of[kind].row_count;
     if (status != STATUS_OK || rest_count == 0) return status;
     put_object(row, definition);
     info_null(row);
@@ -176,4 +176,25 @@ static enum status indexes_emit(struct info_row *row, const struct table_definit
 
 enum status info_table_io_by_index(struct info_row *row) {
     return table_window_each(row, io_handle, indexes_emit);
+}
+
+/* InnoDB's table locks appear only in the EXTERNAL columns, so the other kinds are 0 here too. */
+static enum status lock_waits_emit(struct info_row *row, const struct table_definition *definition,
+                                   const struct table *base) {
+    enum { OTHER_KIND_COUNT = 4 };
+    const struct index_io *sums = row->context, *io = &sums[definition->index_count];
+    (void)base;
+    put_object(row, definition);
+    put_summary(row, io, IO_WAIT_TO_READ, IO_KIND_COUNT);
+    for (uint32_t kind = IO_WAIT_TO_READ; kind < IO_KIND_COUNT; kind++)
+        put_summary(row, io, kind, kind + 1);
+    for (uint32_t kind = IO_WAIT_TO_READ; kind < IO_KIND_COUNT; kind++) {
+        for (uint32_t i = 0; i < OTHER_KIND_COUNT; i++) put_summary(row, io, kind, kind);
+        put_summary(row, io, kind, kind + 1);
+    }
+    return info_emit(row);
+}
+
+enum status info_table_lock_waits(struct info_row *row) {
+    return table_window_each(row, io_handle, lock_waits_emit);
 }

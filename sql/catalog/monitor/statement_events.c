@@ -68,13 +68,13 @@ static void add_event(struct info_row *row, const struct statement_event *event)
 }
 
 enum status info_statements_current(struct info_row *row) {
-    enum status status = statement_table_check(row->session, "events_statements_current");
+    enum status status = info_check_performance_table(row->session, "events_statements_current");
     return status == STATUS_OK ? emit_events((struct event_table){row, add_event}, SUBJECT_CURRENT)
                                : status;
 }
 
 enum status info_statements_history(struct info_row *row) {
-    enum status status = statement_table_check(row->session, "events_statements_history");
+    enum status status = info_check_performance_table(row->session, "events_statements_history");
     return status == STATUS_OK ? emit_events((struct event_table){row, add_event}, SUBJECT_RECENT)
                                : status;
 }

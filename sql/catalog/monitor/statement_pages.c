@@ -9,7 +9,6 @@
 #include "sql/catalog/monitor/statement_pages.h"
 
 #include "row/text/collation.h"
-#include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 
 #define PAGE_BYTES (256 * KIB)
@@ -195,14 +194,6 @@ enum status statement_pages_collect(struct session *session,
 }
 
 /* ---- rows ---- */
-
-enum status statement_table_check(struct session *session, const char *table) {
-    const struct slice name = slice_of_text(table);
-    const uint64_t held = privilege_table(session, SLICE_LITERAL("performance_schema"), name);
-    if ((held & PRIVILEGE(SELECT)) != 0 || (privilege_global(session) & PRIVILEGE(PROCESS)) != 0)
-        return STATUS_OK;
-    return privilege_refuse_table(session, "SELECT", name);
-}
 
 void statement_table_text(struct info_row *row, struct slice text) {
     if (text.size == 0 || (row->columns >> row->at & 1) == 0) {

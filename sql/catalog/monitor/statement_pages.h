@@ -44,9 +44,6 @@ MUST_USE enum status statement_pages_answer_reset(struct sql_server *server,
 
 /* ---- for the generators of rows ---- */
 
-/* The statements of other accounts may reveal their data. So a table of performance_schema needs
- * SELECT on it, as in MySQL, or PROCESS. Fails with ER_TABLEACCESS_DENIED_ERROR (1142). */
-MUST_USE enum status statement_table_check(struct session *session, const char *table);
 /* Adds a client's text, with '?' for each byte that is not text, or NULL if the text is empty. */
 void statement_table_text(struct info_row *row, struct slice text);
 /* Adds the columns from ERRORS to NO_GOOD_INDEX_USED, which are the same in sums and in events. */

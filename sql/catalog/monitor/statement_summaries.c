@@ -181,7 +181,8 @@ enum status info_statements_by_digest(struct info_row *row) {
                   wish_for(row, AT_QUANTILES, ARRAY_COUNT(quantiles), DIGEST_WITH_HISTOGRAM) |
                   wish_for(row, AT_SAMPLE_TEXT, 1, DIGEST_WITH_SAMPLE)};
     struct merge merge = {0};
-    enum status status = statement_table_check(row->session, "events_statements_summary_by_digest");
+    enum status status =
+        info_check_performance_table(row->session, "events_statements_summary_by_digest");
     if (status == STATUS_OK) status = merge_reports(row, request, &merge);
     for (uint32_t i = 0; i < merge.count && status == STATUS_OK; i++) {
         const struct digest_report *report = &merge.items[i]->report;
@@ -204,8 +205,8 @@ enum status info_statements_by_digest(struct info_row *row) {
 enum status info_statements_by_instrument(struct info_row *row) {
     static const struct statement_totals none;
     struct merge merge;
-    enum status status =
-        statement_table_check(row->session, "events_statements_summary_global_by_event_name");
+    enum status status = info_check_performance_table(
+        row->session, "events_statements_summary_global_by_event_name");
     if (status != STATUS_OK) return status;
     status = merge_reports(row, (struct statement_request){.subject = SUBJECT_INSTRUMENTS}, &merge);
     for (uint32_t i = 0; i < STATEMENT_INSTRUMENT_COUNT && status == STATUS_OK; i++) {
@@ -245,7 +246,7 @@ enum status info_statements_histogram_by_digest(struct info_row *row) {
                                               .wishes = DIGEST_WITH_HISTOGRAM};
     struct merge merge = {0};
     enum status status =
-        statement_table_check(row->session, "events_statements_histogram_by_digest");
+        info_check_performance_table(row->session, "events_statements_histogram_by_digest");
     if (status == STATUS_OK) status = merge_reports(row, request, &merge);
     for (uint32_t i = 0; i < merge.count && status == STATUS_OK; i++) {
         row->at = 0;
@@ -267,7 +268,8 @@ enum status info_statements_histogram(struct info_row *row) {
     struct buffer histogram = buffer_of(row->arena);
     const struct statement_request request = {
         .subject = SUBJECT_HISTOGRAM, .on_page = append_page, .context = &histogram};
-    enum status status = statement_table_check(row->session, "events_statements_histogram_global");
+    enum status status =
+        info_check_performance_table(row->session, "events_statements_histogram_global");
     if (status == STATUS_OK) status = statement_pages_collect(row->session, &request);
     return status == STATUS_OK ? emit_buckets(row, buffer_slice(&histogram)) : status;
 }

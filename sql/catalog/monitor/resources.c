@@ -1,0 +1,275 @@
+/* resources.c: performance_schema's summaries of waits, file operations and memory.
+ *
+ * Each table sums what the live daemons have counted since they started, and takes that from their
+ * status reports. The same counters feed /metrics, so TRUNCATE does not reset them.
+ */
+#include "sql/catalog/monitor/resources.h"
+
+#include "sql/catalog/monitor/survey.h"
+#include "sql/catalog/privilege.h"
+
+#define PAGE_BYTES 16384 /* InnoDB's page, the unit in which tools expect memory. */
+
+static uint64_t number_of(const struct json *object, const char *key) {
+    return json_as_number(json_get(object, key));
+}
+
+/* Returns a member of the reply of a node in this role, or NULL. The nodes of an embedded server
+ * all reply with the whole process, which must count only once. */
+static const struct json *part_of(const struct survey *survey, uint32_t index, enum node_role role,
+                                  const char *key) {
+    const bool has_role = survey->configuration->nodes[index].role == role;
+    return has_role ? json_get(survey->replies[index], key) : NULL;
+}
+
+static enum status survey_for(struct info_row *row, const char *table, uint32_t roles,
+                              struct survey *survey_out) {
+    const enum status status = info_check_performance_table(row->session, table);
+    return status == STATUS_OK ? survey_take(row, roles, survey_out) : status;
+}
+
+/* ---- timers ---- */
+
+static void total_merge(struct wait_total *total, const struct json *more) {
+    if (number_of(more, "count") == 0) return;
+    if (total->count == 0 || number_of(more, "min_us") < total->min_us)
+        total->min_us = number_of(more, "min_us");
+    total->max_us = MAX(total->max_us, number_of(more, "max_us"));
+    total->count += number_of(more, "count");
+    total->sum_us += number_of(more, "sum_us");
+}
+
+/* Adds the count, and the sum, minimum, average and maximum in picoseconds. */
+static void put_total(struct info_row *row, const struct wait_total *total) {
+    info_uint(row, total->count);
+    info_uint(row, total->sum_us * 1000000);
+    info_uint(row, total->min_us * 1000000);
+    info_uint(row, total->count == 0 ? 0 : total->sum_us * 1000 / total->count * 1000);
+    info_uint(row, total->max_us * 1000000);
+}
+
+enum status info_wait_summary(struct info_row *row) {
+    struct survey survey;
+    enum status status =
+        survey_for(row, "events_waits_summary_global_by_event_name", ROLE_BIT(ROLE_SQL), &survey);
+    for (enum wait_reason reason = WAIT_CLUSTER; reason < WAIT_REASON_COUNT && status == STATUS_OK;
+         reason++) {
+        struct wait_total total = {0};
+        for (uint32_t i = 0; i < survey.configuration->node_count; i++) {
+            const struct json *waits = json_get(part_of(&survey, i, ROLE_SQL, "sql"), "waits");
+            total_merge(&total, json_get(waits, wait_reason_name(reason)));
+        }
+        info_literal(row, arena_printf(row->arena, "wait/tessera/%s", wait_reason_name(reason)));
+        put_total(row, &total);
+        status = info_emit(row);
+    }
+    return status;
+}
+
+/* ---- files (server/driver/file_statistics.h) ---- */
+
+#define FILE_EVENT_PREFIX "wait/io/file/tessera/"
+#define SURVEY_FILES      (SURVEY_STORAGE | ROLE_BIT(ROLE_STREAM))
+
+struct file_totals {
+    struct wait_total all, reads, writes, others;
+    uint64_t read_bytes, written_bytes;
+};
+
+static void file_totals_merge(struct file_totals *totals, const struct json *more) {
+    const struct json *read = json_get(more, "read"), *write = json_get(more, "write");
+    total_merge(&totals->all, read);
+    total_merge(&totals->all, write);
+    total_merge(&totals->all, json_get(more, "other"));
+    total_merge(&totals->reads, read);
+    total_merge(&totals->writes, write);
+    total_merge(&totals->others, json_get(more, "other"));
+    totals->read_bytes += number_of(read, "bytes");
+    totals->written_bytes += number_of(write, "bytes");
+}
+
+static enum status file_totals_emit(struct info_row *row, const struct file_totals *totals) {
+    put_total(row, &totals->all);
+    put_total(row, &totals->reads);
+    info_int(row, (int64_t)totals->read_bytes);
+    put_total(row, &totals->writes);
+    info_int(row, (int64_t)totals->written_bytes);
+    put_total(row, &totals->others);
+    return info_emit(row);
+}
+
+static const struct json *file_list(const struct survey *survey, uint32_t index, const char *key) {
+    const struct json *store = part_of(survey, index, ROLE_STORAGE, "store");
+    return json_get(store != NULL ? store : part_of(survey, index, ROLE_STREAM, "stream"), key);
+}
+
+enum status info_file_summary_by_kind(struct info_row *row) {
+    static const char *const kinds[] = {"redo", "checkpoint", "binlog"};
+    struct survey survey;
+    enum status status = survey_for(row, "file_summary_by_event_name", SURVEY_FILES, &survey);
+    for (size_t kind = 0; kind < ARRAY_COUNT(kinds) && status == STATUS_OK; kind++) {
+        struct file_totals totals = {0};
+        for (uint32_t i = 0; i < survey.configuration->node_count; i++) {
+            const struct json *list = file_list(&survey, i, "io");
+            for (uint32_t k = 0; k < json_array_length(list); k++)
+                if (json_is_text(json_get(&list->items[k], "kind"), kinds[kind]))
+                    file_totals_merge(&totals, &list->items[k]);
+        }
+        info_literal(row, arena_printf(row->arena, FILE_EVENT_PREFIX "%s", kinds[kind]));
+        status = file_totals_emit(row, &totals);
+    }
+    return status;
+}
+
+static const char *text_of(const struct json *object, const char *key, struct arena *arena) {
+    const struct json *value = json_get(object, key);
+    return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "";
+}
+
+static enum status file_emit(struct info_row *row, struct slice node, const struct json *file) {
+    struct arena *arena = row->arena;
+    struct file_totals totals = {0};
+    file_totals_merge(&totals, file);
+    info_literal(
+        row, arena_printf(arena, "%s/%s", arena_text(arena, node), text_of(file, "name", arena)));
+    info_literal(row, arena_printf(arena, FILE_EVENT_PREFIX "%s", text_of(file, "kind", arena)));
+    info_null(row); /* OBJECT_INSTANCE_BEGIN is an address in MySQL's memory. */
+    return file_totals_emit(row, &totals);
+}
+
+enum status info_file_summary_by_file(struct info_row *row) {
+    struct survey survey;
+    enum status status = survey_for(row, "file_summary_by_instance", SURVEY_FILES, &survey);
+    for (uint32_t i = 0; status == STATUS_OK && i < survey.configuration->node_count; i++) {
+        const struct json *files = file_list(&survey, i, "io_by_file");
+        for (uint32_t k = 0; k < json_array_length(files) && status == STATUS_OK; k++)
+            status = file_emit(row, survey.configuration->nodes[i].name, &files->items[k]);
+    }
+    return status;
+}
+
+/* ---- memory ---- */
+
+static const struct memory_area {
+    const char *name;
+    enum node_role role;
+    const char *machine; /* The member of the reply that has the figures, or NULL for the heap. */
+} memory_areas[] = {
+    {"memory/tessera/rows", ROLE_STORAGE, "store"},
+    {"memory/tessera/storage_daemons", ROLE_STORAGE, NULL},
+    {"memory/tessera/sql_daemons", ROLE_SQL, NULL},
+    {"memory/tessera/stream_daemons", ROLE_STREAM, NULL},
+    {"memory/tessera/controllers", ROLE_META, NULL},
+};
+
+static const struct json *allocations_of(const struct survey *survey, uint32_t index,
+                                         const struct memory_area *area) {
+    if (area->machine != NULL)
+        return json_get(part_of(survey, index, area->role, area->machine), "allocations");
+    /* An embedded server has one heap, which counts as that of its SQL daemon. */
+    if (area->role != ROLE_SQL && json_get(survey->replies[index], "sql") != NULL) return NULL;
+    return part_of(survey, index, area->role, "allocations");
+}
+
+static enum status memory_area_emit(struct info_row *row, const struct survey *survey,
+                                    const struct memory_area *area) {
+    uint64_t used_count = 0, used_bytes = 0, freed_count = 0, freed_bytes = 0;
+    for (uint32_t i = 0; i < survey->configuration->node_count; i++) {
+        const struct json *allocations = allocations_of(survey, i, area);
+        used_count += number_of(allocations, "used_count");
+        used_bytes += number_of(allocations, "used_bytes");
+        freed_count += number_of(allocations, "freed_count");
+        freed_bytes += number_of(allocations, "freed_bytes");
+    }
+    info_literal(row, area->name);
+    info_uint(row, used_count + freed_count);
+    info_uint(row, freed_count);
+    info_uint(row, used_bytes + freed_bytes);
+    info_uint(row, freed_bytes);
+    /* The lowest use was that at the start. The highest is not recorded. */
+    info_int(row, 0);
+    info_int(row, (int64_t)used_count);
+    info_null(row);
+    info_int(row, 0);
+    info_int(row, (int64_t)used_bytes);
+    info_null(row);
+    return info_emit(row);
+}
+
+enum status info_memory_summary(struct info_row *row) {
+    struct survey survey;
+    enum status status =
+        survey_for(row, "memory_summary_global_by_event_name", SURVEY_ALL, &survey);
+    for (size_t i = 0; i < ARRAY_COUNT(memory_areas) && status == STATUS_OK; i++)
+        status = memory_area_emit(row, &survey, &memory_areas[i]);
+    return status;
+}
+
+/* ---- InnoDB's and MyISAM's caches ---- */
+
+/* No page is ever compressed, so the counters for each size of compressed page are 0. */
+enum status info_compressed_pages(struct info_row *row) {
+    enum status status = privilege_check_global(row->session, PRIVILEGE(PROCESS));
+    for (int64_t size = 1024; size <= PAGE_BYTES && status == STATUS_OK; size *= 2) {
+        info_int(row, size);
+        for (uint32_t i = 1; i < row->count; i++) info_int(row, 0);
+        status = info_emit(row);
+    }
+    return status;
+}
+
+static enum status variable_emit(struct info_row *row, const char *name, uint64_t number) {
+    info_literal(row, name);
+    info_literal(row, arena_printf(row->arena, "%llu", (unsigned long long)number));
+    return info_emit(row);
+}
+
+/* The memory for rows stands for the buffer pool, because it is what an administrator must watch.
+ * Without a configuration the rows are left out, so that SHOW STATUS works in any outage. */
+static enum status pool_emit(struct info_row *row) {
+    static const char *const names[] = {
+        "Innodb_buffer_pool_bytes_data", "Innodb_buffer_pool_pages_data",
+        "Innodb_buffer_pool_pages_free", "Innodb_buffer_pool_pages_total"};
+    struct survey survey;
+    bool is_wanted = false;
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) is_wanted |= info_wants_name(row, names[i]);
+    if (!is_wanted || !cluster_is_ready(session_cluster(row->session))) return STATUS_OK;
+    enum status status = survey_take(row, SURVEY_STORAGE, &survey);
+    uint64_t used_bytes = 0, limit_bytes = 0;
+    for (uint32_t i = 0; status == STATUS_OK && i < survey.configuration->node_count; i++) {
+        used_bytes += number_of(part_of(&survey, i, ROLE_STORAGE, "store"), "memory_used");
+        limit_bytes += number_of(part_of(&survey, i, ROLE_STORAGE, "store"), "memory_bytes");
+    }
+    const uint64_t total = limit_bytes / PAGE_BYTES;
+    const uint64_t used = MIN(total, (used_bytes + PAGE_BYTES - 1) / PAGE_BYTES);
+    const uint64_t numbers[ARRAY_COUNT(names)] = {used_bytes, used, total - used, total};
+    for (size_t i = 0; i < ARRAY_COUNT(names) && status == STATUS_OK; i++)
+        status = variable_emit(row, names[i], numbers[i]);
+    return status;
+}
+
+enum status resources_emit_status(struct info_row *row) {
+    /* No row is ever read from a disk, and no table uses the key cache. */
+    static const char *const zeros[] = {"Innodb_buffer_pool_reads",
+                                        "Key_blocks_not_flushed",
+                                        "Key_blocks_used",
+                                        "Key_read_requests",
+                                        "Key_reads",
+                                        "Key_write_requests",
+                                        "Key_writes"};
+    const struct sql_server *server = row->session->server;
+    enum status status = variable_emit(row, "Innodb_page_size", PAGE_BYTES);
+    if (status == STATUS_OK)
+        status = variable_emit(row, "Key_blocks_unused",
+                               settings_global(server, VARIABLE_key_buffer_size).u /
+                                   settings_global(server, VARIABLE_key_cache_block_size).u);
+    for (size_t i = 0; i < ARRAY_COUNT(zeros) && status == STATUS_OK; i++)
+        status = variable_emit(row, zeros[i], 0);
+    return status == STATUS_OK ? pool_emit(row) : status;
+}
+
+/* ---- replication ---- */
+
+enum status info_applier_workers(struct info_row *row) {
+    return row->session->server->applier_rows(row);
+}
