@@ -90,6 +90,7 @@ live_tests = {
     'monitoring/waits': [],
     'monitoring/resources': [],
     'monitoring/tools': ['extended'],
+    'monitoring/statements': [],
     'schema/alter_table': [],
     'schema/alter_under_load': ['extended'],
     'schema/atomic_statements': [],

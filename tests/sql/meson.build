@@ -23,6 +23,7 @@ sql_tests = {
         'times',
     ],
     'bind': ['bind'],
+    'session': ['digest_table'],
     'catalog': ['event'],
     'statement': ['load_reader', 'purge_pace'],
 }
