@@ -229,3 +229,59 @@ def test_the_disk_does_not_sync(tessera_only):
             watch.expect("Waiting for another transaction to commit", watch.reader)
         reading.result()
         assert watch.finish("Log_sync_wait")["Shards"] == 2
+
+
+def test_another_sql_daemon_does_not_answer(watch, scene):
+    with stopped(scene.cluster, "meta1", "sql2"):
+        watch.running = watch.pool.submit(error_of, watch.app, "SHOW GLOBAL STATUS")
+        watch.running.result()
+    watch.finish("Sql_daemons_wait")
+
+
+def test_a_worker_compiles_a_pattern(watch):
+    plan = run(watch.app, "EXPLAIN ANALYZE SELECT v REGEXP CONCAT(v, REPEAT('[[:alpha:]]', 300)) FROM t WHERE id = 1")[0][0]
+    assert "worker=" in plan, plan
+
+
+# ---- Waits that last only moments, so that only the slow log can show them. ----
+
+
+def waits_under_load(watch, statement_of, action):
+    """Runs statements until `action` has returned. Returns the names of the waits that they had."""
+    acting, count = watch.pool.submit(action), 0
+    while not acting.done():
+        error_of(watch.app, statement_of(count := count + 1))
+    acting.result()
+    return {name for entry in slow_entries(watch.reader) for name in entry}
+
+
+@pytest.mark.slow
+def test_buckets_move(tessera_only):
+    with Cluster("--shards", "2", "--sql", "2") as cluster, watched(cluster) as watch:
+        assert "Bucket_move_wait" in waits_under_load(
+            watch, lambda _: "UPDATE t SET v = v + 1", lambda: cluster.tool("scale", "--storage", "4"))
+
+
+@pytest.mark.slow
+def test_a_full_shard_frees_memory(tessera_only):
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--sql", "2", "--memory", "128M") as cluster, watched(cluster) as watch:
+        for name in ("ballast", "wide"):
+            run(watch.other, f"CREATE TABLE {name} (id INT AUTO_INCREMENT PRIMARY KEY, v VARBINARY(8000))")
+        run(watch.other, "BEGIN")
+        while error_of(watch.other, "INSERT INTO ballast (v) SELECT REPEAT('x', 100) FROM t a, t b") is None:
+            pass
+        assert "Memory_wait" in waits_under_load(
+            watch, lambda _: "INSERT INTO wide (v) SELECT REPEAT('x', 8000) FROM t", lambda: (time.sleep(HOLD_S), run(watch.other, "ROLLBACK")))
+
+
+@pytest.mark.slow
+def test_a_backfill_pauses_for_a_busy_shard(one_shard):
+    watch, store = one_shard, one_shard.cluster.pid(primary_of(one_shard.cluster, 1))
+    run(watch.other, "INSERT INTO t SELECT 40 + a.id * 1600 + b.id * 40 + c.id, 0 FROM t a, t b, t c")
+    run(watch.other, "UPDATE t SET v = id")
+    altering = watch.pool.submit(run, watch.app, "ALTER TABLE t ADD UNIQUE (v)")
+    while not altering.done():
+        for number, seconds in ((signal.SIGSTOP, 0.05), (signal.SIGCONT, 0.02)):
+            os.kill(store, number)
+            time.sleep(seconds)
+    assert {"Throttle_wait", "Schema_change_wait"} <= set(next(entry for entry in slow_entries(watch.reader) if "ALTER" in entry["sql"]))
