@@ -43,8 +43,8 @@ static bool demo_pause(const struct demo *demo) {
 }
 
 static _Noreturn void demo_run_up(struct demo *demo) {
-    char words[][20] = {"up",         "--port=0", "--storage=2",   "--replicas=2",
-                        "--shards=2", "--sql=1",  "--memory=512M", "--data"};
+    char words[][20] = {"up",      "--port=0",      "--storage=2",  "--replicas=2", "--shards=2",
+                        "--sql=1", "--memory=512M", "--no-console", "--data"};
     char *arguments[ARRAY_COUNT(words) + 1];
     int nothing = open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (nothing < 0 || dup2(nothing, STDOUT_FILENO) < 0) die_errno("cannot open /dev/null");
