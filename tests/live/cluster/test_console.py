@@ -8,6 +8,7 @@ import socket
 
 import pytest
 
+from cluster.test_join import Machine
 from console import Console
 from live import EMBEDDED, ROOT, Cluster, free_port, wait_until
 
@@ -171,3 +172,12 @@ def test_options_move_the_console_and_a_taken_port_stops_nothing():
             socket.create_connection(("127.0.0.9", port + 1))
         assert f"https://127.0.0.9:{port + 1}" in cluster.tool("up", "--background", "--no-console=off")
         assert cluster.pid("sql1") == daemon
+
+
+def test_a_host_that_joins_has_a_console_even_without_a_sql_daemon():
+    with Machine("first") as first, Machine("witness") as witness:
+        assert "the web console is at https://" in witness.join(first.found().invite(), "--witness")
+        console = Console(witness.console_url())
+        assert wait_until(lambda: [host["state"] for host in console.health()["hosts"]] == ["up", "up"])
+        assert console.health()["is_reduced"] and 'node="meta2"' in console.ok("/metrics")
+        assert "console of another host" in console.try_login().body["error"]["message"]
