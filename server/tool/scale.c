@@ -172,7 +172,7 @@ static void notes_print(struct scale *scale, const struct deployment *before) {
         printf("note: `tessera restart --rolling` pins the running daemons to their new cores\n");
 }
 
-static void sizes_print(const struct deployment *deployment) {
+static void deployment_print_sizes(const struct deployment *deployment) {
     printf("this host runs %lu storage daemon%s and %lu SQL daemon%s\n",
            (unsigned long)deployment->storage, deployment->storage == 1 ? "" : "s",
            (unsigned long)deployment->sql, deployment->sql == 1 ? "" : "s");
@@ -189,7 +189,7 @@ static void state_print(const struct deployment *deployment) {
                "complete that.\n",
                storage, sql);
     else
-        sizes_print(deployment);
+        deployment_print_sizes(deployment);
 }
 
 /* ---- the command ---- */
@@ -288,7 +288,7 @@ static bool scale_change(struct scale *scale) {
     if (!scale_await(scale, is_finished) || !scale_forget_surplus(scale) ||
         !scale_settle_memory(scale))
         return false;
-    sizes_print(deployment);
+    deployment_print_sizes(deployment);
     notes_print(scale, &before);
     return true;
 }
