@@ -18,6 +18,7 @@
 
 #define RECENT_COUNT      10 /* performance_schema_events_statements_history_size */
 #define MESSAGE_CHARS_MAX 128
+#define TRIMMED_BYTES_MAX 256
 #define WAITS_SHOWN       4
 /* A run counts as slow from this time on, or from long_query_time if that is shorter. */
 #define SLOW_RUN_US       100000
@@ -99,10 +100,23 @@ void statement_record_begin(struct session *session) {
     txn_work_clear(session->work);
 }
 
+/* Removes the white space around a statement and its semicolon, as MySQL does. The work is bounded,
+ * because each statement of a long text passes the rest of that text. */
+static struct slice trimmed(struct slice text) {
+    for (int i = 0; i < TRIMMED_BYTES_MAX && text.size > 0; i++, text.size--) {
+        const uint8_t last = text.data[text.size - 1];
+        if (text.data[0] <= ' ')
+            text.data++;
+        else if (last > ' ' && last != ';')
+            break;
+    }
+    return text;
+}
+
 void statement_record_describe(struct session *session, enum statement_origin origin,
                                struct slice text) {
     session->record->origin = origin;
-    history_of(session)->text = text;
+    history_of(session)->text = trimmed(text);
 }
 
 void statement_record_set_parameters(struct session *session, const struct value *values,
@@ -196,16 +210,6 @@ static inline void measure(const struct session *session, struct statement_recor
 
 /* ---- text ---- */
 
-static bool is_blank(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
-
-/* Removes the white space around a statement and its semicolon, as MySQL does. */
-static struct slice trimmed(struct slice text) {
-    while (text.size > 0 && is_blank(text.data[0])) text = slice_of(text.data + 1, text.size - 1);
-    while (text.size > 0 && (is_blank(text.data[text.size - 1]) || text.data[text.size - 1] == ';'))
-        text.size--;
-    return text;
-}
-
 /* Returns at most `bytes_max` bytes of the text, without splitting a character. */
 static struct slice start_of(struct slice text, size_t bytes_max) {
     size_t size = MIN(text.size, bytes_max);
@@ -218,7 +222,7 @@ static struct slice start_of(struct slice text, size_t bytes_max) {
 static struct slice text_shown(struct slice text, size_t bytes_max, struct arena *arena,
                                bool *is_complete_out) {
     const bool is_cut = text.size > bytes_max;
-    const struct slice start = trimmed(is_cut ? start_of(text, bytes_max - CUT_MARK.size) : text);
+    const struct slice start = is_cut ? start_of(text, bytes_max - CUT_MARK.size) : text;
     const struct slice redacted = redact_passwords(start, arena);
     *is_complete_out = !is_cut && redacted.data == start.data;
     if (!is_cut || redacted.data != start.data) return redacted;
