@@ -8,6 +8,7 @@
 
 #include "sql/catalog/monitor/survey.h"
 #include "sql/catalog/sql_peer.h"
+#include "sql/session/metadata_wait.h"
 
 /* One row. An empty text and a 0 in `connection_id`, `elapsed_us` or `total` stand for NULL. */
 struct operation {
@@ -74,7 +75,7 @@ enum status stage_estimate(struct session *self, const struct session_stage *sta
     return STATUS_OK;
 }
 
-/* The values by which a SQL daemon describes a session. Those from AT_KIND on are for a report. */
+/* The values by which a SQL daemon describes a session. */
 enum session_value {
     AT_ID,
     AT_ELAPSED_US,
@@ -97,6 +98,22 @@ static struct value text_value(const char *text) {
     return value_of_string(slice_of_text(text), COLLATION_BINARY);
 }
 
+/* Returns the table for whose metadata lock an ALTER waits before its first stage, or NULL. */
+static const struct table_access *awaited_table(const struct session *session) {
+    const struct ast_statement *statement = session->frame->statement;
+    const struct metadata_wait *wait = session->metadata_wait;
+    if (statement == NULL || wait->kind == METADATA_WAIT_NONE || wait->wanted.count == 0)
+        return NULL;
+    const bool is_alter =
+        statement->kind == AST_ALTER_TABLE || statement->kind == AST_CREATE_INDEX ||
+        statement->kind == AST_DROP_INDEX || statement->kind == AST_OPTIMIZE_TABLE;
+    return is_alter ? &wait->wanted.items[0] : NULL;
+}
+
+static const char *table_title(struct arena *arena, struct slice database, struct slice table) {
+    return arena_printf(arena, "%s.%s", arena_text(arena, database), arena_text(arena, table));
+}
+
 static void session_encode(const struct session *session, struct buffer *out) {
     const struct session_stage *stage = session->stage;
     const struct progress_report *report = stage->report;
@@ -105,6 +122,14 @@ static void session_encode(const struct session *session, struct buffer *out) {
     for (uint32_t i = 0; i < SESSION_VALUES; i++) values[i] = value_of_uint(0);
     values[AT_ID].u = session->id;
     if (report == NULL) {
+        const struct table_access *awaited = awaited_table(session);
+        values[AT_KIND] = text_value("alter table");
+        values[AT_STEP] = text_value(session->wait_state != NULL ? session->wait_state
+                                                                 : stage_state(stage->kind));
+        values[AT_UNIT] = text_value("rows");
+        if (awaited != NULL)
+            values[AT_TARGET] =
+                text_value(table_title(out->arena, awaited->database, awaited->table));
         values[AT_ELAPSED_US].u = now_us - MIN(now_us, session->command->since_wall_us);
         values[AT_MEASURED_US].u = now_us - MIN(now_us, stage->since_wall_us);
         values[AT_DONE].u = stage->rows_done;
@@ -129,7 +154,8 @@ static void session_encode(const struct session *session, struct buffer *out) {
 void operations_answer(const struct sql_server *server, struct buffer *out) {
     LIST_EACH(link, &server->sessions) {
         const struct session *session = CONTAINER_OF(link, struct session, link);
-        if (session->stage->kind != STAGE_NONE || session->stage->report != NULL)
+        if (session->stage->kind != STAGE_NONE || session->stage->report != NULL ||
+            awaited_table(session) != NULL)
             session_encode(session, out);
     }
 }
@@ -146,11 +172,7 @@ static enum status alter_describe(struct info_row *row, const struct value *valu
     const struct table *table = schema_table_by_id(row->session->schema, stage.table_id);
     if (table != NULL)
         operation->target = slice_of_text(
-            arena_printf(row->arena, "%s.%s", arena_text(row->arena, table->definition->database),
-                         arena_text(row->arena, table->definition->name)));
-    operation->kind = SLICE_LITERAL("alter table");
-    operation->stage = slice_of_text(stage_state(stage.kind));
-    operation->unit = SLICE_LITERAL("rows");
+            table_title(row->arena, table->definition->database, table->definition->name));
     operation->done = progress.rows_done;
     operation->total = progress.rows_estimated;
     operation->per_second = rate_of(progress.rows_done, values[AT_MEASURED_US].u);

@@ -69,7 +69,6 @@ def test_a_database_of_the_same_name_keeps_its_objects_and_its_dump(scene):
 
 def test_the_tables_agree_with_the_cluster(scene):
     root = scene.connect(1)
-    before, = column(root, "SELECT SUM(row_count) FROM tessera.shards")
     run(root, "CREATE TABLE t (id INT PRIMARY KEY)")
     run(root, "INSERT INTO t VALUES " + ",".join(f"({i})" for i in range(500)))
     assert run(root, "SELECT node, role, state, pid FROM tessera.nodes") == tuple(
@@ -77,8 +76,8 @@ def test_the_tables_agree_with_the_cluster(scene):
             ("meta1", "meta", "leading"), ("store1", "storage", "serving"), ("store2", "storage", "serving"),
             ("sql1", "sql", "serving"), ("sql2", "sql", "serving")))
     assert run(root, "SELECT state, nodes, live_nodes, resident_bytes > 5e6 FROM tessera.hosts") == (("up", 5, 5, 1),)
-    assert run(root, "SELECT COUNT(*), SUM(buckets), SUM(row_count), SUM(state = 'serving'), MIN(replicas_in_sync) FROM tessera.shards") == (
-        (4, 3840, before + 500, 4, 2),)
+    assert run(root, "SELECT COUNT(*), SUM(buckets), SUM(state = 'serving'), MIN(replicas_in_sync) FROM tessera.shards") == ((4, 3840, 4, 2),)
+    assert wait_until(lambda: column(root, "SELECT SUM(row_count) FROM tessera.shards") == [500])  # Dropped tables go in the background.
     assert run(root, "SELECT role, COUNT(*), SUM(is_in_sync) FROM tessera.replicas GROUP BY 1 ORDER BY 1") == (
         ("backup", 4, 4), ("primary", 4, 4))
     assert run(root, "SELECT COUNT(*) FROM tessera.shards s JOIN tessera.replicas r USING (shard) "
@@ -104,7 +103,8 @@ def test_a_waiting_alter_is_listed_and_can_be_cancelled(scene):
     errors = []
     alter = threading.Thread(target=lambda: errors.append(error_of(changer, "ALTER TABLE t ADD UNIQUE KEY (a)")))
     alter.start()
-    assert wait_until(lambda: operations(root, "target, node, connection_id", "alter table") == (("scene.t", "sql2", changer.thread_id()),))
+    assert wait_until(lambda: operations(root, "target, stage, node, connection_id", "alter table") == (
+        ("scene.t", "Waiting for table metadata lock", "sql2", changer.thread_id()),))
     run(root, operations(root, "cancel_with", "alter table")[0][0])
     run(holder, "COMMIT")
     alter.join()

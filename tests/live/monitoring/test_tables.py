@@ -137,7 +137,7 @@ def test_sizes_are_divided_between_rows_and_indexes(shop, tessera_only):
     assert run(second, "SELECT n_rows, clustered_index_size FROM mysql.innodb_table_stats WHERE database_name = 'scene'") == (
         (1000, -(-data // 16384)),)
     assert run(second, "SELECT stat_value FROM mysql.innodb_index_stats WHERE database_name = 'scene' AND index_name = 'b'") == (
-        (-(-by_index["b"] // 16384),),)
+        (-(-int(by_index["b"]) // 16384),),)
     run(first, "ALTER TABLE t DROP KEY a, DROP KEY b, DROP KEY u")
     assert sizes_of(second, "t") == (rows, average, data, 0)
 
