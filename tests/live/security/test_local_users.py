@@ -174,7 +174,7 @@ def test_files_are_private_whatever_the_umask(machine, data):
 def test_arguments_environment_logs_and_status_hide_the_secret(machine, data):
     secret = read(f"{data}/secret")
     places = [f"/proc/{pid}/{name}" for pid in pids_of(data) for name in ("cmdline", "environ")] + glob.glob(f"{data}/*/tessera.log")
-    assert len(secret) == 64 and len(places) == 25, f"the test looks at {places}"
+    assert len(secret) == 64 and len(places) == 30, f"the test looks at {places}"
     for place in places:
         assert secret not in read(place), f"the secret is in {place}"
     assert secret.decode() not in machine.tool(data, "status", "--json"), "the secret is in the status"
