@@ -163,7 +163,7 @@ def test_a_prepared_branch_blocks_rows_and_tables(connect, scene):
         waiting = waiter.start("UPDATE t SET v = 2 WHERE id = 10")
         watcher.sees("SELECT waiting_pid, blocking_pid, blocking_trx_rows_locked FROM sys.innodb_lock_waits", [(waiter.id, 0, 1)])
         if not scene.is_mysql:
-            assert watcher.do("SELECT end_with FROM tessera.lock_waits") == [("XA ROLLBACK 'pay'",)]
+            assert watcher.do("SELECT end_with FROM tessera.lock_waits") == [("XA ROLLBACK X'706179',X'',1",)]
             watcher.do(f"KILL QUERY {waiter.id}")
             waiting.result()
             changer.start("TRUNCATE t")
@@ -317,6 +317,7 @@ def test_a_million_locks_are_counted_but_not_all_listed(connect, tessera_only):
 @pytest.mark.slow
 def test_the_locks_of_a_silent_daemon_are_shown_with_a_warning(connect, scene, tessera_only):
     holder, watcher = connect(1), connect(0)
+    watcher.sees("SELECT trx_id FROM information_schema.innodb_trx", [])
     holder.do("BEGIN", "UPDATE t SET v = 1 WHERE id = 10")
     pid = scene.cluster.pid("sql2")
     os.kill(pid, signal.SIGSTOP)
