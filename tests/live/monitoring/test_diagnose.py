@@ -35,7 +35,7 @@ def test_the_archive_has_no_planted_value_or_secret(tmp_path):
         for statement in [
                 "SET GLOBAL general_log = ON", "SET GLOBAL slow_query_log = ON", "SET long_query_time = 0", "CREATE DATABASE d", "USE d",
                 "CREATE TABLE t (k VARCHAR(40) PRIMARY KEY)", "INSERT INTO t VALUES ('canary row')",
-                "CREATE USER u IDENTIFIED BY 'canary password'",
+                "CREATE USER u IDENTIFIED BY 'canary password'", "GRANT ALL ON *.* TO u",
                 "CREATE EVENT a ON SCHEDULE AT NOW() DO INSERT INTO t VALUES ('canary row')",
                 "CREATE EVENT b ON SCHEDULE AT NOW() DO SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'canary\nsignal canary'",
                 f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {free_port()}, SOURCE_USER = 'r', "
@@ -44,13 +44,17 @@ def test_the_archive_has_no_planted_value_or_secret(tmp_path):
                 "XA END 'canary xid'", "XA PREPARE 'canary xid'"]:
             run(root, statement)
         assert error_of(other, "SELECT * FROM d.t WHERE k = 'canary held' FOR UPDATE NOWAIT") == 3572
-        (tmp_path / "credentials").write_text("[default]\naws_access_key_id = canary-key-id\naws_secret_access_key = canary-s3-secret\n")
-        cluster.tool("backup", "schedule", str(tmp_path / "store"), "--credentials-file", str(tmp_path / "credentials"))
+        (tmp_path / "password").write_text("canary password\n")
+        cluster.tool("backup", "schedule", str(tmp_path / "store"), "--user", "u", "--password-file", str(tmp_path / "password"))
+        # A schedule for S3 would have these too.
+        (data / "archiver" / "credentials").write_text("aws_access_key_id = canary-key-id\naws_secret_access_key = canary-s3-secret\n")
+        schedule = data / "archiver" / "schedule.json"
+        schedule.write_text(json.dumps({**json.loads(schedule.read_text()), "credentials": True}))
         log = data / "sql1" / "tessera.log"
         assert wait_until(lambda: "canary row" in log.read_text() and "signal canary" in log.read_text())
         secrets = [password, token, (data / "secret").read_text().strip()]
         with open(data / "store1" / "tessera.log", "a") as file:
-            print("a careless line with", *secrets, "canary-s3-secret canary-key-id s3://a:canary@b", file=file)
+            print("a careless line with", *secrets, "canary password canary-s3-secret canary-key-id s3://a:canary@b", file=file)
 
         output, files = diagnose(cluster, tmp_path / "a.tar.gz")
         for name, text in files.items():

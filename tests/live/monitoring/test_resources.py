@@ -73,7 +73,7 @@ def test_waits_for_a_table_lock_are_counted_by_table(scene):
     rows = run(holder, "SELECT OBJECT_NAME, COUNT_STAR, COUNT_READ, COUNT_READ_EXTERNAL, COUNT_WRITE_EXTERNAL, MAX_TIMER_WRITE_EXTERNAL > 0 "
                        "FROM performance_schema.table_lock_waits_summary_by_table WHERE OBJECT_SCHEMA = 'scene' ORDER BY 1")
     assert rows == (("free", 0, 0, 0, 0, 0), ("t", 2, 1, 1, 1, 1))
-    assert summary(holder, "table_io_waits_summary_by_table", "COUNT_STAR", "OBJECT_SCHEMA = 'scene' AND OBJECT_NAME = 'free'") == (0,)
+    assert summary(holder, "table_io_waits_summary_by_table", "COUNT_WRITE", "OBJECT_SCHEMA = 'scene' AND OBJECT_NAME = 't'") == (1,)
 
 
 def test_a_channel_has_a_worker_and_a_status_under_the_old_names(scene):
