@@ -128,7 +128,7 @@ bool sql_server_has_connection(const struct sql_server *server, uint64_t connect
  * connections. */
 struct sql_counters {
     uint64_t questions, slow_queries, opens, flushes, bytes_received, bytes_sent;
-    uint64_t connections, aborted_connects, aborted_clients, max_used_connections;
+    uint64_t connections, aborted_connects, aborted_clients, max_used_connections, tls_accepts;
     uint32_t threads_connected, threads_running;
     uint64_t started_wall_us;
 };

@@ -295,8 +295,13 @@ static void connection_leave(struct connection *connection, enum cancel_cause ca
 
 /* ---- receiving ---- */
 
-enum status connection_start_tls(struct connection *connection, struct slice received) {
+static void connection_accept_tls(struct connection *connection) {
     connection->tls = client_tls_accept(&connection->front->tls);
+    connection->front->counters->tls_accepts++;
+}
+
+enum status connection_start_tls(struct connection *connection, struct slice received) {
+    connection_accept_tls(connection);
     connection_mark_dirty(connection);
     return tls_feed(connection->tls, received);
 }
@@ -323,7 +328,7 @@ static enum status connection_receive(struct connection *connection, struct slic
     if (connection->may_start_tls) {
         connection->may_start_tls = false;
         if (received.data[0] == TLS_HANDSHAKE_RECORD && client_tls_is_enabled(&front->tls))
-            connection->tls = client_tls_accept(&front->tls);
+            connection_accept_tls(connection);
     }
     if (connection->tls != NULL) return connection_receive_tls(connection, received);
     connection->dialect->receive(connection, received);

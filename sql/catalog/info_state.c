@@ -215,6 +215,7 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
                                     digest_table_lost_count(server->digests), COUNTER_ADDS};
     count += put_row_locks(server, out + count);
     count += put_logs(server, out + count);
+    out[count++] = (struct counter){"Ssl_accepts", server->counters.tls_accepts, COUNTER_ADDS};
     CHECK(count <= COUNTERS_MAX);
     return count;
 }

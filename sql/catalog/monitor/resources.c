@@ -249,8 +249,9 @@ static enum status pool_emit(struct info_row *row) {
 }
 
 enum status resources_emit_status(struct info_row *row) {
-    /* No row is ever read from a disk, and no table uses the key cache. */
-    static const char *const zeros[] = {"Innodb_buffer_pool_reads",
+    /* No page of rows is ever read from a disk or written back, and no table uses the key cache. */
+    static const char *const zeros[] = {"Innodb_buffer_pool_pages_dirty",
+                                        "Innodb_buffer_pool_reads",
                                         "Key_blocks_not_flushed",
                                         "Key_blocks_used",
                                         "Key_read_requests",

@@ -62,7 +62,7 @@ show(A) ::= REPLICAS. { A = build_show(p, AST_SHOW_REPLICAS); }
 /* MySQL 8.4 removed this spelling, but pt-online-schema-change before 3.7 fails without it. */
 show(A) ::= SLAVE HOSTS. { A = build_show(p, AST_SHOW_REPLICAS); }
 show(A) ::= REPLICA STATUS channel_opt(C). { A = build_show(p, AST_SHOW_REPLICA_STATUS); A->channel = C; }
-/* This one is removed too, but Debian 12's mysqld_exporter and MySQLTuner know no other. */
+/* This one is removed too, but Debian 12's mysqld_exporter knows no other. */
 show(A) ::= SLAVE STATUS channel_opt(C). {
     A = build_show(p, AST_SHOW_REPLICA_STATUS);
     A->channel = C;

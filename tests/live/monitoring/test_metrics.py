@@ -2,6 +2,7 @@
 import concurrent.futures
 import pathlib
 import re
+import socket
 
 import pytest
 
@@ -82,11 +83,14 @@ def test_scrapes_go_on_while_storage_is_down_and_a_daemon_hangs():
         target = target_of(cluster)
         cluster.tool("kill", "store1")
         cluster.tool("kill", "store2")
-        cluster.tool("pause", "meta1")
-        scrape_after(target, lambda samples: samples.sum("tessera_daemon_up") == 1)
-        with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            for samples in pool.map(scrape, [target] * 8):
-                assert samples.values("tessera_daemon_up") == [0, 0, 0, 1]
-                assert samples.values("tessera_connections") == [0]
-                assert samples.values("tessera_storage_memory_used_bytes") == []
-        cluster.tool("resume", "meta1")
+        scrape_after(target, lambda samples: samples.sum("tessera_daemon_up") == 2)
+        # A socket that accepts connections and never answers stands for a daemon that hangs.
+        with socket.socket(socket.AF_UNIX) as silent, concurrent.futures.ThreadPoolExecutor(8) as pool:
+            path = pathlib.Path(cluster.data, "meta1", "peer.sock")
+            path.unlink()
+            silent.bind(str(path))
+            silent.listen()
+            assert wait_until(lambda: all(samples.values("tessera_daemon_up") == [0, 0, 0, 1] and
+                                          samples.values("tessera_connections") == [0] and
+                                          samples.values("tessera_storage_memory_used_bytes") == []
+                                          for samples in list(pool.map(scrape, [target] * 8))))

@@ -3,6 +3,7 @@ import contextlib
 import json
 import math
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -157,9 +158,9 @@ def alerts_of(prometheus, state):
 def kill_host(machine):
     """Kills all its processes. The supervisors go first, so that they restart nothing."""
     for name in ("supervisor", "pid"):
-        for node in machine.nodes():
-            with contextlib.suppress(OSError, ValueError, IndexError), open(os.path.join(machine.data, node, name)) as file:
-                os.kill(int(file.read().split()[0]), signal.SIGKILL)
+        for path in pathlib.Path(machine.data).glob(f"*/{name}"):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(path.read_text().split()[0]), signal.SIGKILL)
 
 
 @pytest.mark.slow

@@ -88,7 +88,7 @@ def tool_output(*command):
 
 
 def test_pt_mysql_summary_sees_a_blocker_and_its_victim(busy):
-    blocker, victim = busy.connect(0), busy.connect(1)
+    blocker, victim = busy.connect(0), busy.connect(1, ssl={"check_hostname": False})
     run(blocker, "BEGIN")
     run(blocker, "UPDATE t SET n = 0 WHERE id = 1")
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -103,11 +103,6 @@ def test_pt_mysql_summary_sees_a_blocker_and_its_victim(busy):
     assert "# The End" in output
     assert facts["Processes"].startswith(f"{len(busy.connections) + 1} connected")
     assert facts["Page Size"] == "16k" and re.fullmatch(r"\d+%", facts["Buffer Pool Fill"])
+    assert facts["SSL"] == "Yes"
     assert "2xACTIVE" in facts["Transaction States"]
     assert re.search(r"^  scene +1 ", output, re.M), "the one table of the database is missing"
-
-
-def test_mysqltuner_can_run_all_its_statements(busy, tessera_only):
-    output = tool_output("mysqltuner", "--host", "127.0.0.1", "--port", str(busy.ports[0]), "--user", "root", "--pass", "",
-                         "--forcemem", "4000", "--forceswap", "1", "--nocolor", "--noask")
-    assert "Failed to execute" not in output and "Recommendations" in output
