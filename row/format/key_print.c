@@ -70,11 +70,12 @@ void key_print_row(const struct key_layout *layout, struct slice row, struct buf
 
 /* ---- parts of a key ---- */
 
-/* Prints a fixed-width part. A bound of a range may end early, and then stands for the smallest
- * value with that beginning. */
-static void print_fixed(const struct row_column *column, struct slice part, struct buffer *out) {
+/* Decodes a fixed-width part, and returns false if it is no value of the column. A bound of a range
+ * may end early, and then stands for the smallest value with that beginning. */
+static bool fixed_decode(const struct row_column *column, struct slice part, struct arena *arena,
+                         struct value *value_out) {
     const uint32_t width = column->width;
-    uint8_t *stored = arena_alloc_zeroed(out->arena, width + sizeof(uint64_t));
+    uint8_t *stored = arena_alloc_zeroed(arena, width + sizeof(uint64_t));
     for (size_t i = 0; i < MIN(part.size, (size_t)width); i++) stored[width - 1 - i] = part.data[i];
     const bool is_floating = column->read == READ_FLOAT || column->read == READ_DOUBLE;
     if (is_floating && stored[width - 1] < 0x80) {
@@ -85,15 +86,10 @@ static void print_fixed(const struct row_column *column, struct slice part, stru
     }
     struct decimal unused;
     if (column->read == READ_DECIMAL_LARGE &&
-        decimal_load(stored, width, column->scale, &unused) != STATUS_OK) {
-        print_bytes(part, out);
-        return;
-    }
-    const struct value value = row_fixed_value(column, stored, out->arena);
-    if (value_fits(&value, &column->type) && (!is_floating || isfinite(value.d)))
-        print_value(column, &value, out);
-    else
-        print_bytes(part, out);
+        decimal_load(stored, width, column->scale, &unused) != STATUS_OK)
+        return false;
+    *value_out = row_fixed_value(column, stored, arena);
+    return value_fits(value_out, &column->type) && (!is_floating || isfinite(value_out->d));
 }
 
 /* The order in which characters are tried. Lower case comes first, because a collation that ignores
@@ -166,38 +162,55 @@ static void print_sort_key(const struct row_column *column, struct slice sort_ke
     if (!slice_equal(buffer_slice(&guessed_key), sort_key)) buffer_append(out, OMISSION);
 }
 
-static void print_part(const struct key_layout *layout, uint32_t part, struct slice bytes,
-                       struct buffer *out) {
+/* One part of a key in ascending form, without its NULL marker. */
+struct part_bytes {
+    const struct row_column *column;
+    struct slice bytes;
+    bool is_null, is_whole;
+};
+
+/* Takes part number `part` from the start of a key that is not empty. */
+static struct part_bytes part_take(const struct key_layout *layout, uint32_t part,
+                                   struct slice *key_io, struct arena *arena) {
     const struct row_column *column = &layout->row->columns[layout->parts[part].column];
+    const size_t size = key_part_size(layout, part, *key_io);
+    struct slice bytes = size == 0 ? *key_io : slice_part(*key_io, 0, size);
+    *key_io = slice_part(*key_io, bytes.size, key_io->size);
     if ((layout->parts[part].flags & INDEX_PART_DESCENDING) != 0) {
-        uint8_t *ascending = arena_alloc(out->arena, bytes.size);
+        uint8_t *ascending = arena_alloc(arena, bytes.size);
         for (size_t i = 0; i < bytes.size; i++) ascending[i] = (uint8_t)~bytes.data[i];
         bytes = slice_of(ascending, bytes.size);
     }
-    const struct slice encoded = slice_part(bytes, column->is_nullable ? 1 : 0, bytes.size);
-    if (column->read == READ_NULL || (column->is_nullable && bytes.data[0] == 0))
-        buffer_append(out, SLICE_LITERAL("NULL"));
-    else if (column->read < READ_BINARY)
-        print_fixed(column, encoded, out);
-    else
-        print_sort_key(column, encoded, out);
+    return (struct part_bytes){.column = column,
+                               .bytes = slice_part(bytes, column->is_nullable ? 1 : 0, bytes.size),
+                               .is_null = column->read == READ_NULL ||
+                                          (column->is_nullable && bytes.data[0] == 0),
+                               .is_whole = size > 0};
 }
 
 void key_print(const struct key_layout *layout, struct slice key, struct buffer *out) {
     const size_t start = out->size;
     for (uint32_t i = 0; i < layout->part_count && key.size > 0 && begin_part(i, start, out); i++) {
-        size_t size = key_part_size(layout, i, key);
-        if (size == 0) size = key.size;
-        print_part(layout, i, slice_part(key, 0, size), out);
-        key = slice_part(key, size, key.size);
+        const struct part_bytes part = part_take(layout, i, &key, out->arena);
+        struct value value;
+        if (part.is_null)
+            buffer_append(out, SLICE_LITERAL("NULL"));
+        else if (part.column->read >= READ_BINARY)
+            print_sort_key(part.column, part.bytes, out);
+        else if (fixed_decode(part.column, part.bytes, out->arena, &value))
+            print_value(part.column, &value, out);
+        else
+            print_bytes(part.bytes, out);
     }
 }
 
-bool key_has_whole_parts(const struct key_layout *layout, struct slice key) {
+bool key_has_values(const struct key_layout *layout, struct slice key, struct arena *arena) {
     for (uint32_t i = 0; i < layout->part_count && key.size > 0; i++) {
-        const size_t size = key_part_size(layout, i, key);
-        if (size == 0) return false;
-        key = slice_part(key, size, key.size);
+        const struct part_bytes part = part_take(layout, i, &key, arena);
+        const bool is_fixed = !part.is_null && part.column->read < READ_BINARY;
+        struct value unused;
+        if (!part.is_whole || (is_fixed && !fixed_decode(part.column, part.bytes, arena, &unused)))
+            return false;
     }
     return key.size == 0;
 }

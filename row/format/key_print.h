@@ -14,7 +14,8 @@ void key_print_row(const struct key_layout *layout, struct slice row, struct buf
  * only the collation weights of a string, so the text has a string with the same weights, which
  * ends before the first character that is not in ASCII. */
 void key_print(const struct key_layout *layout, struct slice key, struct buffer *out);
-/* Returns whether `key` ends where one of its parts ends. */
-bool key_has_whole_parts(const struct key_layout *layout, struct slice key);
+/* Returns whether `key` consists of whole parts, and each fixed-width one is a value of its column.
+ */
+bool key_has_values(const struct key_layout *layout, struct slice key, struct arena *arena);
 
 #endif

@@ -149,26 +149,27 @@ bool describe_row_lock(const struct lock_describer *describer, const struct shar
 
 /* ---- range locks ---- */
 
-/* Turns a bound that lies before the successor of a key (key_successor) into one after that key,
- * because the successor of a string is no value. */
+/* A bound may lie before the successor of a key (key_successor). It is turned into one after that
+ * key if the successor is no value, as for a string, or if the range begins at that key. */
 static struct range_end bound_readable(const struct key_layout *layout, struct range_end bound,
-                                       struct arena *arena) {
+                                       struct slice first_key, struct arena *arena) {
     const size_t size = bound.key.size;
-    if (bound.side != ORDERED_BEFORE || key_has_whole_parts(layout, bound.key) ||
-        bound.key.data[size - 1] == 0)
-        return bound;
-    uint8_t *before = arena_alloc(arena, size);
-    memcpy(before, bound.key.data, size);
-    before[size - 1]--;
-    if (!key_has_whole_parts(layout, slice_of(before, size))) return bound;
-    return (struct range_end){slice_of(before, size), ORDERED_AFTER_PREFIX};
+    if (bound.side != ORDERED_BEFORE || size == 0 || bound.key.data[size - 1] == 0) return bound;
+    uint8_t *bytes = arena_alloc(arena, size);
+    memcpy(bytes, bound.key.data, size);
+    bytes[size - 1]--;
+    const struct slice before = slice_of(bytes, size);
+    const bool is_better =
+        key_has_values(layout, before, arena) &&
+        (slice_equal(before, first_key) || !key_has_values(layout, bound.key, arena));
+    return is_better ? (struct range_end){before, ORDERED_AFTER_PREFIX} : bound;
 }
 
 /* Returns a range as an interval, such as [10 .. 20). */
 static struct slice range_text(const struct key_layout *layout, const struct range_held *range,
                                struct arena *arena) {
-    const struct range_end lower = bound_readable(layout, range->lower, arena);
-    const struct range_end upper = bound_readable(layout, range->upper, arena);
+    const struct range_end lower = bound_readable(layout, range->lower, SLICE_EMPTY, arena);
+    const struct range_end upper = bound_readable(layout, range->upper, range->lower.key, arena);
     struct buffer text = buffer_of(arena);
     buffer_append_byte(&text, lower.key.size > 0 && lower.side == ORDERED_BEFORE ? '[' : '(');
     if (lower.key.size == 0) buffer_append(&text, SLICE_LITERAL("infimum"));

@@ -35,7 +35,7 @@ static void check_type(const struct column_type *type, struct random *random, st
     /* A key has only the weights of a string, and no sign for a zero. */
     if (value.kind != VALUE_STRING && value.kind != VALUE_JSON && strncmp(expected, "-0", 2) != 0)
         cr_assert_str_eq(text_of(layout, key, arena), expected);
-    cr_assert(key_has_whole_parts(layout, key));
+    cr_assert(key_has_values(layout, key, arena));
     uint8_t noise[40];
     random_bytes(random, noise, sizeof noise);
     text_of(layout, slice_of(noise, random_below(random, sizeof noise)), arena);
