@@ -56,7 +56,7 @@ static void on_side(void *context, const struct deadlocked_wait *wait) {
     struct deadlock_log *log = context;
     struct sql_server *server = log->server;
     const struct reported_lock *wanted = &wait->wanted;
-    const struct lock_place place = lock_place_of(schema_current(server->options.cluster),
+    const struct lock_place place = lock_place_of(schema_current(server->options.cluster), NULL,
                                                   wanted->base_table_id, wanted->table_id);
     struct value values[SIDE_VALUE_COUNT] = {
         [SIDE_DEADLOCK_ID] = value_of_uint(wait->deadlock_id >> 1),

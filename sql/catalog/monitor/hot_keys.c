@@ -64,17 +64,16 @@ static struct yielding_sort keys_merge(struct info_row *row, struct lock_reports
     return keys;
 }
 
-static enum status emit_key(struct info_row *row, const struct hot_key *key) {
+static enum status emit_key(struct info_row *row, const struct hot_key *key, struct map *places) {
     const struct reported_hot_key *counts = &key->counts;
-    const struct lock_place place =
-        lock_place_of(row->session->schema, counts->base_table_id, counts->table_id);
-    if (place.definition == NULL) return STATUS_OK;
-    const bool shows_key = lock_keys_are_visible(row->session, place.database, place.table);
-    info_text(row, place.database);
-    info_text(row, place.table);
-    info_text_or_null(row, place.subpartition.size > 0 ? place.subpartition : place.partition);
-    info_text_or_null(row, lock_index_name(&place, counts->index_id));
-    info_text_or_null(row, shows_key ? counts->data : SLICE_EMPTY);
+    const struct lock_place *place =
+        lock_place_find(row->session, places, counts->base_table_id, counts->table_id);
+    if (place->definition == NULL) return STATUS_OK;
+    info_text(row, place->database);
+    info_text(row, place->table);
+    info_text_or_null(row, place->subpartition.size > 0 ? place->subpartition : place->partition);
+    info_text_or_null(row, lock_index_name(place, counts->index_id));
+    info_text_or_null(row, place->shows_keys ? counts->data : SLICE_EMPTY);
     if (key->shard != 0)
         info_uint(row, key->shard);
     else
@@ -91,8 +90,11 @@ enum status info_hot_keys(struct info_row *row) {
     enum status status = lock_reports_collect(row->session, LOCK_REPORT_HOT_KEYS, &reports);
     if (status != STATUS_OK) return status;
     struct yielding_sort keys = keys_merge(row, &reports);
+    struct map places;
+    map_open(&places, session_source(row->session));
     status = yielding_sort(&keys);
     for (uint32_t i = 0; i < MIN(keys.count, (uint32_t)ROWS_MAX) && status == STATUS_OK; i++)
-        status = emit_key(row, keys.items[i]);
+        status = emit_key(row, keys.items[i], &places);
+    map_close(&places);
     return status;
 }

@@ -12,27 +12,49 @@
 #include "base/hash.h"
 #include "sql/catalog/privilege.h"
 
-#define ITEM_WORK 256 /* The cost of one item, for waiter_count. */
+/* The costs of one item of a report and of decoding one table, for waiter_count. */
+#define ITEM_WORK                256
+#define TABLE_WORK               4096
+#define TABLES_WITHOUT_YIELD_MAX 256
 
 /* ---- names ---- */
 
-struct lock_place lock_place_of(const struct schema *schema, uint32_t base_table_id,
-                                uint32_t table_id) {
-    const struct table *table = schema == NULL ? NULL : schema_table_by_id(schema, base_table_id);
-    struct lock_place place = {0};
-    while (table != NULL && table_next_stored(table->definition, &place.stored)) {
-        if (place.stored.id != table_id) continue;
-        place.definition = table->definition;
-        place.database = table->definition->database;
-        place.table = table->definition->name;
-        if (place.stored.partition == 0) return place;
-        const struct partition_definition *partition =
-            &table->definition->partitioning->items[place.stored.partition - 1];
-        place.partition = partition->name;
-        place.subpartition = partition->sub_name;
-        return place;
+static bool place_find_in(const struct table *table, uint32_t table_id,
+                          struct lock_place *place_out) {
+    for (struct stored_table stored = {0};
+         table != NULL && table_next_stored(table->definition, &stored);) {
+        const struct table_definition *definition = table->definition;
+        if (stored.id != table_id) continue;
+        *place_out = (struct lock_place){definition->database, definition->name,
+                                         .definition = definition, .stored = stored};
+        if (stored.partition == 0) return true;
+        place_out->partition = definition->partitioning->items[stored.partition - 1].name;
+        place_out->subpartition = definition->partitioning->items[stored.partition - 1].sub_name;
+        return true;
     }
-    return (struct lock_place){.stored.id = table_id};
+    return false;
+}
+
+struct lock_place lock_place_of(const struct schema *schema, struct waiter *waiter,
+                                uint32_t base_table_id, uint32_t table_id) {
+    struct lock_place place = {0};
+    if (schema == NULL ||
+        place_find_in(schema_table_by_id(schema, base_table_id), table_id, &place))
+        return place;
+    /* After EXCHANGE PARTITION, the shards still name the earlier owner of a stored table. */
+    struct schema_cursor databases = {0};
+    struct slice database, name;
+    uint32_t count = 0;
+    while (schema_next_database(schema, &databases, &database)) {
+        for (struct schema_cursor tables = {0};
+             schema_next_table(schema, database, &tables, &name);) {
+            if (place_find_in(schema_table(schema, database, name), table_id, &place)) return place;
+            if (waiter == NULL ? ++count == TABLES_WITHOUT_YIELD_MAX : waiter_must_stop(waiter))
+                return place;
+            waiter_count(waiter, TABLE_WORK);
+        }
+    }
+    return place;
 }
 
 struct slice lock_index_name(const struct lock_place *place, uint32_t index_id) {
@@ -62,6 +84,17 @@ const char *lock_mode_name(enum lock_mode mode, enum lock_extent extent) {
 
 bool lock_keys_are_visible(struct session *session, struct slice database, struct slice table) {
     return table.size > 0 && (privilege_table(session, database, table) & PRIVILEGE(SELECT)) != 0;
+}
+
+const struct lock_place *lock_place_find(struct session *session, struct map *places,
+                                         uint32_t base_table_id, uint32_t table_id) {
+    struct lock_place *place = map_find(places, table_id);
+    if (place != NULL) return place;
+    place = arena_new(session->frame->arena, struct lock_place);
+    *place = lock_place_of(session->schema, session->waiter, base_table_id, table_id);
+    place->shows_keys = lock_keys_are_visible(session, place->database, place->table);
+    map_put(places, table_id, place);
+    return place;
 }
 
 /* ---- the reports of the shards ---- */
@@ -150,29 +183,12 @@ struct value surveyed_txn_value(const struct surveyed_txn *txn, enum transaction
 
 /* ---- locks ---- */
 
-struct known_place {
-    struct lock_place place;
-    bool shows_keys;
-};
-
-static const struct known_place *place_of(struct lock_survey *survey,
-                                          const struct reported_lock *reported) {
-    struct known_place *known = map_find(&survey->places_by_id, reported->table_id);
-    if (known != NULL) return known;
-    known = arena_new(survey->arena, struct known_place);
-    known->place =
-        lock_place_of(survey->session->schema, reported->base_table_id, reported->table_id);
-    known->shows_keys =
-        lock_keys_are_visible(survey->session, known->place.database, known->place.table);
-    map_put(&survey->places_by_id, reported->table_id, known);
-    return known;
-}
-
 static struct surveyed_lock lock_of(struct lock_survey *survey, struct surveyed_txn *txn,
                                     const struct reported_lock *reported, uint16_t shard) {
-    const struct known_place *known = place_of(survey, reported);
-    struct surveyed_lock lock = {txn, &known->place, *reported, shard, NULL};
-    if (!known->shows_keys) lock.reported.data = SLICE_EMPTY;
+    const struct lock_place *place = lock_place_find(survey->session, &survey->places_by_id,
+                                                     reported->base_table_id, reported->table_id);
+    struct surveyed_lock lock = {txn, place, *reported, shard, NULL};
+    if (!place->shows_keys) lock.reported.data = SLICE_EMPTY;
     return lock;
 }
 
@@ -201,7 +217,10 @@ static struct surveyed_lock *locks_add(struct lock_survey *survey, struct survey
 
 /* Keeps one lock for a table or partition, from those on its stored tables in all shards. */
 static void add_table_lock(struct lock_survey *survey, struct surveyed_lock *lock) {
-    lock->reported.lock_id = hash_pair(lock->reported.base_table_id, lock->place->stored.partition);
+    const struct table_definition *definition = lock->place->definition;
+    lock->reported.lock_id =
+        hash_pair(definition != NULL ? definition->id : lock->reported.table_id,
+                  lock->place->stored.partition);
     const uint64_t instance = surveyed_lock_instance(lock);
     struct surveyed_lock *known = map_find(&survey->table_locks_by_id, instance);
     if (known != NULL) {

@@ -13,9 +13,15 @@ struct lock_place {
     struct slice database, table, partition, subpartition;
     const struct table_definition *definition; /* NULL if the names are empty. */
     struct stored_table stored;
+    bool shows_keys; /* lock_place_find sets it from lock_keys_are_visible. */
 };
-struct lock_place lock_place_of(const struct schema *schema, uint32_t base_table_id,
-                                uint32_t table_id);
+/* Finds a stored table, which normally belongs to the table base_table_id. Otherwise it searches
+ * the dictionary and may yield. If `waiter` is NULL, that search gives up early instead. */
+struct lock_place lock_place_of(const struct schema *schema, struct waiter *waiter,
+                                uint32_t base_table_id, uint32_t table_id);
+/* Works like lock_place_of for the session's statement, and caches the result in `places`. */
+const struct lock_place *lock_place_find(struct session *session, struct map *places,
+                                         uint32_t base_table_id, uint32_t table_id);
 /* Returns the name of an index of the stored table, which is empty if the index is gone. */
 struct slice lock_index_name(const struct lock_place *place, uint32_t index_id);
 /* Returns a lock's mode as performance_schema.data_locks shows it. */

@@ -63,6 +63,7 @@ def row_lock_counters(session):
 def test_a_blocker_and_its_victim(connect):
     blocker, victim, watcher = connect(0), connect(1), connect(1)
     before = row_lock_counters(watcher)
+    watcher.sees("SELECT trx_id FROM information_schema.innodb_trx", [])
     blocker.do("BEGIN")
     assert watcher.do("SELECT * FROM information_schema.innodb_trx") == [], "BEGIN alone starts nothing"
     blocker.do("UPDATE t SET v = 1 WHERE id = 10", "UPDATE t SET v = 1 WHERE id = 20")
@@ -145,6 +146,14 @@ def test_keys_of_all_kinds_are_readable(connect, tessera_only):
                   ("renamed", "p1", None, "IX", None), ("renamed", "p1", "PRIMARY", "X,REC_NOT_GAP", "3"),
                   ("renamed", "p1", "both_columns", "X,REC_NOT_GAP", "4, 3"),
                   ("names", None, None, "IS", None), ("names", None, "PRIMARY", "S,GAP", "['ann' .. 'bob 2']")])
+
+
+def test_an_exchanged_partition_has_its_new_name(connect, tessera_only):
+    holder, watcher = connect(0), connect(1)
+    holder.do("CREATE TABLE parts (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2", "CREATE TABLE plain (id INT PRIMARY KEY)",
+              "ALTER TABLE parts EXCHANGE PARTITION p1 WITH TABLE plain", "BEGIN", "INSERT INTO parts VALUES (1)", "INSERT INTO plain VALUES (2)")
+    watcher.sees("SELECT object_name, partition_name, lock_data FROM performance_schema.data_locks",
+                 [("parts", "p1", None), ("parts", "p1", "1"), ("plain", None, None), ("plain", None, "2")])
 
 
 def test_a_snapshot_without_locks_is_a_transaction(connect):
@@ -297,6 +306,7 @@ def lock_many(session, count):
 
 def test_locks_are_listed_in_pages(connect, tessera_only):
     holder, watcher = connect(0), connect(1)
+    watcher.sees("SELECT trx_id FROM information_schema.innodb_trx", [])
     lock_many(holder, 10000)
     assert watcher.do("SELECT COUNT(*), SUM(lock_data) FROM performance_schema.data_locks WHERE lock_type = 'RECORD'") == [(10000, 50005000)]
     assert watcher.do("SHOW WARNINGS") == []
