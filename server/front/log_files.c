@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "io/io.h"
+#include "server/process/program.h"
 
 /* The redo logs of storage daemons are usually on the same disk, and need its last space more. The
  * audit log is small and important, so it goes on for longer. */
@@ -23,7 +24,7 @@ static_assert(QUERY_LOG_ENTRY_BYTES_MAX < APPEND_LOG_QUEUE_BYTES, "an empty queu
 struct directory_logs {
     struct log_files files;
     struct append_log *logs[QUERY_LOG_COUNT];
-    char directory[PATH_MAX + sizeof "/logs"];
+    char directory[PATH_MAX + sizeof "/logs"], program[PATH_MAX];
 };
 
 static struct append_log *log_of(struct log_files *files, enum query_log_kind kind) {
@@ -70,7 +71,9 @@ struct log_files *log_files_open(const char *data_directory) {
     if (own == NULL) die_no_memory("the logs");
     snprintf(own->directory, sizeof own->directory, "%s/logs", absolute);
     for (size_t i = 0; i < QUERY_LOG_COUNT; i++) own->logs[i] = append_log_open(own->directory);
+    program_own_path(own->program);
     own->files = (struct log_files){.directory = own->directory,
+                                    .program = own->program,
                                     .reopen = files_reopen,
                                     .is_reopening = files_is_reopening,
                                     .append = files_append,

@@ -22,6 +22,7 @@ struct query_log_file {
 
 struct log_files {
     const char *directory; /* An absolute path without a final slash. */
+    const char *program;   /* The absolute path of this daemon's program. */
     /* Closes a log's file after the entries so far, and opens `file` for the later ones. */
     void (*reopen)(struct log_files *files, enum query_log_kind kind,
                    const struct query_log_file *file);

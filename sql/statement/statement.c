@@ -519,12 +519,8 @@ static enum status dispatch_with_gtid(struct session *session,
 }
 
 static bool sets_global(const struct ast_set *set) {
-    for (uint32_t i = 0; i < set->count; i++) {
-        enum ast_scope scope = set->items[i].scope;
-        if (set->items[i].kind == AST_SET_SYSTEM && scope != AST_SCOPE_NONE &&
-            scope != AST_SCOPE_SESSION)
-            return true;
-    }
+    for (uint32_t i = 0; i < set->count; i++)
+        if (audit_log_is_global(&set->items[i])) return true;
     return false;
 }
 

@@ -12,7 +12,9 @@
 
 /* JSON needs at most six bytes for one. */
 #define STATEMENT_BYTES_MAX (512 * KIB)
-static_assert(6 * STATEMENT_BYTES_MAX + 64 * KIB < QUERY_LOG_ENTRY_BYTES_MAX,
+#define GLOBAL_BYTES_MAX    200
+static_assert(6 * (STATEMENT_BYTES_MAX + VARIABLE_COUNT * GLOBAL_BYTES_MAX) + 128 * KIB <
+                  QUERY_LOG_ENTRY_BYTES_MAX,
               "no entry is too large");
 
 static struct json_builder entry_begin(struct sql_server *server, const char *event,
@@ -83,6 +85,30 @@ void sql_log_logout(struct sql_server *server, const struct sql_access *access) 
 
 /* ---- statements ---- */
 
+bool audit_log_is_global(const struct ast_setting *setting) {
+    return setting->kind == AST_SET_SYSTEM && setting->scope != AST_SCOPE_NONE &&
+           setting->scope != AST_SCOPE_SESSION;
+}
+
+/* Adds the global values that the variables of a SET have now. The statement's text may not show
+ * them, and a SET in a stored program has no text of its own. */
+static void add_globals(struct json_builder *entry, const struct sql_server *server,
+                        const struct ast_set *set) {
+    struct json_builder globals = json_build_object(entry->arena);
+    bool is_added[VARIABLE_COUNT + 1] = {[VARIABLE_COUNT] = true};
+    for (uint32_t i = 0; i < set->count; i++) {
+        if (!audit_log_is_global(&set->items[i])) continue;
+        const enum variable variable = variable_find(set->items[i].name);
+        if (is_added[variable]) continue;
+        is_added[variable] = true;
+        const struct value value = settings_global(server, variable);
+        const struct slice text = variable_text(variable, &value, entry->arena);
+        json_add_slice(&globals, variable_info(variable)->name,
+                       slice_part(text, 0, GLOBAL_BYTES_MAX));
+    }
+    json_add(entry, "globals", &globals.value);
+}
+
 static struct json_builder statement_entry_begin(struct session *session,
                                                  const struct ast_statement *statement,
                                                  enum audit_class class) {
@@ -104,6 +130,7 @@ static struct json_builder statement_entry_begin(struct session *session,
                            &text);
     json_add_slice(&entry, "statement", slice_part(buffer_slice(&text), 0, STATEMENT_BYTES_MAX));
     if (text.size >= STATEMENT_BYTES_MAX) json_add_bool(&entry, "truncated", true);
+    if (statement->kind == AST_SET) add_globals(&entry, session->server, statement->set);
     return entry;
 }
 

@@ -81,9 +81,10 @@ const struct value *query_log_path(const struct sql_server *server, enum variabl
 static struct slice header_of(const struct sql_server *server, struct arena *arena) {
     struct buffer header = buffer_of(arena);
     buffer_printf(&header,
-                  "tessera-sqld, Version: " SQL_VERSION " (Tessera). started with:\n"
+                  "%.500s, Version: " SQL_VERSION " (Tessera). started with:\n"
                   "Tcp port: %llu  Unix socket: %.200s\n"
                   "Time                 Id Command    Argument\n",
+                  server->options.log_files->program,
                   (unsigned long long)global_number(server, VARIABLE_port),
                   arena_text(arena, global_text(server, VARIABLE_socket, arena)));
     return buffer_slice(&header);

@@ -105,6 +105,8 @@ void general_log_logout(struct sql_server *server, const struct sql_access *acce
 /* ---- audit_log.c ---- */
 
 enum audit_class { AUDIT_NONE, AUDIT_DDL, AUDIT_PRIVILEGE, AUDIT_SETTING };
+/* Returns whether the assignment of a SET reaches beyond its session. */
+bool audit_log_is_global(const struct ast_setting *setting);
 /* Logs a statement that has ended with `status`, and whose error is in the frame's diagnostics. */
 void audit_log_statement(struct session *session, const struct ast_statement *statement,
                          enum audit_class class, enum status status);

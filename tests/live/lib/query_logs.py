@@ -1,5 +1,6 @@
 """Reads the slow, general and audit logs of a server on this machine."""
 import json
+import os
 import re
 
 from queries import run
@@ -9,7 +10,7 @@ SLOW_ENTRY = re.compile(r"^# Time: (\S+)\n# User@Host: (.*?)  Id: +(\d+)\n# (Que
 
 
 def path_of(connection, variable):
-    return run(connection, f"SELECT @@{variable}")[0][0]
+    return os.path.join(*run(connection, f"SELECT @@datadir, @@{variable}")[0])
 
 
 def text_of(connection, variable):

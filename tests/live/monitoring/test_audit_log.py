@@ -90,7 +90,7 @@ def test_privilege_changes_and_ddl_wherever_they_run(cluster, trail):
         ("GRANT SELECT ON d.* TO a", "app@%", "root@localhost", None), ("DROP USER b", "app@%", None, 1227)]
     assert [(text.split(" (")[0][:16], database) for text, database in trail.fields("ddl", "statement", "database")] == [
         ("CREATE TABLE t", "d"), ("CREATE PROCEDURE", "d"), ("TRUNCATE t", "d")]
-    assert ["max_connect_errors" in text for (text,) in trail.fields("setting", "statement")] == [True]
+    assert trail.fields("setting", "globals") == [({"max_connect_errors": "7"},)]
 
 
 def test_a_client_can_neither_forge_nor_hide_an_entry(cluster, trail):

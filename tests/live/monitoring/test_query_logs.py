@@ -10,7 +10,7 @@ import shutil
 
 import pytest
 
-from live import output_of, wait_until
+from live import conda_installation, output_of, wait_until
 from queries import error_of, run
 from query_logs import general_entries, path_of, slow_entries, text_of
 from small_disk import SmallDisk
@@ -98,7 +98,8 @@ def test_extra_fields_and_local_times(scene, root):
     app = logging_all(scene)
     run(app, "SELECT * FROM t ORDER BY v")
     assert error_of(app, "INSERT INTO t VALUES (1, 1)") == 1062
-    entries = {entry["sql"].split()[0]: entry for entry in slow_entries(app) if entry["id"] == app.thread_id()}
+    run(app, "DO 0")  # MySQL logs a statement after its reply.
+    entries = {entry["sql"].split()[0]: entry for entry in slow_entries(root) if entry["id"] == app.thread_id()}
     assert (entries["SELECT"]["Sort_rows"], entries["SELECT"]["Errno"], entries["INSERT"]["Errno"]) == (100, 0, 1062)
     assert entries["SELECT"]["Thread_id"] == app.thread_id() and re.search(r"[+-]\d\d:\d\d$", entries["SELECT"]["End"])
 
@@ -282,7 +283,12 @@ def test_pt_query_digest_reads_the_slow_log(known_log, tessera_only):
     assert re.search(r"^# Sleep wait +\d+ +\d+m?s", output_of(["pt-query-digest", "--no-version-check", known_log]), re.M)
 
 
-@pytest.mark.skipif(shutil.which("mysqldumpslow") is None, reason="needs mariadb-client")
+@pytest.mark.slow
 def test_mysqldumpslow_reads_the_slow_log(known_log):
-    report = output_of(["mysqldumpslow", "-s", "c", known_log])
-    assert re.search(r"Count: 37 .* Rows(_sent)?=1.0 \(37\).*root\[root\]@localhost\n  SELECT v FROM t WHERE id = N\n", report), report
+    """MariaDB's program of this name cannot read the format of MySQL 8."""
+    installation = conda_installation("MYSQL_DIRECTORY", "mysqldumpslow", "mysql-server=8.4.2", "mysql-client=8.4.2")
+    if installation is None:
+        pytest.skip("needs micromamba, or MYSQL_DIRECTORY with an installation of MySQL 8.4")
+    report = output_of(["perl", os.path.join(installation, "bin", "mysqldumpslow"), "-s", "c", known_log])
+    assert "Version" not in report and "0users" not in report, report
+    assert re.search(r"Count: 37 .* Rows=1.0 \(37\).*root\[root\]@localhost\n  SELECT v FROM t WHERE id = N\n", report), report

@@ -77,6 +77,7 @@ def test_row_lock(watch, sql):
     assert entry["Lock_time"] == entry["Row_lock_wait"]
 
 
+@pytest.mark.slow
 def test_a_row_lock_that_times_out(watch):
     run(watch.other, "BEGIN")
     run(watch.other, "UPDATE t SET v = 1 WHERE id = 1")
@@ -157,7 +158,7 @@ def stopped(cluster, *nodes):
 
 def primary_of(cluster, shard):
     return next(node["name"] for node in cluster.status() if node["role"] == "storage" and
-                any(own["shard"] == shard and own["role"] == "primary" for own in node["detail"]["store"]["shards"]))
+                any(own["id"] == shard and own["role"] == "primary" for own in node["detail"]["store"]["shards"]))
 
 
 def other_store(name):
@@ -207,6 +208,7 @@ def test_a_daemon_does_not_answer(one_shard, nodes, sql, state, wait):
     one_shard.finish(wait)
 
 
+@pytest.mark.slow
 def test_a_commit_waits_for_its_timestamp(tessera_only):
     with Cluster("--replicas", "1", "--shards", "2", "--sql", "2") as cluster, watched(cluster) as watch:
         counter = primary_of(cluster, 1)
@@ -231,6 +233,7 @@ def test_the_disk_does_not_sync(tessera_only):
         assert watch.finish("Log_sync_wait")["Shards"] == 2
 
 
+@pytest.mark.slow
 def test_another_sql_daemon_does_not_answer(watch, scene):
     with stopped(scene.cluster, "meta1", "sql2"):
         watch.running = watch.pool.submit(error_of, watch.app, "SHOW GLOBAL STATUS")
@@ -238,6 +241,7 @@ def test_another_sql_daemon_does_not_answer(watch, scene):
     watch.finish("Sql_daemons_wait")
 
 
+@pytest.mark.slow
 def test_a_worker_compiles_a_pattern(watch):
     plan = run(watch.app, "EXPLAIN ANALYZE SELECT v REGEXP CONCAT(v, REPEAT('[[:alpha:]]', 300)) FROM t WHERE id = 1")[0][0]
     assert "worker=" in plan, plan
@@ -246,32 +250,33 @@ def test_a_worker_compiles_a_pattern(watch):
 # ---- Waits that last only moments, so that only the slow log can show them. ----
 
 
-def waits_under_load(watch, statement_of, action):
-    """Runs statements until `action` has returned. Returns the names of the waits that they had."""
-    acting, count = watch.pool.submit(action), 0
-    while not acting.done():
-        error_of(watch.app, statement_of(count := count + 1))
-    acting.result()
-    return {name for entry in slow_entries(watch.reader) for name in entry}
-
-
 @pytest.mark.slow
 def test_buckets_move(tessera_only):
     with Cluster("--shards", "2", "--sql", "2") as cluster, watched(cluster) as watch:
-        assert "Bucket_move_wait" in waits_under_load(
-            watch, lambda _: "UPDATE t SET v = v + 1", lambda: cluster.tool("scale", "--storage", "4"))
+        scaling = watch.pool.submit(cluster.tool, "scale", "--storage", "4")
+        while not scaling.done():
+            error_of(watch.app, "UPDATE t SET v = v + 1")
+        scaling.result()
+        assert any("Bucket_move_wait" in entry for entry in slow_entries(watch.reader))
 
 
 @pytest.mark.slow
 def test_a_full_shard_frees_memory(tessera_only):
     with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--sql", "2", "--memory", "128M") as cluster, watched(cluster) as watch:
-        for name in ("ballast", "wide"):
-            run(watch.other, f"CREATE TABLE {name} (id INT AUTO_INCREMENT PRIMARY KEY, v VARBINARY(8000))")
-        run(watch.other, "BEGIN")
-        while error_of(watch.other, "INSERT INTO ballast (v) SELECT REPEAT('x', 100) FROM t a, t b") is None:
+        run(watch.app, "CREATE TABLE b (id INT AUTO_INCREMENT PRIMARY KEY, v VARBINARY(8000))")
+        run(watch.reader, "BEGIN")
+        run(watch.reader, "INSERT INTO d.b (v) SELECT REPEAT('x', 100) FROM d.t a, d.t b, d.t c")
+        while error_of(watch.app, "INSERT INTO b (v) SELECT REPEAT('x', 8000) FROM t") is None:
             pass
-        assert "Memory_wait" in waits_under_load(
-            watch, lambda _: "INSERT INTO wide (v) SELECT REPEAT('x', 8000) FROM t", lambda: (time.sleep(HOLD_S), run(watch.other, "ROLLBACK")))
+        # The shard gets the rollback and the insert together, so it has only begun to free the rows.
+        with stopped(cluster, "meta1", "store1"):
+            watch.pool.submit(run, watch.reader, "ROLLBACK")
+            time.sleep(HOLD_S)
+            rows = ",".join(f"({-key}, REPEAT('x', 8000))" for key in range(1, 200))
+            watch.running = watch.pool.submit(error_of, watch.app, f"INSERT INTO b VALUES {rows}")
+            time.sleep(HOLD_S)
+        watch.running.result()
+        assert "Memory_wait" in [entry for entry in slow_entries(watch.app) if "INSERT" in entry["sql"]][-1]
 
 
 @pytest.mark.slow
