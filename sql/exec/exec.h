@@ -25,8 +25,7 @@ struct trigger_row {
     struct arena *arena;
 };
 
-/* The server-wide counters behind SHOW STATUS, such as Select_scan and Sort_rows. A statement's
- * record (sql/session/statement_record.h) takes those before keys_read. */
+/* The server-wide counters behind SHOW STATUS, such as Select_scan and Sort_rows. */
 struct exec_counts {
     uint64_t scans, ranges, full_joins, range_joins;
     uint64_t sort_scans, sort_ranges, sort_rows, sort_merges;

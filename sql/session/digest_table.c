@@ -101,8 +101,7 @@ struct statement_digest *digest_acquire(struct digest_table *table, struct slice
     return digest;
 }
 
-void digest_release(struct statement_digest *digest) {
-    if (digest == NULL || --digest->use_count > 0) return;
+void digest_free(struct statement_digest *digest) {
     struct digest_table *table = digest->table;
     const struct slice key = key_of(digest);
     void *removed = slice_map_remove(&table->digests, key);
@@ -112,17 +111,31 @@ void digest_release(struct statement_digest *digest) {
 
 /* ---- totals ---- */
 
+/* Adds what most statements do not change. It is not inlined, to keep their path short. */
+__attribute__((noinline)) static void totals_add_rare(struct statement_totals *totals,
+                                                      const struct statement_record *record) {
+    const uint64_t ns = record->duration_ns;
+    if (totals->calls == 1 || ns < totals->ns_min) totals->ns_min = ns;
+    totals->ns_max = MAX(totals->ns_max, ns);
+    totals->memory_bytes_max = MAX(totals->memory_bytes_max, record->memory_bytes);
+    for (size_t i = STATEMENT_RARE_COUNTS; i < STATEMENT_COUNT_END; i++)
+        totals->counts[i] += record->counts[i];
+}
+
 static inline void totals_add(struct statement_totals *restrict totals,
                               const struct statement_record *restrict record) {
     const uint64_t ns = record->duration_ns;
-    if (totals->calls++ == 0 || ns < totals->ns_min) totals->ns_min = ns;
+    const uint64_t *counts = record->counts;
+    totals->calls++;
     totals->ns += ns;
-    totals->ns_max = MAX(totals->ns_max, ns);
-    totals->memory_bytes_max = MAX(totals->memory_bytes_max, record->memory_bytes);
-    for (size_t i = 0; i < STATEMENT_PLAN_COUNTS; i++) totals->counts[i] += record->counts[i];
-    if (!record->has_plan_counts) return;
-    for (size_t i = STATEMENT_PLAN_COUNTS; i < STATEMENT_COUNT_END; i++)
-        totals->counts[i] += record->counts[i];
+    totals->counts[STATEMENT_ROWS_AFFECTED] += counts[STATEMENT_ROWS_AFFECTED];
+    totals->counts[STATEMENT_ROWS_SENT] += counts[STATEMENT_ROWS_SENT];
+    totals->counts[STATEMENT_ROWS_EXAMINED] += counts[STATEMENT_ROWS_EXAMINED];
+    totals->counts[STATEMENT_SHARDS] += counts[STATEMENT_SHARDS];
+    totals->counts[STATEMENT_REQUESTS] += counts[STATEMENT_REQUESTS];
+    if (record->has_rare_counts || ns < totals->ns_min || ns > totals->ns_max ||
+        record->memory_bytes > totals->memory_bytes_max)
+        totals_add_rare(totals, record);
 }
 
 void statement_totals_merge(struct statement_totals *sum, const struct statement_totals *more) {
@@ -183,8 +196,8 @@ static void marks_thin(struct digest_table *table, struct digest_summary *summar
     summary->mark_count = count;
 }
 
-static void marks_add(struct digest_table *table, struct digest_summary *summary,
-                      uint64_t wall_us) {
+__attribute__((noinline)) static void marks_add(struct digest_table *table,
+                                                struct digest_summary *summary, uint64_t wall_us) {
     const uint32_t minute = (uint32_t)(wall_us / MINUTE_US);
     struct arena arena;
     arena_open(&arena, table->source, 0);

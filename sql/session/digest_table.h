@@ -41,8 +41,12 @@ uint64_t digest_table_lost_count(const struct digest_table *table);
 /* Finds or makes a digest, and returns it with one more use. `scratch` is used briefly. */
 struct statement_digest *digest_acquire(struct digest_table *table, struct slice database,
                                         struct slice text, struct arena *scratch);
+/* This is the slow path of digest_release. */
+void digest_free(struct statement_digest *digest);
 /* Ends one use. `digest` may be NULL. */
-void digest_release(struct statement_digest *digest);
+static inline void digest_release(struct statement_digest *digest) {
+    if (digest != NULL && --digest->use_count == 0) digest_free(digest);
+}
 
 /* Counts a finished statement. Returns its summary, or NULL if it has no digest. */
 struct digest_summary *digest_table_add(struct digest_table *table,

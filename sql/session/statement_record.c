@@ -21,10 +21,9 @@
 #define TRIMMED_BYTES_MAX 256
 #define WAITS_SHOWN       4
 /* A run counts as slow from this time on, or from long_query_time if that is shorter. */
-#define SLOW_RUN_US       100000
-#define SHORT_TEXT_BYTES  1024 /* Lexing a text up to this size does not yield. */
-#define CUT_MARK          SLICE_LITERAL("...")
-#define PLAN_COUNTS_BYTES offsetof(struct exec_counts, keys_read)
+#define SLOW_RUN_US      100000
+#define SHORT_TEXT_BYTES 1024 /* Lexing a text up to this size does not yield. */
+#define CUT_MARK         SLICE_LITERAL("...")
 
 struct recent_statement {
     struct statement_record record; /* It has a use of its digest. */
@@ -45,6 +44,7 @@ struct statement_history {
     const struct diagnostics *diagnostics;
     const struct condition *error; /* The error from statement_record_fail, or NULL. */
     struct exec_counts counts_before;
+    uint64_t sum_before; /* plan_counts_sum of counts_before. */
     uint64_t session_serial;
     uint64_t finished_count;
     /* For each enum statement_list, the last event that TRUNCATE TABLE has removed. */
@@ -168,14 +168,30 @@ void statement_record_fail(struct session *session, uint16_t number, const char 
 
 void statement_record_rebase(struct session *session) {
     history_of(session)->counts_before = (struct exec_counts){0};
+    history_of(session)->sum_before = 0;
 }
 
 static const struct condition *error_of(const struct statement_history *history) {
     return history->error != NULL ? history->error : &history->diagnostics->error;
 }
 
-static void measure_plan(const struct exec_counts *now, const struct exec_counts *before,
-                         uint64_t *counts) {
+/* The counters only rise, so their sum changes if one of them does. */
+static inline uint64_t plan_counts_sum(const struct exec_counts *counts) {
+    return counts->scans + counts->ranges + counts->full_joins + counts->range_joins +
+           counts->sort_scans + counts->sort_ranges + counts->sort_merges + counts->kept_tables +
+           counts->tables_on_disk + counts->table_scans;
+}
+
+__attribute__((noinline)) static void measure_rare(const struct session *session,
+                                                   struct statement_record *record) {
+    const struct statement_history *history = history_of(session);
+    const struct diagnostics *diagnostics = history->diagnostics;
+    const struct exec_counts *now = &session->counts.executed, *before = &history->counts_before;
+    uint64_t *counts = record->counts;
+    counts[STATEMENT_LOCK_NS] =
+        MIN(wait_times_lock_us(&session->waiter->waits) * 1000, record->duration_ns);
+    counts[STATEMENT_ERRORS] = record->error_number != 0;
+    counts[STATEMENT_WARNINGS] = diagnostics->warning_count - diagnostics->error_count;
     counts[STATEMENT_TMP_DISK_TABLES] = now->tables_on_disk - before->tables_on_disk;
     counts[STATEMENT_TMP_TABLES] = now->kept_tables - before->kept_tables;
     counts[STATEMENT_FULL_JOINS] = now->full_joins - before->full_joins;
@@ -192,20 +208,17 @@ static void measure_plan(const struct exec_counts *now, const struct exec_counts
 /* Fills in what the running statement has done so far. `record` is its record or a copy of it. */
 static inline void measure(const struct session *session, struct statement_record *record) {
     const struct statement_history *history = history_of(session);
-    const struct diagnostics *diagnostics = history->diagnostics;
-    const bool had_plan_counts = record->has_plan_counts;
-    uint64_t *counts = record->counts;
+    const bool had_rare_counts = record->has_rare_counts;
     record->duration_ns = clock_ns(session) - record->started_ns;
-    counts[STATEMENT_LOCK_NS] =
-        MIN(wait_times_lock_us(&session->waiter->waits) * 1000, record->duration_ns);
-    counts[STATEMENT_WARNINGS] = diagnostics->warning_count - diagnostics->error_count;
-    counts[STATEMENT_ROWS_EXAMINED] = session->work->examined_count;
-    counts[STATEMENT_SHARDS] = session->work->shard_count;
-    counts[STATEMENT_REQUESTS] = session->work->request_count;
-    record->has_plan_counts =
-        memcmp(&session->counts.executed, &history->counts_before, PLAN_COUNTS_BYTES) != 0;
-    if (record->has_plan_counts || had_plan_counts)
-        measure_plan(&session->counts.executed, &history->counts_before, counts);
+    record->counts[STATEMENT_ROWS_EXAMINED] = session->work->examined_count;
+    record->counts[STATEMENT_SHARDS] = session->work->shard_count;
+    record->counts[STATEMENT_REQUESTS] = session->work->request_count;
+    record->has_rare_counts =
+        (record->error_number | history->diagnostics->warning_count |
+         wait_times_lock_us(&session->waiter->waits) |
+         (plan_counts_sum(&session->counts.executed) - history->sum_before)) != 0;
+    /* After a statement with rare counts, this sets them to 0 again. */
+    if (record->has_rare_counts || had_rare_counts) measure_rare(session, record);
 }
 
 /* ---- text ---- */
@@ -310,9 +323,8 @@ static struct statement_event event_of(const struct session *session,
 static void encode_running(const struct session *session, struct buffer *out) {
     const struct statement_history *history = history_of(session);
     struct statement_event event = event_of(session, &history->record, out->arena);
-    measure(session, &event.record);
     event.record.error_number = 0;
-    event.record.counts[STATEMENT_ERRORS] = 0;
+    measure(session, &event.record);
     event.event_id = history->finished_count + 1;
     event.is_running = true;
     event.text = full_text(session, STATEMENT_TEXT_BYTES_MAX, out->arena, &event.is_complete);
@@ -404,7 +416,8 @@ static void keep_recent(struct session *session) {
         memcpy(recent->bytes + text_size + database.size, message.data, message.size);
 }
 
-static void keep_sample(struct session *session, struct digest_summary *summary) {
+__attribute__((noinline)) static void keep_sample(struct session *session,
+                                                  struct digest_summary *summary) {
     struct digest_sample sample = {.seen_wall_us = session->server->wall_us,
                                    .duration_ns = session->record->duration_ns};
     sample.text =
@@ -428,7 +441,8 @@ static struct slice longest_waits(struct wait_times times, struct arena *arena) 
     return buffer_slice(&text);
 }
 
-static void keep_slow_run(struct session *session, struct digest_summary *summary) {
+__attribute__((noinline)) static void keep_slow_run(struct session *session,
+                                                    struct digest_summary *summary) {
     struct arena *arena = session->frame->arena;
     struct statement_event event = event_of(session, session->record, arena);
     struct buffer encoded = buffer_of(arena);
@@ -446,10 +460,12 @@ void statement_record_finish(struct session *session) {
     struct statement_history *history = history_of(session);
     struct statement_record *record = &history->record;
     struct sql_server *server = session->server;
-    measure(session, record);
-    if (record->has_plan_counts) history->counts_before = session->counts.executed;
     record->error_number = error_of(history)->number;
-    record->counts[STATEMENT_ERRORS] = record->error_number != 0;
+    measure(session, record);
+    if (record->has_rare_counts) {
+        history->counts_before = session->counts.executed;
+        history->sum_before = plan_counts_sum(&history->counts_before);
+    }
     if (record->error_number == 0 && !session->lowest.answer->has_rows)
         record->counts[STATEMENT_ROWS_AFFECTED] += session->lowest.answer->affected_rows;
     history->is_running = false;

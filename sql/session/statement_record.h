@@ -37,15 +37,15 @@ enum statement_origin {
 /* The counters of a statement, which are also summed by digest. SQL daemons send them to each other
  * in this order, so a new one goes at the end. */
 enum statement_count {
-    STATEMENT_LOCK_NS, /* The time spent waiting for row locks and metadata locks. */
-    STATEMENT_ERRORS,  /* 1 if the statement has failed. */
-    STATEMENT_WARNINGS,
     STATEMENT_ROWS_AFFECTED,
     STATEMENT_ROWS_SENT,
     STATEMENT_ROWS_EXAMINED, /* The rows that scans have looked at, before any filter. */
     STATEMENT_SHARDS,        /* The distinct shards in which it has read or written rows. */
     STATEMENT_REQUESTS,      /* The requests with which it has done so. */
-    /* The following counters describe the plan, and are all 0 for a lookup by key. */
+    /* The following counters are all 0 for most lookups by key. */
+    STATEMENT_LOCK_NS, /* The time spent waiting for row locks and metadata locks. */
+    STATEMENT_ERRORS,  /* 1 if the statement has failed. */
+    STATEMENT_WARNINGS,
     STATEMENT_TMP_DISK_TABLES,
     STATEMENT_TMP_TABLES,
     STATEMENT_FULL_JOINS,
@@ -59,12 +59,12 @@ enum statement_count {
     STATEMENT_NO_INDEX_USED, /* 1 if the statement has scanned a whole table. */
     STATEMENT_COUNT_END
 };
-#define STATEMENT_PLAN_COUNTS STATEMENT_TMP_DISK_TABLES
+#define STATEMENT_RARE_COUNTS STATEMENT_LOCK_NS
 
 struct statement_record {
     enum statement_origin origin;
     uint16_t error_number; /* 0 if the statement has succeeded. */
-    bool has_plan_counts;  /* A counter from STATEMENT_PLAN_COUNTS on may be above 0. */
+    bool has_rare_counts;  /* A counter from STATEMENT_RARE_COUNTS on may be above 0. */
     /* It is NULL until the statement has been parsed, and so after a syntax error. */
     struct statement_digest *digest;
     uint64_t started_wall_us;
