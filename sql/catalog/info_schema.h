@@ -53,7 +53,8 @@ struct info_row {
     /* After this time the generator no longer waits for fresh statistics. 0 before the first wait.
      */
     uint64_t sizes_until_us;
-    void *context; /* The generator's own state, for its visitors. */
+    bool lacks_counters; /* A request for an AUTO_INCREMENT counter has failed. */
+    void *context;       /* The generator's own state, for its visitors. */
 };
 /* Generates the table's rows. The caller has set the session, the filters and `emit` in `row`. */
 MUST_USE enum status info_schema_rows(const struct virtual_table *table, struct info_row *row);

@@ -196,6 +196,26 @@ static enum status each_with_sizes(struct info_row *row, uint32_t table_rows_col
     return has_sizes ? info_each_sized_table(row, visit) : info_each_table(row, visit);
 }
 
+/* Adds AUTO_INCREMENT, which costs a request to the system shard. After one has failed, the listing
+ * sends no more, because each would wait as long. */
+static void put_counter(struct info_row *row, const struct table *base) {
+    struct session *session = row->session;
+    uint64_t next;
+    if (base == NULL || table_auto_increment_column(base->definition) < 0 || !is_read(row, 1) ||
+        row->lacks_counters) {
+        info_null(row);
+    } else if (cluster_sequence_peek(session_cluster(session), session->waiter, base, &next) ==
+               STATUS_OK) {
+        info_uint(row, catalog_limit_counter(base->definition, next));
+    } else {
+        row->lacks_counters = true;
+        diagnostics_warn_text(
+            session->frame->diagnostics, ER_UNKNOWN_ERROR,
+            "Some AUTO_INCREMENT values are unknown, because a shard has not answered");
+        info_null(row);
+    }
+}
+
 static enum status row_of_view(struct info_row *row, const struct table_definition *definition) {
     info_literal(row, CATALOG);
     info_text(row, definition->database);
@@ -224,10 +244,7 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
     else
         info_literal(row, storage_option_row_format(definition));
     put_sizes(row, base);
-    if (is_virtual || table_auto_increment_column(definition) < 0)
-        info_null(row);
-    else
-        info_uint(row, catalog_counter(row->session, base));
+    put_counter(row, base);
     info_time(row, definition->created_epoch_s * 1000000);
     info_nulls(row, 2);
     if (is_virtual)

@@ -152,6 +152,21 @@ def test_a_restore_is_listed_and_can_be_cancelled(scene, tmp_path):
     run(root, "DROP DATABASE copied")
 
 
+def test_silent_shards_give_unknown_values_and_warnings():
+    with Cluster("--storage", "1", "--replicas", "1") as alone:
+        root = pymysql.connect(host="127.0.0.1", port=alone.port, user="root")
+        run(root, "CREATE DATABASE d")
+        run(root, "CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY)")
+        pid = alone.pid("store1")
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            assert run(root, "SELECT table_rows, index_length FROM information_schema.tables WHERE table_schema = 'd'") == ((None, None),)
+            assert [warning[2] for warning in run(root, "SHOW WARNINGS")] == ["Some sizes are unknown, because a shard has not answered"]
+            assert run(root, "SELECT state, row_count FROM tessera.shards") == (("unavailable", None),)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+
+
 def test_a_failover_shows_in_nodes_shards_and_events(scene):
     root = scene.connect()
     led = ", ".join(map(str, column(root, "SELECT shard FROM tessera.shards WHERE primary_node = 'store2'")))

@@ -208,7 +208,7 @@ def test_every_kind_of_table_follows_the_model(cluster, seed):
 
 def stored_bytes(cursor, table):
     run(cursor, f"ANALYZE TABLE {table}")
-    return run(cursor, "SELECT DATA_LENGTH FROM information_schema.TABLES"
+    return run(cursor, "SELECT DATA_LENGTH + INDEX_LENGTH FROM information_schema.TABLES"
                        " WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = %s", table)[0][0]
 
 
