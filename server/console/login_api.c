@@ -13,6 +13,9 @@
 
 #include "server/console/private.h"
 
+/* The Statements page hides the statements that begin with this comment. */
+#define MARK "/* console */ "
+
 #define RECHECK_US 5000000
 /* A login that has not been checked for this long sees no details until its next check. */
 #define TRUST_US 120000000
@@ -72,10 +75,11 @@ static bool grant_has_process(const char *line) {
 static void account_read(struct sql_job *job) {
     struct account_facts *facts = job->work;
     struct slice field;
-    enum status status = sql_link_query(&job->link, SLICE_LITERAL("SELECT CURRENT_USER()"));
+    enum status status = sql_link_query(&job->link, SLICE_LITERAL(MARK "SELECT CURRENT_USER()"));
     while (status == STATUS_OK && (status = sql_link_next(&job->link, &field, 1)) == STATUS_OK)
         snprintf(facts->account, sizeof facts->account, "%s", arena_text(&job->arena, field));
-    if (status == STATUS_END) status = sql_link_query(&job->link, SLICE_LITERAL("SHOW GRANTS"));
+    if (status == STATUS_END)
+        status = sql_link_query(&job->link, SLICE_LITERAL(MARK "SHOW GRANTS"));
     while (status == STATUS_OK && (status = sql_link_next(&job->link, &field, 1)) == STATUS_OK) {
         const struct arena_mark mark = arena_mark(&job->arena);
         facts->has_process_privilege |= grant_has_process(arena_text(&job->arena, field));
