@@ -94,7 +94,10 @@ static void table_draw(struct screen *screen, const struct top_table *table, uin
     const uint32_t row_count = MIN(table->row_count, rows_max);
     uint32_t widths[TOP_COLUMNS_MAX] = {0};
     screen_add(screen, "", SLICE_EMPTY);
-    screen_add_text(screen, BOLD, table->title);
+    screen_add_text(screen, BOLD,
+                    table->warning == NULL ? table->title
+                                           : arena_printf(screen->text.arena, "%s (warning: %s)",
+                                                          table->title, table->warning));
     if (table->problem != NULL || table->row_count == 0) {
         screen_add_text(screen, "", table->problem != NULL ? table->problem : "none");
         return;

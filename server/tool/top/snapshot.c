@@ -97,6 +97,19 @@ static bool source_connect(struct top_source *source) {
 
 /* ---- reading ---- */
 
+/* A table warns if a daemon has not answered. Its lack of rows is then no good news. */
+static const char *warning_read(struct top_source *source, struct arena *arena) {
+    struct slice fields[3];
+    const char *warning = NULL;
+    if (sql_link_warning_count(&source->link) == 0) return NULL;
+    enum status status = sql_link_query(&source->link, SLICE_LITERAL(MARK "SHOW WARNINGS LIMIT 1"));
+    while (status == STATUS_OK && (status = sql_link_next(&source->link, fields, 3)) == STATUS_OK)
+        warning = arena_text(arena, fields[2]);
+    source->own_statement_count++;
+    source->own_row_count += warning != NULL;
+    return warning;
+}
+
 static void table_read(struct top_source *source, const char *query, struct top_table *table,
                        struct arena *arena) {
     struct sql_link *link = &source->link;
@@ -119,7 +132,10 @@ static void table_read(struct top_source *source, const char *query, struct top_
             table->cells[table->row_count][k] =
                 fields[k].data == NULL ? "-" : arena_text(arena, fields[k]);
     }
-    if (status != STATUS_END) table->problem = arena_printf(arena, "%s", link->error);
+    if (status == STATUS_END)
+        table->warning = warning_read(source, arena);
+    else
+        table->problem = arena_printf(arena, "%s", link->error);
 }
 
 /* Reads one row of numbers. Returns NULL, or why that has failed. */

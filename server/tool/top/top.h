@@ -25,6 +25,7 @@ enum { TOP_COLUMNS_MAX = 10, TOP_ROWS_MAX = 200 };
 struct top_table {
     const char *title;
     const char *problem; /* Why the table could not be read, or NULL. */
+    const char *warning; /* Why it may lack rows, or NULL. */
     uint32_t column_count, row_count;
     bool is_number[TOP_COLUMNS_MAX];
     const char *cells[1 + TOP_ROWS_MAX][TOP_COLUMNS_MAX]; /* The first row has the headings. */

@@ -79,7 +79,10 @@ def test_keys_sort_and_quit_and_the_terminal_is_restored(scene):
 
 
 def test_an_outage_still_has_a_verdict():
-    with Cluster("--embedded") as cluster:
+    with Cluster() as cluster:
+        cluster.tool("kill", "store1")
+        cluster.tool("kill", "store2")
+        assert "Blockers (warning: " in cluster.tool("top", "--count", "1")
         cluster.tool("kill", "sql1")
         screen = cluster.tool("top", "--count", "1", check=False)
     assert "The cluster is unavailable" in screen and "Next: tessera" in screen and "no SQL daemon of this host serves" in screen
