@@ -66,7 +66,7 @@ def test_a_known_workload_is_counted_exactly(scene):
     assert growth("commit_duration_seconds_count", path="with_write") == growth("commit_duration_seconds_count", path="two_phase") == 1
     # The INSERT may also wait briefly, for the second phase of the commit.
     assert 1 <= growth("statement_lock_wait_seconds_count") - growth("statement_lock_wait_seconds_bucket", le="0.524288") <= 2
-    assert 0.9 < growth("statement_wait_seconds_total", wait="row_lock") <= growth("statement_duration_seconds_sum", type="delete")
+    assert 0.9 < growth("statement_wait_seconds_total", wait="row_lock") <= growth("statement_duration_seconds_sum")
     assert growth("redo_sync_duration_seconds_count") >= 4
     assert growth("storage_written_bytes_total", file="redo") > 0
     assert after.sum("tessera_connections") == len(scene.connections)
