@@ -114,7 +114,8 @@ static void put_side(struct session *session, struct buffer *out, const struct d
     buffer_printf(out, "*** (%u) TRANSACTION:\nTRANSACTION %llu, ACTIVE %llu sec\n", number,
                   number_of(&side[SIDE_TRX_ID]),
                   number_of(&values[TRANSACTION_AGE_US]) / US_PER_SECOND);
-    buffer_printf(out, "LOCK WAIT, undo log entries %llu\n",
+    /* pt-mysql-summary would count "undo log entries" here towards the open transactions. */
+    buffer_printf(out, "LOCK WAIT, %llu row(s) modified\n",
                   number_of(&values[TRANSACTION_ROWS_WRITTEN]));
     put_session(out, values);
     if (number_of(&blocked[SIDE_BLOCKING_TRX_ID]) == number_of(&side[SIDE_TRX_ID])) {

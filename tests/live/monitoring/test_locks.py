@@ -259,9 +259,10 @@ def test_pt_mysql_summary_reads_the_transactions(connect, scene, tessera_only):
     holder = connect(0)
     holder.do("BEGIN", "SELECT * FROM t", "UPDATE t SET v = 1 WHERE id <= 30", "DO SLEEP(2)")
     summary = percona("pt-mysql-summary", scene, "--sleep=1").stdout
+    summary = summary[summary.index("Oldest Transaction"):][:500]
     assert re.search(r"Oldest Transaction \| ([2-9]|\d\d) Seconds", summary)
     for line in ("Read Views | 1", "Undo Log Entries | 1 transactions, 3 total undo, 3 max undo", "Transaction States | 1xACTIVE"):
-        assert line in summary
+        assert line in summary, summary
 
 
 def test_hot_keys(connect, tessera_only):
