@@ -293,7 +293,9 @@ static struct slice full_text(const struct session *session, size_t bytes_max, s
                               bool *is_complete_out) {
     const struct slice text = text_shown(text_with_parameters(session, bytes_max, arena), bytes_max,
                                          arena, is_complete_out);
-    *is_complete_out = *is_complete_out && session->record->origin != STATEMENT_KEYS;
+    /* A table shows '?' for bytes that are not text. */
+    *is_complete_out =
+        *is_complete_out && session->record->origin != STATEMENT_KEYS && utf8_is_valid(text);
     return text;
 }
 
