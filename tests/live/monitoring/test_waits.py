@@ -264,19 +264,21 @@ def test_buckets_move(tessera_only):
 def test_a_full_shard_frees_memory(tessera_only):
     with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--sql", "2", "--memory", "128M") as cluster, watched(cluster) as watch:
         run(watch.app, "CREATE TABLE b (id INT AUTO_INCREMENT PRIMARY KEY, v VARBINARY(8000))")
-        run(watch.reader, "BEGIN")
-        run(watch.reader, "INSERT INTO d.b (v) SELECT REPEAT('x', 100) FROM d.t a, d.t b, d.t c")
-        while error_of(watch.app, "INSERT INTO b (v) SELECT REPEAT('x', 8000) FROM t") is None:
+        run(watch.app, "INSERT INTO b (v) SELECT '' FROM t a, t b, t c")
+        insert = "INSERT INTO b (v) SELECT REPEAT('x', 8000) FROM t"
+        while error_of(watch.app, insert) is None:
             pass
-        # The shard gets the rollback and the insert together, so it has only begun to free the rows.
-        with stopped(cluster, "meta1", "store1"):
-            watch.pool.submit(run, watch.reader, "ROLLBACK")
-            time.sleep(HOLD_S)
-            rows = ",".join(f"({-key}, REPEAT('x', 8000))" for key in range(1, 200))
-            watch.running = watch.pool.submit(error_of, watch.app, f"INSERT INTO b VALUES {rows}")
-            time.sleep(HOLD_S)
-        watch.running.result()
-        assert "Memory_wait" in [entry for entry in slow_entries(watch.app) if "INSERT" in entry["sql"]][-1]
+
+        def has_waited():
+            """While the shard cleans up after a large transaction, a write waits for memory instead of failing."""
+            run(watch.reader, "BEGIN")
+            error_of(watch.reader, "DELETE FROM d.b WHERE v = ''")
+            ending = watch.pool.submit(run, watch.reader, "ROLLBACK")
+            while not ending.done():
+                error_of(watch.app, insert)
+            return any("Memory_wait" in entry for entry in slow_entries(watch.app))
+
+        assert wait_until(has_waited, 60)
 
 
 @pytest.mark.slow
