@@ -85,6 +85,11 @@ struct cluster {
     uint64_t statistics_cursor;
     struct map table_io;      /* Maps a table id to its counts (cluster/monitor/table_io.c). */
     uint64_t table_io_cursor; /* The same as statistics_cursor, for that map. */
+    /* A direct-mapped cache in front of that map. The key has the ids of a table and an index. */
+    struct recent_io {
+        uint64_t key;
+        struct index_io *io;
+    } recent_io[64];
     /* The number of temporary tables created so far, from which their ids are derived. */
     uint64_t temp_table_count;
     uint64_t commit_count, abort_count, request_count;

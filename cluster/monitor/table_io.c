@@ -22,7 +22,9 @@ static size_t counts_bytes(uint32_t count) {
 
 static void counts_free(struct cluster *cluster, struct table_counts *counts) {
     struct chunk_source *source = cluster->options.source;
-    if (counts != NULL) source->give(source, counts, counts_bytes(counts->count));
+    if (counts == NULL) return;
+    memset(cluster->recent_io, 0, sizeof cluster->recent_io); /* It may point into `counts`. */
+    source->give(source, counts, counts_bytes(counts->count));
 }
 
 /* TABLE-IO-1 */
@@ -67,12 +69,23 @@ static struct index_io *index_add(struct cluster *cluster,
     return &counts->indexes[count - 1];
 }
 
-static struct index_io *index_of(struct cluster *cluster, const struct table_definition *definition,
-                                 uint32_t index_id) {
+static struct index_io *index_find(struct cluster *cluster,
+                                   const struct table_definition *definition, uint32_t index_id) {
     struct table_counts *counts = map_find(&cluster->table_io, definition->id);
     for (uint32_t i = 0; counts != NULL && i < counts->count; i++)
         if (counts->indexes[i].index_id == index_id) return &counts->indexes[i];
     return index_add(cluster, definition, counts, index_id);
+}
+
+/* Every statement comes here, so the usual case avoids the map. No table has the id 0. */
+static struct index_io *index_of(struct cluster *cluster, const struct table_definition *definition,
+                                 uint32_t index_id) {
+    const uint64_t key = definition->id << 32 | index_id;
+    struct recent_io *recent =
+        &cluster->recent_io[(definition->id * 5 + index_id) % ARRAY_COUNT(cluster->recent_io)];
+    if (recent->key != key)
+        *recent = (struct recent_io){key, index_find(cluster, definition, index_id)};
+    return recent->io;
 }
 
 void io_summary_merge(struct io_summary *summary, const struct io_summary *more) {
