@@ -88,6 +88,7 @@ static const struct {
     [FAULT_KEEP_EXPIRED_KEYS] = {"keep-expired-keys", FOUND_GHOST, SCENARIO_EXPIRY},
     [FAULT_SPLIT_KEY_READS] = {"split-key-reads", FOUND_SNAPSHOT, SCENARIO_KEYS},
     [FAULT_SPLIT_READ_GROUP] = {"split-read-group", FOUND_SNAPSHOT, SCENARIO_KEYS},
+    [FAULT_DROP_STATEMENT_PAGES] = {"drop-statement-pages", FOUND_REPORT, SCENARIO_MONITOR},
     [FAULT_UNLOCKED_REDIS] = {"unlocked-redis", FOUND_LOST, SCENARIO_KEYS},
     [FAULT_EARLY_REDIS_REPLY] = {"early-redis-reply", FOUND_LOST, SCENARIO_KEYS},
     [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
@@ -518,7 +519,7 @@ static const char usage[] =
     "                  backups: clients read kept snapshots while tables change and go.\n"
     "                  lookups: keys move between shards while clients look them up.\n"
     "                  cached: transactions read and write rows that they have locked.\n"
-    "                  monitor: clients read the tables of transactions and locks.\n"
+    "                  monitor: clients read the tables of statements and locks.\n"
     "                  replicated: clients read the copies of a fully replicated table.\n"
     "                  expiry: rows expire and are purged while the daemons' clocks differ.\n"
     "                  keys: clients run key batches, and reads that overlap.\n"

@@ -1,10 +1,12 @@
-/* sim/monitor_client.c: the workload that reads the tables of transactions and locks. The
+/* sim/monitor_client.c: the workload that reads the monitoring tables. The
  * invariants are in monitor_client.h. */
 #include "sim/monitor_client.h"
 
 #define PAUSE_US_MAX    40000
 #define SHARED_ROWS     4   /* All clients update these rows, one statement for each. */
 #define ABSENT_KEYS_MAX 200 /* A client also locks up to this many keys without a row. */
+/* The long statements of one client. Those of a daemon's clients fill more than one page. */
+#define OWN_DIGEST_COUNT 64
 
 /* Runs a query of one number. Returns -1 if it fails, or warns that its result is incomplete. */
 static int64_t number_seen(struct sql_client *client, const char *query) {
@@ -67,6 +69,31 @@ static void check_others(struct sql_client *client) {
                           "monitor: a side of a deadlock waits for itself");
 }
 
+/* Returns the runs of the client's own digests, or -1. The query makes the daemons send the texts. */
+static int64_t own_runs_seen(struct sql_client *client) {
+    return number_seen(client,
+                       "SELECT CAST(IFNULL(SUM(count_star), 0) AS SIGNED) "
+                       "FROM performance_schema.events_statements_summary_by_digest "
+                       "WHERE query_sample_text LIKE 'DO%' "
+                       "AND digest_text LIKE CONCAT('DO ? AS `client', CONNECTION_ID(), '`%')");
+}
+
+static void check_own_digests(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    const int64_t before = own_runs_seen(client);
+    for (int i = 0; i < OWN_DIGEST_COUNT; i++) {
+        const char *text = arena_printf(
+            &client->arena, "DO 1 AS client%llu, 1 AS a%0250d, 1 AS b%0250d, 1 AS c%0250d",
+            (unsigned long long)client->options.connection_id, i, i, i);
+        if (before < 0 || !sql_run_text(&answer, slice_of_text(text))) return;
+    }
+    const int64_t after = own_runs_seen(client);
+    if (after >= 0 && after - before != OWN_DIGEST_COUNT)
+        history_violation(client->options.common.history, FOUND_REPORT,
+                          "monitor: of %d statements, the digests have counted %lld",
+                          OWN_DIGEST_COUNT, (long long)(after - before));
+}
+
 static void make_tables(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     static_assert(SHARED_ROWS == 4, "the INSERT lists the rows");
@@ -83,6 +110,8 @@ static void monitor_turn(struct sql_client *client) {
         make_tables(client);
     else if (random_below(&client->random, 4) == 0)
         check_others(client);
+    else if (random_below(&client->random, 16) == 0)
+        check_own_digests(client);
     else
         check_own_locks(client);
 }

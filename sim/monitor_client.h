@@ -1,4 +1,4 @@
-/* sim/monitor_client.h: SQL clients that read the tables of transactions and locks.
+/* sim/monitor_client.h: SQL clients that read the tables of statements, transactions and locks.
  *
  * A client updates some rows of a small table in a random order, so the clients wait for each other
  * and deadlock. Before it commits, it looks at its own transaction. The steps of a simulated shard
@@ -7,6 +7,7 @@
  *   (MONITOR-CLIENT-1) A transaction that commits has held its locks all the time. So data_locks
  *       has listed exactly those, and innodb_trx has counted them, unless there was a warning.
  *   (MONITOR-CLIENT-2) Every side of a listed deadlock waits for another transaction.
+ *   (MONITOR-CLIENT-3) The digests of statements that only one client runs count each run once.
  */
 #ifndef SIM_MONITOR_CLIENT_H
 #define SIM_MONITOR_CLIENT_H

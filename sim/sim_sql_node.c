@@ -317,6 +317,7 @@ static void plant_sql_fault(const struct sim_cluster_options *options,
     server->commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
     server->splits_key_reads = options->fault == FAULT_SPLIT_KEY_READS;
     server->splits_read_groups = options->fault == FAULT_SPLIT_READ_GROUP;
+    server->drops_statement_pages = options->fault == FAULT_DROP_STATEMENT_PAGES;
 }
 
 static void sql_node_open_server(struct sql_node_machine *sql_node,

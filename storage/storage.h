@@ -159,17 +159,18 @@ enum planted_fault {
     FAULT_FEED_UNSYNCED,        /* a stream node gets records that may still be lost (S6) */
     FAULT_EQUAL_FLOORS,         /* a floor may equal the timestamp of an earlier commit (S1) */
     FAULT_CLOSE_PAST_PREPARE,   /* a timestamp is closed despite an undecided PREPARE (S2) */
-    FAULT_TIES_BY_ID,        /* commits with equal timestamps are ordered by their ids alone (S4) */
-    FAULT_UNSYNCED_BINLOG,   /* a stream node checkpoints before its files are synced (S6) */
-    FAULT_SKIP_DEFINITIONS,  /* a new binlog gets no definitions of existing tables (S5) */
-    FAULT_EARLY_STATEMENT,   /* a statement enters the binlog when its job begins (S5) */
-    FAULT_SPLIT_KEY_READS,   /* each read of a key batch has its own snapshot (T12) */
-    FAULT_SPLIT_READ_GROUP,  /* a pipelined read leaves the snapshot of its group (T12) */
-    FAULT_UNLOCKED_REDIS,    /* a Redis command changes keys that it has not locked */
-    FAULT_EARLY_REDIS_REPLY, /* Redis writes that share a commit are answered before it */
-    FAULT_FOLLOW_CLOCK,      /* each request judges expiry by the present time (X17) */
-    FAULT_PURGE_EARLY,       /* the purge makes no allowance for slower clocks (X17) */
-    FAULT_KEEP_EXPIRED_KEYS, /* an expired row keeps its keys in unique indexes (X17) */
+    FAULT_TIES_BY_ID,       /* commits with equal timestamps are ordered by their ids alone (S4) */
+    FAULT_UNSYNCED_BINLOG,  /* a stream node checkpoints before its files are synced (S6) */
+    FAULT_SKIP_DEFINITIONS, /* a new binlog gets no definitions of existing tables (S5) */
+    FAULT_EARLY_STATEMENT,  /* a statement enters the binlog when its job begins (S5) */
+    FAULT_SPLIT_KEY_READS,  /* each read of a key batch has its own snapshot (T12) */
+    FAULT_SPLIT_READ_GROUP, /* a pipelined read leaves the snapshot of its group (T12) */
+    FAULT_DROP_STATEMENT_PAGES, /* only the first page of digests is read */
+    FAULT_UNLOCKED_REDIS,       /* a Redis command changes keys that it has not locked */
+    FAULT_EARLY_REDIS_REPLY,    /* Redis writes that share a commit are answered before it */
+    FAULT_FOLLOW_CLOCK,         /* each request judges expiry by the present time (X17) */
+    FAULT_PURGE_EARLY,          /* the purge makes no allowance for slower clocks (X17) */
+    FAULT_KEEP_EXPIRED_KEYS,    /* an expired row keeps its keys in unique indexes (X17) */
     FAULT_COUNT
 };
 

@@ -146,6 +146,7 @@ foreach fault : [
     'keep-expired-keys',
     'split-key-reads',
     'split-read-group',
+    'drop-statement-pages',
     'unlocked-redis',
     'early-redis-reply',
     'skip-definitions',
