@@ -156,8 +156,8 @@ def test_sizes_show_skew_and_partitions(scene, tessera_only):
 
 def test_more_tables_than_one_request_holds(scene, tessera_only):
     first, second = scene.connect(0), scene.connect(1)
-    for name in "abc":
-        run(first, f"CREATE TABLE {name} (id INT PRIMARY KEY, a INT, KEY (a)) PARTITION BY HASH (id) PARTITIONS 600")
-        run(first, f"INSERT INTO {name} VALUES (1, 1), (599, 1)")
+    for name, partitions in (("a", 520), ("b", 520), ("c", 1)):
+        run(first, f"CREATE TABLE {name} (id INT PRIMARY KEY, a INT, KEY (a)) PARTITION BY HASH (id) PARTITIONS {partitions}")
+        run(first, f"INSERT INTO {name} VALUES (1, 1), (519, 1)")
     assert run(second, "SELECT table_rows FROM information_schema.tables WHERE table_schema = 'scene'") == ((2,),) * 3
     assert run(second, f"SELECT count_insert FROM {BY_TABLE} WHERE object_schema = 'scene'") == ((2,),) * 3
