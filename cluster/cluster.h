@@ -114,6 +114,9 @@ struct cluster_options {
     /* Enables a deliberate bug that the simulator must detect: the pieces of a refused scan do not
      * name their own buckets, and read all that their shards have (E3). */
     uint8_t forgets_buckets;
+    /* Enables a deliberate bug that the simulator must detect: a shard that does not report its
+     * sizes counts as empty. */
+    uint8_t ignores_silent_shards;
     enum nearest_fault nearest_fault;
     enum kept_fault kept_fault;
     enum expiry_fault expiry_fault;

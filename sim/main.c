@@ -89,6 +89,7 @@ static const struct {
     [FAULT_SPLIT_KEY_READS] = {"split-key-reads", FOUND_SNAPSHOT, SCENARIO_KEYS},
     [FAULT_SPLIT_READ_GROUP] = {"split-read-group", FOUND_SNAPSHOT, SCENARIO_KEYS},
     [FAULT_DROP_STATEMENT_PAGES] = {"drop-statement-pages", FOUND_REPORT, SCENARIO_MONITOR},
+    [FAULT_IGNORE_SILENT_SHARD] = {"ignore-silent-shard", FOUND_REPORT, SCENARIO_MONITOR},
     [FAULT_UNLOCKED_REDIS] = {"unlocked-redis", FOUND_LOST, SCENARIO_KEYS},
     [FAULT_EARLY_REDIS_REPLY] = {"early-redis-reply", FOUND_LOST, SCENARIO_KEYS},
     [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, SCENARIO_REPLICATED},

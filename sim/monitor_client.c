@@ -69,6 +69,20 @@ static void check_others(struct sql_client *client) {
                           "monitor: a side of a deadlock waits for itself");
 }
 
+static void check_sizes(struct sql_client *client) {
+    const char *count = "SELECT COUNT(*) FROM watched";
+    if (number_seen(client, count) != SHARED_ROWS) return;
+    sql_client_sleep(client, random_below(&client->random, PAUSE_US_MAX));
+    const int64_t reported = number_seen(client, "SELECT table_rows FROM information_schema.tables "
+                                                 "WHERE table_name = 'watched'");
+    if (reported >= 0 && reported != SHARED_ROWS && number_seen(client, count) == SHARED_ROWS)
+        history_violation(client->options.common.history, FOUND_REPORT,
+                          "monitor: of %d rows, the sizes have counted %lld", SHARED_ROWS,
+                          (long long)reported);
+    (void)number_seen(client, "SELECT COUNT(*) FROM sys.schema_table_statistics");
+    (void)number_seen(client, "SELECT COUNT(*) FROM tessera.operations");
+}
+
 /* Returns the runs of the client's own digests, or -1. The query makes the daemons send the texts. */
 static int64_t own_runs_seen(struct sql_client *client) {
     return number_seen(client,
@@ -110,6 +124,8 @@ static void monitor_turn(struct sql_client *client) {
         make_tables(client);
     else if (random_below(&client->random, 4) == 0)
         check_others(client);
+    else if (random_below(&client->random, 4) == 0)
+        check_sizes(client);
     else if (random_below(&client->random, 16) == 0)
         check_own_digests(client);
     else

@@ -8,6 +8,7 @@
  *       has listed exactly those, and innodb_trx has counted them, unless there was a warning.
  *   (MONITOR-CLIENT-2) Every side of a listed deadlock waits for another transaction.
  *   (MONITOR-CLIENT-3) The digests of statements that only one client runs count each run once.
+ *   (MONITOR-CLIENT-4) The sizes of a table count each of its rows once, or there is a warning.
  */
 #ifndef SIM_MONITOR_CLIENT_H
 #define SIM_MONITOR_CLIENT_H

@@ -425,6 +425,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
     options.forgets_buckets = node->sim_cluster->options.fault == FAULT_FORGET_BUCKETS;
+    options.ignores_silent_shards = node->sim_cluster->options.fault == FAULT_IGNORE_SILENT_SHARD;
     options.skips_last_run = node->sim_cluster->options.fault == FAULT_SKIP_LAST_RUN;
     options.prunes_last_key = node->sim_cluster->options.fault == FAULT_PRUNE_LAST_KEY;
     options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;

@@ -166,6 +166,7 @@ enum planted_fault {
     FAULT_SPLIT_KEY_READS,  /* each read of a key batch has its own snapshot (T12) */
     FAULT_SPLIT_READ_GROUP, /* a pipelined read leaves the snapshot of its group (T12) */
     FAULT_DROP_STATEMENT_PAGES, /* only the first page of digests is read */
+    FAULT_IGNORE_SILENT_SHARD,  /* a shard that does not report its sizes counts as empty */
     FAULT_UNLOCKED_REDIS,       /* a Redis command changes keys that it has not locked */
     FAULT_EARLY_REDIS_REPLY,    /* Redis writes that share a commit are answered before it */
     FAULT_FOLLOW_CLOCK,         /* each request judges expiry by the present time (X17) */

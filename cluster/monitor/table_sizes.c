@@ -88,7 +88,8 @@ static enum status round_run(struct round *round) {
     }
     const enum status status = rpc_wait_all(rpcs, round->shard_count, round->waiter, ANSWER_MS);
     for (uint32_t i = 0; i < round->shard_count; i++) {
-        round->has_answered[i] = reply_read(round, i, &rpcs[i]);
+        round->has_answered[i] =
+            reply_read(round, i, &rpcs[i]) || cluster->options.ignores_silent_shards;
         rpc_forget(cluster, &rpcs[i]);
     }
     arena_release(round->arena, &mark);

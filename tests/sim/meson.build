@@ -119,6 +119,7 @@ foreach fault : [
     'forget-branch-owner',
     'forget-entry-owners',
     'forget-report-cursor',
+    'ignore-silent-shard',
     'forget-named-locks',
     'unfenced-holder',
     'wait-in-batch',
