@@ -60,6 +60,8 @@ struct deployment;
 /* Adds the Unix sockets of a host's SQL daemons to `servers`, beginning with those that serve.
  * Returns the number of those, or 0 if a socket is unsafe. */
 uint32_t sql_servers_list_local(const struct deployment *deployment, struct sql_servers *servers);
+/* Sets servers->password to the first line of a file. Returns false after printing a message. */
+bool sql_password_read(const char *path, struct sql_servers *servers);
 /* Parses HOST, HOST:PORT or [IPV6]:PORT. Returns false if the text is none of them. */
 bool sql_address_parse(struct slice text, struct sql_address *address_out);
 

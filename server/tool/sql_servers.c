@@ -95,11 +95,15 @@ uint32_t sql_servers_list_local(const struct deployment *deployment, struct sql_
     return serving_count;
 }
 
+bool sql_password_read(const char *path, struct sql_servers *servers) {
+    return password_read(path, "", servers);
+}
+
 bool sql_servers_find(const struct sql_options *options, struct sql_servers *servers_out) {
     memset(servers_out, 0, sizeof *servers_out);
     servers_out->user = options->user != NULL ? options->user : "root";
     servers_out->ca_file = options->ca_file;
-    if (options->password_file != NULL && !password_read(options->password_file, "", servers_out))
+    if (options->password_file != NULL && !sql_password_read(options->password_file, servers_out))
         return false;
     if (options->hosts != NULL) return servers_parse(options->hosts, servers_out);
     struct node_call call = {.takes = CALL_WITHOUT_NODE, .directory = options->directory};

@@ -6,8 +6,8 @@
  *       printed by a process of its own, and all run at once. One that is still running at the
  *       deadline is killed, and the archive gets what it has printed.
  *   (DIAGNOSE-2) Every byte of the archive passes through the redactor.
- *   (DIAGNOSE-3) The archive is created before the process becomes the owner of the data directory,
- *       so that it belongs to the user who has asked for it.
+ *   (DIAGNOSE-3) The archive is created and --password-file is read before the process becomes the
+ *       owner of the data directory, because both belong to the user who runs the command.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -52,6 +52,8 @@ struct diagnosis {
     struct section sections[SECTIONS_MAX];
     struct collector collectors[SECTIONS_MAX];
     uint32_t count;
+    char *password_file;
+    struct sql_servers account; /* Only its password is used. */
     int notes_fd;    /* The file in memory that becomes README.txt. It is the collectors' stderr. */
     char folder[48]; /* The one folder in the archive. */
     struct redactor redactor;
@@ -205,7 +207,11 @@ static int diagnose(struct diagnosis *diagnosis, struct node_call *call, const c
              gmtime_r(&now, &parts));
     snprintf(default_output, sizeof default_output, "%s.tar.gz", diagnosis->folder);
     if (output == NULL) output = default_output;
-    const int fd = output_open(output); /* DIAGNOSE-3 */
+    if (diagnosis->password_file != NULL) { /* DIAGNOSE-3 */
+        if (!sql_password_read(diagnosis->password_file, &diagnosis->account)) return 1;
+        diagnosis->inputs.password = diagnosis->account.password;
+    }
+    const int fd = output_open(output);
     if (fd < 0) return 1;
     const bool has_cluster = tool_read_cluster(call);
     diagnosis->inputs.deployment = &call->deployment;
@@ -254,7 +260,7 @@ int tool_diagnose(int argument_count, char **arguments) {
                  .help = "Leave out whatever takes longer to collect. Default: 20."},
                 tool_text_setting("user", &inputs->sql.user, "NAME",
                                   "The account that reads the system variables. Default: root."),
-                tool_text_setting("password-file", &inputs->sql.password_file, "FILE",
+                tool_text_setting("password-file", &diagnosis->password_file, "FILE",
                                   "A file whose first line is the account's password.")}};
     const int exit_status = tool_read_options(&call, argument_count, arguments)
                                 ? diagnose(diagnosis, &call, output, timeout_s)

@@ -52,6 +52,8 @@ static bool query_print(const struct section *section, const struct section_inpu
     struct sql_link link = {0};
     struct slice fields[2];
     if (!sql_servers_find(&inputs->sql, &servers)) return false;
+    if (inputs->password != NULL)
+        snprintf(servers.password, sizeof servers.password, "%s", inputs->password);
     enum status status = sql_link_open(&link, &servers, 0, SQL_TIMEOUT_S);
     if (status == STATUS_OK) status = sql_link_query(&link, slice_of_text(section->statement));
     while (status == STATUS_OK && (status = sql_link_next(&link, fields, 2)) == STATUS_OK)

@@ -7,8 +7,9 @@
 
 struct section_inputs {
     const struct deployment *deployment;
-    struct sql_options sql;
-    uint64_t log_bytes; /* The limit for the log of each node. */
+    struct sql_options sql; /* It has no password_file. */
+    const char *password;   /* The contents of --password-file, or NULL. */
+    uint64_t log_bytes;     /* The limit for the log of each node. */
 };
 
 struct section {

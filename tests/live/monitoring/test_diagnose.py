@@ -67,6 +67,10 @@ def test_the_archive_has_no_planted_value_or_secret(tmp_path):
         assert "general_log\tON" in files["variables.tsv"] and "Com_xa_prepare\t1" in files["counters.tsv"]
         assert "[d.a] <removed> (error 1062)" in files["logs/sql1.log"] and "a careless line" in files["logs/store1.log"]
         assert "store1/redo/" in files["files.tsv"] and "VmRSS" in files["processes.txt"] and "MemTotal" in files["system.txt"]
+        _, files = diagnose(cluster, tmp_path / "b.tar.gz", "--user", "u", "--password-file", str(tmp_path / "password"))
+        assert "general_log\tON" in files["variables.tsv"]
+        _, files = diagnose(cluster, tmp_path / "c.tar.gz", "--user", "u")
+        assert "error 1045" in files["README.txt"] and "ready to serve" in files["logs/sql1.log"]
         assert "File exists" in cluster.tool("diagnose", "--output", str(tmp_path / "a.tar.gz"), check=False)
 
 
