@@ -335,7 +335,8 @@ static void log_finished(struct session *session) {
     wait_totals_add(session->server->wait_totals, &session->waiter->waits);
     /* A statement with a digest has entered the general log before it ran. */
     if (record->digest == NULL && record->error_number == 0) general_log_statement(session);
-    slow_log_on_end(session);
+    session->server->counters.slow_queries += slow_log_is_slow(session);
+    if (query_log_is_on(session->server, QUERY_LOG_SLOW)) slow_log_on_end(session);
 }
 
 void statement_end_keeping(struct session *session) {

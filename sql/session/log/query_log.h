@@ -14,6 +14,7 @@
 #define SQL_SESSION_LOG_QUERY_LOG_H
 
 #include "sql/session/session.h"
+#include "sql/session/statement_record.h"
 
 /* The statement text of an entry of the slow or general log is cut to this size. */
 #define QUERY_LOG_TEXT_BYTES_MAX MIB
@@ -92,7 +93,11 @@ struct value query_log_text(struct slice text, struct arena *arena);
 
 /* ---- slow_log.c ---- */
 
-/* Counts and logs the statement whose record has just been finished, if it was slow. */
+/* These concern the statement whose record has just been finished. */
+static inline bool slow_log_is_slow(const struct session *session) {
+    return session->record->duration_ns > session->settings->long_query_us * 1000;
+}
+/* Logs the statement if the variables select it. The slow log must be on. */
 void slow_log_on_end(struct session *session);
 
 /* ---- general_log.c ---- */

@@ -191,12 +191,9 @@ static bool is_administrative(const struct statement_record *record) {
 void slow_log_on_end(struct session *session) {
     struct sql_server *server = session->server;
     const struct statement_record *record = session->record;
-    bool is_slow = record->duration_ns > session->settings->long_query_us * 1000;
-    server->counters.slow_queries += is_slow;
-    if (!query_log_is_on(server, QUERY_LOG_SLOW)) return;
     bool is_unindexed =
         server->logs->wants_unindexed && record->counts[STATEMENT_NO_INDEX_USED] > 0;
-    if (!is_slow && !is_unindexed) return;
+    if (!slow_log_is_slow(session) && !is_unindexed) return;
     if (record->digest == NULL && record->error_number != 0) return; /* QUERY-LOG-3 */
     if (record->counts[STATEMENT_ROWS_EXAMINED] < session->settings->examined_rows_min) return;
     if (is_administrative(record) && !server->logs->wants_admin) return;

@@ -49,7 +49,7 @@ def test_the_process_list_shows_lock_waits(server):
         rows = dict(server.monitors[0].query("SELECT id, state FROM information_schema.processlist"))
         return [rows[str(connection.id)] for connection in (holder, waiter, sleeper)]
 
-    assert wait_until(lambda: states() == ["", "Waiting for row lock", "executing"]), states()
+    assert wait_until(lambda: states() == ["", "Waiting for row lock", "User sleep"]), states()
     holder.query(f"COMMIT; KILL QUERY {sleeper.id}")
     assert waiter.wait() == 50, "the insert is incomplete"
     assert wait_until(lambda: states() == ["", "", ""]), states()
