@@ -71,7 +71,8 @@ const HOT_KEY_COLUMNS = [
 export function hotKeysCard(search) {
     const feed = query('hot keys', sql`SELECT table_schema, table_name, index_name, shard,
         LEFT(key_value, 200) AS key_text, read_count, write_count, lock_wait_count, window_seconds
-        FROM tessera.hot_keys WHERE ${tableContains(sql`table_schema`, sql`table_name`, search)}
+        FROM tessera.hot_keys WHERE read_count + write_count + lock_wait_count >= window_seconds
+        AND ${tableContains(sql`table_schema`, sql`table_name`, search)}
         ORDER BY read_count + write_count DESC LIMIT ${ROWS_MAX}`, EVERY_MS);
     return feedCard({ title: 'Hot keys', note: 'estimated for the last minute or two' }, feed,
         listOr(emptyState('good', 'No key stands out'), HOT_KEY_COLUMNS));

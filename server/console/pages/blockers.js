@@ -24,13 +24,36 @@ const DEPTH_MAX = 6;
 const NODES_MAX = 100;
 
 /* A transaction that has no connection, such as a prepared XA branch, gets its own id, negated. */
-const WAITS = sql`(SELECT waiting_pid AS waiter,
-    IF(blocking_pid = 0, -blocking_trx_id, blocking_pid) AS blocker, end_with, 0 AS is_metadata,
-    table_schema, table_name, index_name, LEFT(waiting_lock_data, 200) AS lock_data
-    FROM tessera.lock_waits WHERE blocking_lock_status = 'GRANTED' LIMIT ${WAITS_MAX})
-    UNION ALL
-    (SELECT waiting_pid, blocking_pid, NULL, 1, object_schema, object_name, NULL, NULL
-    FROM sys.schema_table_lock_waits WHERE waiting_pid <> blocking_pid LIMIT ${WAITS_MAX})`;
+const ROW_WAITS = sql`SELECT waiting_pid AS waiter,
+    IF(blocking_pid = 0, -CAST(blocking_trx_id AS DECIMAL(20)), blocking_pid) AS blocker, end_with,
+    'ROW' AS kind, table_schema, table_name, index_name, LEFT(waiting_lock_data, 200) AS lock_data,
+    0 AS is_indirect
+    FROM tessera.lock_waits WHERE blocking_lock_status = 'GRANTED' LIMIT ${WAITS_MAX}`;
+
+/* This pairs a request with every holder of its object. If their locks are compatible, the wait is
+ * indirect: at most, the request queues after another one that waits for this holder. */
+const COMPATIBLE = ['SHARED_READ', 'SHARED_WRITE', 'SHARED_UPGRADABLE', 'INTENTION_EXCLUSIVE'];
+const METADATA_WAITS = sql`SELECT w.owner_thread_id, COALESCE(b.owner_thread_id, 0), NULL,
+    w.object_type, w.object_schema, w.object_name, NULL, NULL,
+    w.lock_type IN (${COMPATIBLE}) AND b.lock_type IN (${COMPATIBLE}) AS is_indirect
+    FROM performance_schema.metadata_locks w JOIN performance_schema.metadata_locks b
+    ON b.object_type = w.object_type AND b.object_schema <=> w.object_schema
+    AND b.object_name <=> w.object_name AND NOT b.owner_thread_id <=> w.owner_thread_id
+    WHERE w.lock_status = 'PENDING' AND b.lock_status = 'GRANTED'
+    ORDER BY is_indirect LIMIT ${WAITS_MAX}`;
+
+/* A writer that waits for FLUSH TABLES WITH READ LOCK is listed with the table that it wants. */
+const GLOBAL_WAITS = sql`SELECT w.owner_thread_id, b.owner_thread_id, NULL,
+    'GLOBAL', NULL, NULL, NULL, NULL, 0
+    FROM performance_schema.metadata_locks b JOIN performance_schema.metadata_locks w
+    ON w.owner_thread_id <> b.owner_thread_id
+    WHERE b.object_type = 'GLOBAL' AND b.lock_type = 'SHARED' AND b.lock_status = 'GRANTED'
+    AND w.object_type <> 'USER LEVEL LOCK' AND w.lock_status = 'PENDING'
+    AND w.lock_type NOT IN ('SHARED', 'SHARED_READ', 'SHARED_READ_ONLY') LIMIT ${WAITS_MAX}`;
+
+const WAITS = sql`(${ROW_WAITS})
+    UNION ALL (${GLOBAL_WAITS})
+    UNION ALL (${METADATA_WAITS})`;
 
 export const waitsFeed = () => query('lock waits', WAITS, NOW_EVERY_MS);
 
@@ -52,6 +75,12 @@ function treeOf(id, waitsByBlocker, placed) {
     }
     for (const node of queue.toReversed()) node.size = 1 + sizeOf(node.children.sort(bySize));
     return queue[0];
+}
+
+/* Leaves out the indirect waits of each connection whose direct blocker is known. */
+function nearestWaits(waits) {
+    const direct = new Set(waits.filter((wait) => !wait.is_indirect).map((wait) => wait.waiter));
+    return waits.filter((wait) => !wait.is_indirect || !direct.has(wait.waiter));
 }
 
 /* Returns the roots, first those that hold up the most connections. */
@@ -79,11 +108,17 @@ function shownIds(roots) {
     return ids.slice(0, NODES_MAX);
 }
 
+function objectView(wait) {
+    const { kind, table_schema: schema, table_name: name } = wait;
+    if (kind === 'ROW') return lockedKey(wait);
+    if (kind === 'GLOBAL') return 'the global read lock';
+    if (kind === 'USER LEVEL LOCK') return [muted('the named lock '), h('code.key', name)];
+    return [muted('the metadata lock of '), name === null ? schema : tableName(schema, name)];
+}
+
 function waitView(wait, { time_s: time }) {
-    const { table_schema: schema, table_name: table } = wait;
-    const object = table === null ? schema ?? 'the whole cluster' : tableName(schema, table);
-    return h('span', muted(time == null ? 'waits for ' : `has waited ${format.age(time)} for `),
-        wait.is_metadata ? [muted('the metadata lock of '), object] : lockedKey(wait));
+    const verb = time == null ? 'waits for ' : `has waited ${format.age(time)} for `;
+    return h('span', muted(verb), objectView(wait));
 }
 
 function blocksBadge({ size, causedWaits }) {
@@ -103,7 +138,7 @@ function detachedView(node) {
     return h('div.node.bad',
         h('div.grow',
             h('div.row', h('strong', 'A transaction without a connection'), blocksBadge(node))),
-        remedy ? command(remedy) : muted('The cluster is ending it.'));
+        remedy ? command(remedy) : muted('XA RECOVER lists the prepared transactions.'));
 }
 
 function nodeView(node, connection) {
@@ -129,7 +164,7 @@ function listView(nodes, connections) {
 
 function forestView(waits) {
     if (waits.length === 0) return emptyState('good', 'No statement waits for a lock');
-    const roots = forestOf(waits);
+    const roots = forestOf(nearestWaits(waits));
     const ids = shownIds(roots);
     const { data } = query('blockers', connectionsQuery(sql`p.id IN (${ids})`), NOW_EVERY_MS);
     const connectionOf = (id) => data?.find((row) => row.id === id) ?? { id };

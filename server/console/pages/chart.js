@@ -25,8 +25,6 @@ function timeLabel(date, granularity) {
 function fixedOptions(chart) {
     return {
         labels: ['time', ...chart.series.map(({ name }) => name)],
-        legend: 'never',
-        legendFormatter: () => '', /* Its own has inline styles, which the policy forbids. */
         fillGraph: true,
         fillAlpha: 0.09,
         strokeWidth: 1.6,
@@ -69,6 +67,8 @@ function draw(element, chart) {
         drawn.graph.resize();
     } else {
         drawn?.graph.destroy();
+        /* The library's legend has inline styles, which the Content-Security-Policy forbids. */
+        Dygraph.PLUGINS = [Dygraph.Plugins.Axes, Dygraph.Plugins.Grid];
         const graph = new Dygraph(element, file, { ...fixedOptions(chart), ...options });
         drawn = { element, graph };
     }

@@ -3,12 +3,14 @@ import { h } from './dom.js';
 import { icon } from './icons.js';
 import { notify } from './notices.js';
 
-const KEYWORDS = new Set(`ADD ALL ALTER AND AS ASC BEGIN BETWEEN BY CALL CASE COLUMN COMMIT CREATE
-    CROSS DATABASE DELETE DESC DISTINCT DROP DUPLICATE ELSE END EXISTS EXPLAIN FOR FROM GROUP HAVING
-    IN INDEX INNER INSERT INTO INTERVAL IS JOIN KEY KILL LEFT LIKE LIMIT LOCK NOT NULL OFFSET ON OR
-    ORDER OUTER OVER REPLACE RIGHT ROLLBACK SELECT SET SHARE SHOW START TABLE THEN TRANSACTION
-    TRUNCATE UNION UPDATE USING VALUES WHEN WHERE WITH`.split(/\s+/));
+const KEYWORDS = new Set(`ADD ALL ALTER AND AS ASC BEGIN BETWEEN BY CALL CASE CHECK COLUMN COMMIT
+    CREATE CROSS DATABASE DEFAULT DELETE DESC DISTINCT DO DROP DUPLICATE ELSE END EXISTS EXPLAIN FOR
+    FROM FUNCTION GRANT GROUP HAVING IN INDEX INNER INSERT INTO INTERVAL IS JOIN KEY KILL LEFT LIKE
+    LIMIT LOCK NOT NULL OFFSET ON OR ORDER OUTER OVER PARTITION PRIMARY RECURSIVE REPLACE REVOKE
+    RIGHT ROLLBACK SCHEMA SELECT SET SHARE SHOW START TABLE THEN TO TRANSACTION TRUNCATE UNION
+    UNIQUE UPDATE USE USING VALUES WHEN WHERE WITH`.split(/\s+/));
 const TOKEN = /(`[^`]*`?|'(?:\\.|[^'\\])*'?|\/\*[^]*?(?:\*\/|$)|[\p{L}\p{N}_$]+|\?)/u;
+const DIGEST_NOISE = /`((?:``|[^`])*)`|\b([A-Z_]+) (?=\()| \. | [,)]|\( /g;
 const LINE_CHARACTERS_MAX = 240;
 const BLOCK_CHARACTERS_MAX = 8000;
 
@@ -27,9 +29,9 @@ function coloured(text, charactersMax) {
 /* Removes the quotes and spaces of a digest's text that a person would not write. */
 export function readableDigest(text) {
     const plain = (name) => /^[a-z_]\w*$/i.test(name) && !KEYWORDS.has(name.toUpperCase());
-    return text.replace(/`((?:``|[^`])*)`| \. | [,)]|\( /g, (match, name) => {
-        if (name === undefined) return match.trim();
-        return plain(name) ? name : match;
+    return text.replace(DIGEST_NOISE, (all, name, word) => {
+        if (name !== undefined) return plain(name) ? name : all;
+        return KEYWORDS.has(word) ? all : all.trim();
     });
 }
 

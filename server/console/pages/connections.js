@@ -46,8 +46,9 @@ export function connectionsFeed(search) {
     const feed = query('connections', sql`${connectionsQuery(isListed)}
         ORDER BY ${ORDERS[chosenOrder(ORDERS)]}, p.id LIMIT ${chosenRowCount()}`, NOW_EVERY_MS);
     if (!feed.error?.isDenied) return feed;
-    return query('own connections', sql`SELECT ${COLUMNS} FROM information_schema.processlist p
+    const own = query('own connections', sql`SELECT ${COLUMNS} FROM information_schema.processlist p
         WHERE ${isListed} ORDER BY ${ORDERS.time}, p.id LIMIT ${chosenRowCount()}`, NOW_EVERY_MS);
+    return { ...own, isRestricted: true };
 }
 
 export const clientOf = ({ user, host }) => (host ? `${user}@${host.replace(/:\d+$/, '')}` : user);
@@ -103,9 +104,10 @@ const LIST_COLUMNS = [
 export function connectionsCard(feed, search) {
     const controls = searchBox('Search connections');
     const order = chosenOrder(ORDERS);
-    return feedCard({ title: 'Connections', controls }, feed, (rows) => {
+    const note = feed.isRestricted && 'only those that you may see';
+    return feedCard({ title: 'Connections', note, controls }, feed, (rows) => {
         if (rows.length === 0 && search) return emptyState('neutral', 'No connection matches');
-        if (rows.length === 0) return emptyState('neutral', 'No client is connected');
+        if (rows.length === 0) return emptyState('neutral', 'No other connection');
         return [
             grid({ columns: LIST_COLUMNS, rows, order, keyOf: (row) => row.id }),
             gridFooter(rows.length, rows[0].all_count),

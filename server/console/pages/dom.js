@@ -97,6 +97,7 @@ function updateChildren(parent, children) {
         if (node === next) next = node.nextSibling;
         else parent.insertBefore(node, next);
         update(node, child);
+        if (child.properties?.autofocus && !kept.has(identity)) node.focus();
     }
 }
 

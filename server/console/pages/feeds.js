@@ -25,16 +25,19 @@ const TIMEOUT_S = 10;
 const FEEDS_MAX = 48;
 const ROWS_MAX = 10000;
 const GATEWAY_TIMEOUT = 504;
+const OUTDATED = { isOutdated: true, dueMs: 0 };
 
 const feeds = new Map(); /* By name, the least recently named first. */
 const loops = [];
 let wanted = new Set();
+let wantedBefore = new Set();
 
 export const refresh = { isPaused: false };
 
 function want(name, source, properties) {
     const feed = feeds.get(name) ?? { data: null, error: null, warnings: [] };
-    if (feed.source !== source) Object.assign(feed, { source, dueMs: 0, error: null });
+    if (feed.source !== source) Object.assign(feed, { source, error: null, ...OUTDATED });
+    if (!wantedBefore.has(feed)) Object.assign(feed, OUTDATED);
     feeds.delete(name);
     feeds.set(name, Object.assign(feed, properties));
     if (feeds.size > FEEDS_MAX) feeds.delete(feeds.keys().next().value);
@@ -43,8 +46,8 @@ function want(name, source, properties) {
 }
 
 /* Returns the feed of a statement, whose `data` are its rows, or null before the first answer. If
- * the statement of a name changes, the old rows remain until the new ones arrive. `previous` has
- * the `data` and `loadedMs` of the answer before, for rates. */
+ * the statement of a name changes, or the reader returns to a page, the old rows remain until new
+ * ones arrive, and `isOutdated` is set. `previous` is the feed as it was one answer before. */
 export function query(name, statement, everyMs = EVERY_MS) {
     return want(name, statement.text ?? statement, { isSql: true, everyMs });
 }
@@ -54,12 +57,11 @@ export function resource(path, everyMs = EVERY_MS) {
     return want(path, path, { isSql: false, everyMs });
 }
 
-export const isOutdated = (feed) => feed.data !== null && feed.source !== feed.loadedSource;
 export const wantedFeeds = () => [...wanted];
 
 /* Calls `view`, and from then on refreshes the feeds that it has named. */
 export function withFeeds(view) {
-    wanted = new Set();
+    [wantedBefore, wanted] = [wanted, new Set()];
     const description = view();
     for (const loop of loops) loop.wake?.();
     return description;
@@ -77,9 +79,9 @@ export function forgetFeeds() {
 
 function settle(feed, source, { data, warnings = [], error = null }) {
     const isSame = feed.loadedSource === source;
-    feed.error = error;
+    Object.assign(feed, { error, isOutdated: false });
     if (error === null) {
-        const previous = isSame ? { data: feed.data, loadedMs: feed.loadedMs } : null;
+        const previous = isSame ? { ...feed, previous: null } : null;
         const loadedMs = Date.now();
         Object.assign(feed, { data, warnings, previous, loadedSource: source, loadedMs });
     } else if (!isSame || error.isDenied) {
@@ -141,7 +143,7 @@ async function load(loop, batch) {
 }
 
 function isDue(feed) {
-    if (feed.dueMs === 0 || (feed.data === null && feed.error === null)) return true;
+    if (feed.dueMs === 0) return true;
     return !refresh.isPaused && !document.hidden && feed.dueMs <= performance.now();
 }
 

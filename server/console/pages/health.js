@@ -44,7 +44,8 @@ function verdict({ health, reason, next }, isStale) {
         h('div.grow', h('h1', { tabindex: -1 }, sentence),
             h('p.muted', isStale ? `The cluster was ${health} when the console last answered.`
                 : `The cluster is ${health}.`)),
-        next && h('div.row', muted('Next:'), next.startsWith('tessera ') ? command(next) : next));
+        health !== 'healthy' &&
+            h('div.row', muted('Next:'), next.startsWith('tessera ') ? command(next) : next));
 }
 
 function backupFigure(backups) {
@@ -87,11 +88,10 @@ function memoryFigure(nodes) {
     };
 }
 
-function summary({ nodes, shards, replicas, backups, followers }) {
+function summary({ nodes, shards, backups, followers }) {
     return figures([
         shareFigure('Nodes', nodes, ({ state }) => ['serving', 'spare'].includes(state), 'serving'),
-        shareFigure('Shards', shards, ({ copies }) => copies > 0,
-            `available, ${format.plural(replicas, 'replica')} wanted`),
+        shareFigure('Shards', shards, ({ copies }) => copies > 0, 'available'),
         memoryFigure(nodes),
         backupFigure(backups),
         lagFigure(followers),
@@ -148,8 +148,8 @@ export function healthPage() {
         nodesCard(feed),
         hostsCard(feed),
         followersCard(health),
-        h('div.halves', shardsCard(feed),
-            feedCard({ title: 'Recent events', note: 'as this console saw them' }, feed,
-                ({ events }) => eventsView(events.slice(0, EVENTS_MAX)))),
+        shardsCard(feed),
+        feedCard({ title: 'Recent events', note: 'as this console saw them' }, feed,
+            ({ events }) => eventsView(events.slice(0, EVENTS_MAX))),
     ];
 }

@@ -5,7 +5,7 @@
  */
 import { logOut, request, session } from './api.js';
 import { h, mount, redraw } from './dom.js';
-import { refresh, refreshNow, startFeeds, withFeeds } from './feeds.js';
+import { refresh, startFeeds, withFeeds } from './feeds.js';
 import * as format from './format.js';
 import { healthBadge, healthBanner, healthFeed, healthPage } from './health.js';
 import { icon } from './icons.js';
@@ -104,7 +104,6 @@ function application() {
 function onNavigation() {
     redraw();
     queueMicrotask(() => {
-        refreshNow();
         scrollTo(0, 0);
         const start = document.querySelector('main textarea') ?? document.querySelector('main h1');
         start?.focus({ preventScroll: true });

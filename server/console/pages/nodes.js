@@ -17,10 +17,9 @@ function usageBar(fraction, label) {
     return fraction == null ? muted(format.UNKNOWN) : bar(fraction, label, usageTone(fraction));
 }
 
-function roleOf({ role, shards = [], primary_of: primaries = [], note }) {
-    const duty = shards.length > 0 &&
-        muted(` · primary of ${primaries.length} of ${format.plural(shards.length, 'shard')}`);
-    return stacked([ROLE_NAMES[role] ?? format.capitalized(role), duty], note);
+function roleOf({ role, shards, primary_of: primaries, note }) {
+    const duty = shards.length > 0 && `primary of ${primaries.length} of ${shards.length} shards`;
+    return stacked(ROLE_NAMES[role] ?? format.capitalized(role), note || duty);
 }
 
 function rowMemoryOf({ memory_used: used, memory_bytes: limit }) {
@@ -30,7 +29,7 @@ function rowMemoryOf({ memory_used: used, memory_bytes: limit }) {
 
 function diskOf({ disk_used_bytes: used, disk_free_bytes: free }) {
     if (free == null) return muted(format.UNKNOWN);
-    return [used != null && `${format.bytes(used)} · `, muted(`${format.bytes(free)} free`)];
+    return stacked(`${format.bytes(free)} free`, used != null && `${format.bytes(used)} used`);
 }
 
 const cpuOf = ({ cpu_percent: busy }) =>

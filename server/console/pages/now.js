@@ -7,7 +7,8 @@ import { figures, heading } from './widgets.js';
 
 function totals(connections, waits, search) {
     const [all = { all_count: 0, all_active: 0, all_transactions: 0 }] = connections;
-    const waiterCount = waits && new Set(waits.map((wait) => wait.waiter)).size;
+    const isKnown = waits.data !== null && waits.warnings.length === 0;
+    const waiterCount = isKnown ? new Set(waits.data.map((wait) => wait.waiter)).size : null;
     return figures([
         { label: search ? 'Matching' : 'Connections', value: format.count(all.all_count) },
         { label: 'Running a statement', value: format.count(all.all_active) },
@@ -25,7 +26,7 @@ export function nowPage({ search }) {
     const waits = waitsFeed();
     return [
         heading('Now', 'The connections of all SQL daemons, and the locks for which they wait.'),
-        connections.data && totals(connections.data, waits.data, search),
+        connections.data && !connections.isRestricted && totals(connections.data, waits, search),
         blockersCard(waits),
         connectionsCard(connections, search),
         deadlocksCard(),

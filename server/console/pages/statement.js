@@ -24,7 +24,8 @@ function figuresOf(row) {
         },
         {
             label: 'Total time', value: format.picoseconds(row.total_time),
-            note: `${format.picoseconds(row.lock_time)} in lock waits`,
+            note: row.lock_time > 0 ? `${format.picoseconds(row.lock_time)} in lock waits`
+                : 'no lock waits',
         },
         {
             label: 'p99', value: format.picoseconds(row.p99_time),

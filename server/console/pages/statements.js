@@ -49,7 +49,7 @@ function listQuery(period, order, { search, own }) {
 function statementCell({ schema_name: schema, digest, text, full_scans: scans }, period) {
     if (digest === null) {
         return [h('strong', 'All other statements'),
-            h('div.note', 'They came when the table of digests was full.')];
+            h('div.note', 'They had no room in the table of digests.')];
     }
     return [
         h('a', { href: link('statement', { digest, schema, period }) },

@@ -2,7 +2,7 @@
 import { session } from './api.js';
 import { statementBlock } from './code.js';
 import { h } from './dom.js';
-import { isOutdated, wantedFeeds } from './feeds.js';
+import { wantedFeeds } from './feeds.js';
 import * as format from './format.js';
 import { icon } from './icons.js';
 import { editInQueryBox } from './query.js';
@@ -34,7 +34,11 @@ function failureView(error) {
 /* Returns `view(data)`, or the reason why the feed has no data. */
 export function content(feed, view) {
     if (feed.data === null) return feed.error ? failureView(feed.error) : skeleton();
-    return h('div.content', { 'aria-busy': isOutdated(feed) }, view(feed.data));
+    /* An empty answer would look like good news, although the daemons that know are silent. */
+    const isVoid = feed.data.length === 0 && feed.warnings.length > 0;
+    return h('div.content', { 'aria-busy': feed.isOutdated },
+        isVoid ? emptyState('warning', 'Not known right now', feed.warnings[0].message)
+            : view(feed.data));
 }
 
 const isStale = (feed) => feed.data !== null && feed.error !== null;
@@ -46,14 +50,14 @@ export function feedCard({ title, note, controls }, feed, view) {
         'aria-label': `Open the SQL of ${title} in the query box`,
         onclick: () => editInQueryBox(feed.source),
     }, icon('query'));
-    const asOf = isStale(feed) && badge('warning', `as of ${format.clock(feed.loadedMs)}`);
+    const asOf = isStale(feed) && badge('warning', `as of ${format.moment(feed.loadedMs)}`);
     return card({ title, note, controls: [asOf, controls, showSql] }, content(feed, view));
 }
 
 function staleBanner(feeds) {
     const [oldest] = feeds.filter(isStale).sort((a, b) => a.loadedMs - b.loadedMs);
     return oldest && banner('warning',
-        h('strong', `These figures are from ${format.clock(oldest.loadedMs)}. `),
+        h('strong', `These figures are from ${format.moment(oldest.loadedMs)}. `),
         `The page keeps trying to refresh them. ${errorText(oldest.error)}`);
 }
 

@@ -16,8 +16,9 @@ import { bar, emptyState, figures, heading, muted, searchBox, tableLink } from '
 
 export const SIZES_EVERY_MS = 15000;
 const TABLES_MAX = 10000;
-const SKEWED_FACTOR = 1.5;
-const SKEWED_ROWS_MIN = 1000; /* Hashing spreads fewer rows unevenly by chance. */
+/* These are the thresholds of `tessera status` (server/tool/status_skew.c). */
+const SKEW_FACTOR_MIN = 1.5;
+const EXCESS_ROWS_MIN = 10000;
 
 const sizeOf = (table) => table.row_bytes + table.index_bytes;
 const descending = (valueOf) => (a, b) => (valueOf(b) ?? -1) - (valueOf(a) ?? -1);
@@ -30,7 +31,7 @@ const ORDERS = {
     reads: descending((table) => table.reads),
     writes: descending((table) => table.writes),
     skew: descending(({ row_count: rows, most_rows: most }) =>
-        (rows < SKEWED_ROWS_MIN ? 0 : most / rows)),
+        (rows < EXCESS_ROWS_MIN ? 0 : most / rows)),
 };
 
 function sizesQuery(search) {
@@ -56,10 +57,10 @@ function ioQuery(search) {
 
 /* Shows which part of a table's rows one shard has. */
 export function shareBar(shardRows, rows) {
-    const shardCount = healthFeed().data?.shards.length ?? 0;
+    const evenRows = rows / (healthFeed().data?.shards.length || 1);
     const share = format.ratio(shardRows, rows);
     if (share === null) return muted(format.UNKNOWN);
-    if (rows < SKEWED_ROWS_MIN || share * shardCount < SKEWED_FACTOR) {
+    if (shardRows < SKEW_FACTOR_MIN * evenRows || shardRows < evenRows + EXCESS_ROWS_MIN) {
         return bar(share, format.percent(share), 'neutral');
     }
     return bar(share, `skewed, ${format.percent(share)}`, 'warning');

@@ -12,8 +12,9 @@ import { bar, emptyState, heading, muted, stacked } from './widgets.js';
 
 const EVERY_MS = 2000;
 const OPERATIONS = sql`SELECT * FROM tessera.operations ORDER BY elapsed_seconds DESC LIMIT 200`;
+/* The table is in the order of the events, while their times are only whole seconds. */
 const EVENTS = sql`SELECT UNIX_TIMESTAMP(time) * 1000 AS time_ms, severity AS level, message AS text
-    FROM tessera.events ORDER BY time DESC LIMIT 30`;
+    FROM tessera.events ORDER BY ROW_NUMBER() OVER () DESC LIMIT 30`;
 
 function amount(value, unit) {
     if (value === null) return format.UNKNOWN;
