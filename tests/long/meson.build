@@ -6,6 +6,7 @@ foreach script : [
     'backup.py',
     'benchmarks.py',
     'catchup.py',
+    'console.py',
     'differential.sh',
     'elastic.py',
     'ends.py',
