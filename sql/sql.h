@@ -96,8 +96,8 @@ struct sql_server_options {
     /* Enables a deliberate bug that the simulator must detect: of the pipelined reads that overlap,
      * only the scans that were sent ahead use the shared snapshot (READ-GROUP-2). */
     uint8_t splits_read_groups;
-    /* Enables a deliberate bug that the simulator must detect: the tables about statements have only
-     * the first page of each daemon (sql/catalog/monitor/statement_pages.h). */
+    /* Enables a deliberate bug that the simulator must detect: the tables about statements have
+     * only the first page of each daemon (sql/catalog/monitor/statement_pages.h). */
     uint8_t drops_statement_pages;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
