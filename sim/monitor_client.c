@@ -83,7 +83,7 @@ static void check_sizes(struct sql_client *client) {
     (void)number_seen(client, "SELECT COUNT(*) FROM tessera.operations");
 }
 
-/* Returns the runs of the client's own digests, or -1. The query makes the daemons send the texts. */
+/* Returns the runs of the client's own digests, or -1. The query fetches their texts too. */
 static int64_t own_runs_seen(struct sql_client *client) {
     return number_seen(client,
                        "SELECT CAST(IFNULL(SUM(count_star), 0) AS SIGNED) "

@@ -237,6 +237,7 @@ static enum status scan_wait_for_row(struct scan *scan) {
  * one. */
 static enum status scan_lock_rows(struct scan *scan) {
     struct lock_scan *locking = &scan->locking;
+    const uint64_t examined_before = scan->examined;
     for (;;) {
         enum status status = round_run(scan, ROUND_TENTATIVE);
         if (status != STATUS_OK) return status;
@@ -246,6 +247,10 @@ static enum status scan_lock_rows(struct scan *scan) {
             return STATUS_OK;
         }
         txn_retract_locks(scan->txn, locking->lock_round);
+        /* The next rounds meet these rows again, and each is to count once. */
+        struct txn_work *work = scan->txn->options.work;
+        if (work != NULL) work->examined_count -= scan->examined - examined_before;
+        scan->examined = examined_before;
         locking->until = cursor_keep(frontier, &locking->until_entry);
     }
 }

@@ -113,6 +113,12 @@ def test_rows_are_counted(scene, pair, sql, sent, examined, affected, no_index):
         sent, examined, affected, no_index)
 
 
+def test_a_locking_scan_of_many_replies_counts_each_row_once(pair):
+    run(pair[0], "CREATE TABLE wide (id INT PRIMARY KEY, s TEXT) SELECT id, REPEAT('x', 4000) AS s FROM t")
+    run(pair[0], "SELECT s FROM wide FOR UPDATE")
+    assert pick(summary(pair[1], "SELECT s FROM wide FOR UPDATE"), "sum_rows_sent sum_rows_examined") == (ROWS, ROWS)
+
+
 def test_only_full_scans_are_listed_as_such(pair):
     for sql in (SCAN, SCAN, POINT, "SELECT v FROM t ORDER BY id LIMIT 1"):
         run(pair[0], sql)
