@@ -115,9 +115,17 @@ static void put_creation(struct buffer *out, const struct schema *newest,
 
 /* Lists the session's table lock and the locks that it waits for. A table lock is stored before it
  * is granted, so it counts as held only after its wait. */
-static void put_exclusive(struct buffer *out, const struct metadata_wait *wait) {
+static void put_exclusive(struct buffer *out, const struct session *session) {
+    const struct metadata_wait *wait = session->metadata_wait;
     for (uint32_t i = 0; i < wait->held.count && wait->kind != METADATA_WAIT_TAKE; i++)
         put_lock(out, &(struct metadata_lock){wait->held.items[i], .kind = wait->held.kind});
+    /* A writer that the global read lock stops does not wait for the users of its table. */
+    if (wait->kind == METADATA_WAIT_USE && session->wait_state != NULL &&
+        strcmp(session->wait_state, WAITING_FOR_GLOBAL_LOCK) == 0) {
+        put_lock(out, &(struct metadata_lock){
+                          {.mode = TABLE_LOCK_WRITE}, .kind = METADATA_USE, .is_pending = true});
+        return;
+    }
     for (uint32_t i = 0; i < wait->wanted.count; i++)
         put_lock(out, &(struct metadata_lock){wait->wanted.items[i], .kind = wait->wanted.kind,
                                               .is_pending = true});
@@ -153,7 +161,7 @@ static void put_session(struct buffer *out, const struct session *session,
     put_uses(out, session, newest);
     put_outdated(out, session);
     put_named(out, session);
-    put_exclusive(out, wait);
+    put_exclusive(out, session);
     const struct table *changed =
         stage->kind == STAGE_NONE ? NULL : schema_table_by_id(newest, stage->table_id);
     if (changed != NULL) put_change(out, changed->definition);

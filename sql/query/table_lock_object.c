@@ -144,7 +144,7 @@ struct table_wait table_wait_open(const struct session *session) {
 const char *table_wait_state(const struct table_access *object) {
     enum ast_routine_kind kind;
     struct slice name;
-    if (object->mode == TABLE_LOCK_ALL_READ) return "Waiting for global read lock";
+    if (object->mode == TABLE_LOCK_ALL_READ) return WAITING_FOR_GLOBAL_LOCK;
     if (!routine_of_lock_name(object->table, &kind, &name)) return WAITING_FOR_TABLE;
     return kind == AST_FUNCTION ? "Waiting for stored function metadata lock"
                                 : "Waiting for stored procedure metadata lock";

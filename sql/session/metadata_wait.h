@@ -8,7 +8,8 @@
 
 #include "sql/session/table_use.h"
 
-#define WAITING_FOR_TABLE "Waiting for table metadata lock"
+#define WAITING_FOR_TABLE       "Waiting for table metadata lock"
+#define WAITING_FOR_GLOBAL_LOCK "Waiting for global read lock"
 
 struct session;
 

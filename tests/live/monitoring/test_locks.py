@@ -193,6 +193,18 @@ def test_an_alter_that_waits(connect, change):
     assert changing.result() is None
 
 
+def test_a_writer_waits_for_the_global_read_lock_and_not_for_its_table(connect):
+    locker, reader, writer, watcher = connect(0), connect(1), connect(1), connect(0)
+    reader.do("BEGIN", "SELECT * FROM t")
+    locker.do("FLUSH TABLES WITH READ LOCK")
+    writing = writer.start("UPDATE t SET v = 1")
+    watcher.sees("SELECT object_type, lock_type FROM performance_schema.metadata_locks WHERE lock_status = 'PENDING'",
+                 [("GLOBAL", "INTENTION_EXCLUSIVE")])
+    assert watcher.do("SELECT * FROM sys.schema_table_lock_waits") == []
+    locker.do("UNLOCK TABLES")
+    assert writing.result() is None
+
+
 def test_user_locks_threads_and_variables(connect):
     holder, waiter, watcher = connect(0), connect(1, program_name="waiter"), connect(0)
     holder.do("DO GET_LOCK('name', 0)", "SET @n = 7, @s = 'text', @nothing = NULL")
