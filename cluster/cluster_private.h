@@ -68,7 +68,7 @@ struct cluster {
     size_t row_cache_bytes;     /* The memory of all transactions' caches (ROW-CACHE-5). */
     uint64_t cached_read_count; /* The scans that such a cache has answered. */
     struct ddl_watch ddl_watch; /* Its `run` is NULL if none was set. */
-    struct deadlock_listener deadlock_listener; /* Its `take` is NULL if none was set. */
+    struct deadlock_listener deadlock_listener; /* Its `on_wait` is NULL if none was set. */
     struct list txns;                           /* All open transactions. */
     struct list free_txns, free_scans, free_parts, free_committers;
     struct list open_scans, open_calls, free_calls;

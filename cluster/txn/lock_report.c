@@ -170,7 +170,7 @@ void lock_report_on_deadlock_side(struct cluster *cluster, const struct message 
     const struct deadlock_listener *listener = &cluster->deadlock_listener;
     struct reader items = reader_of(side->items);
     struct report_item wanted, blocking;
-    if (listener->take == NULL || !report_item_next(&items, &wanted) ||
+    if (listener->on_wait == NULL || !report_item_next(&items, &wanted) ||
         !report_item_next(&items, &blocking) || wanted.kind != REPORT_ITEM_WANTED_LOCK ||
         blocking.kind != REPORT_ITEM_BLOCKING_LOCK)
         return;
@@ -183,5 +183,5 @@ void lock_report_on_deadlock_side(struct cluster *cluster, const struct message 
                                          .blocking = blocking.lock,
                                          .txn = is_waiting ? txn_of_lock(cluster, &wanted.lock)
                                                            : NULL};
-    listener->take(listener->context, &wait);
+    listener->on_wait(listener->context, &wait);
 }

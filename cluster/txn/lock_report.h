@@ -53,9 +53,9 @@ struct deadlocked_wait {
     struct reported_lock wanted, blocking;
     const struct txn *txn; /* It is NULL if the wait has already ended. */
 };
-/* `take` runs outside any fiber, so it must not wait. */
+/* `on_wait` runs outside any fiber, so it must not wait. */
 struct deadlock_listener {
-    void (*take)(void *context, const struct deadlocked_wait *wait);
+    void (*on_wait)(void *context, const struct deadlocked_wait *wait);
     void *context;
 };
 void cluster_set_deadlock_listener(struct cluster *cluster,

@@ -70,6 +70,9 @@ OTHERS = {
     "the pointer has the name of a statement's function, but only leads to the procedures of a backup":
         "sql/statement/backup.c:backup_run_call",
     "it has the type of a window's visitor, but only info_each_table calls it": "sql/catalog/monitor/table_window.c:window_add",
+    "the row of the process list passes its values to a row of another table":
+        "sql/catalog/monitor/threads.c:emit_process sql/catalog/monitor/threads.c:emit_thread "
+        "sql/catalog/monitor/metadata_locks.c:emit_upgrade",
     "views have VIEW_DEPTH_MAX levels": "sql/bind/view.c:add_view sql/bind/view.c:need_all",
     "JSON_TABLE has JSON_TABLE_LEVELS_MAX levels": "sql/expr/json/table.c:level_clear sql/expr/json/table.c:level_next",
     "%r and %T stand for patterns that contain neither": "sql/function/formats.c:scan_clock",
