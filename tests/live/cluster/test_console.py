@@ -181,3 +181,34 @@ def test_a_host_that_joins_has_a_console_even_without_a_sql_daemon():
         assert wait_until(lambda: [host["state"] for host in console.health()["hosts"]] == ["up", "up"])
         assert console.health()["is_reduced"] and 'node="meta2"' in console.ok("/metrics")
         assert "console of another host" in console.try_login().body["error"]["message"]
+
+
+@pytest.mark.slow
+def test_health_has_the_last_backup_and_the_lag_of_a_channel():
+    with Cluster(*EMBEDDED, "--binlog") as source, Cluster("--sql", "2") as cluster:
+        cluster.mysql(f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {source.port}, SOURCE_USER = 'root' FOR CHANNEL 'east';"
+                      "START REPLICA; CREATE USER plain")
+        cluster.tool("backup", "schedule", f"{cluster.directory}/backups", "--upload-every", "1s")
+        console = Console(cluster.console_url()).log_in()
+        assert wait_until(lambda: "last_backup_age_seconds" in console.health()["backups"])
+        assert wait_until(lambda: [(one["channel"], "lag_seconds" in one) for one in console.health()["followers"]] == [("east", True)])
+        assert cluster.directory in console.health()["backups"]["location"]
+        assert cluster.directory not in json.dumps(Console(console.url).log_in("plain").health())
+
+
+@pytest.mark.slow
+def test_a_first_visitor_sees_health_while_etcd_and_all_storage_are_down():
+    with Machine("first") as first, Machine("second") as second, Machine("third") as third:
+        invitation = first.found().invite()
+        for host in (second, third):
+            host.join(invitation, "--sql", "1")
+        for host in (first, second, third):
+            for node in host.nodes():
+                if node.startswith(("etcd", "store")):
+                    host.tool("kill", node)
+        third.tool("restart", "console")
+        visitor = Console(third.console_url())
+        assert wait_until(lambda: visitor.request("/api/health").status == 200)
+        health = visitor.health()
+        assert health["health"] == "unavailable" and len(health["hosts"]) == 3
+        assert len([node for node in health["nodes"] if node["role"] == "storage" and node["state"] != "serving"]) == 4

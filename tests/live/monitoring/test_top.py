@@ -53,6 +53,9 @@ def test_another_host_and_an_account_without_privileges(scene):
     root, onlooker, stranger = top(), top("--user", "onlooker"), top("--user", "stranger")
     assert root.returncode == 0 and "every shard has at least 2 of 2 copies" in root.stdout
     assert onlooker.returncode == 1 and "denied" in onlooker.stdout and "Running statements\nnone" in onlooker.stdout
+    for grant in ("PROCESS ON *.*", "SELECT ON performance_schema.*", "SELECT ON sys.*", "SELECT ON tessera.*"):
+        run(scene.connect(1), f"GRANT {grant} TO onlooker")
+    assert top("--user", "onlooker").returncode == 0
     assert stranger.returncode == 1 and "cannot log in: Access denied" in stranger.stderr
 
 
