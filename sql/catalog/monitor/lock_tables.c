@@ -10,10 +10,11 @@
 #define ROW_WORK 1024 /* The cost of one row, for waiter_count. */
 
 static enum status rows_of_survey(struct info_row *row,
-                                  enum status (*emit)(struct info_row *, struct lock_survey *)) {
+                                  enum status (*emit_all)(struct info_row *,
+                                                          struct lock_survey *)) {
     struct lock_survey survey;
     enum status status = lock_survey_take(row->session, &survey);
-    if (status == STATUS_OK) status = emit(row, &survey);
+    if (status == STATUS_OK) status = emit_all(row, &survey);
     lock_survey_close(&survey);
     return status;
 }
