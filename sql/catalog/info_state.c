@@ -188,6 +188,17 @@ static uint32_t put_row_locks(const struct sql_server *server, struct counter *o
     return ARRAY_COUNT(list);
 }
 
+static uint32_t put_rows(const struct work_counts *work, struct counter *out) {
+    const struct counter list[] = {
+        {"Innodb_rows_deleted", work->executed.rows_deleted, COUNTER_ADDS},
+        {"Innodb_rows_inserted", work->executed.rows_inserted, COUNTER_ADDS},
+        {"Innodb_rows_read", work->rows_examined, COUNTER_ADDS},
+        {"Innodb_rows_updated", work->executed.rows_updated, COUNTER_ADDS},
+    };
+    memcpy(out, list, sizeof list);
+    return ARRAY_COUNT(list);
+}
+
 static uint32_t put_logs(const struct sql_server *server, struct counter *out) {
     static const char *const names[QUERY_LOG_COUNT] = {
         [QUERY_LOG_SLOW] = "Tessera_slow_log_dropped",
@@ -216,6 +227,7 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
     count += put_row_locks(server, out + count);
     count += put_logs(server, out + count);
     out[count++] = (struct counter){"Ssl_accepts", server->counters.tls_accepts, COUNTER_ADDS};
+    count += put_rows(work, out + count);
     CHECK(count <= COUNTERS_MAX);
     return count;
 }

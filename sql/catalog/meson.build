@@ -29,6 +29,7 @@ sources = files(
     'limit.c',
     'metadata_deadlock.c',
     'metadata_lock.c',
+    'monitor/connection_counts.c',
     'monitor/deadlock_log.c',
     'monitor/engine_status.c',
     'monitor/hot_keys.c',
@@ -65,6 +66,6 @@ sources = files(
 
 # Turns the views of the sys schema into C arrays. Only built_in.c includes them.
 sql_headers += custom_target('sys_views',
-    input: files('sys/locks.sql', 'sys/statements.sql', 'sys/tables.sql'),
+    input: files('sys/locks.sql', 'sys/resources.sql', 'sys/statements.sql', 'sys/tables.sql'),
     output: 'sys_views.h',
     command: [find_program('python3'), files('sys/embed.py'), '@OUTPUT@', '@INPUT@'])

@@ -235,6 +235,15 @@ static enum status eval_thread(const struct expr *expr, struct eval_context *con
     return status;
 }
 
+/* Evaluates sys.ps_thread_id, for which NULL means the caller's connection. */
+static enum status eval_thread_or_own(const struct expr *expr, struct eval_context *context,
+                                      struct value *out) {
+    enum status status = eval_thread(expr, context, out);
+    if (status == STATUS_OK && value_is_null(out))
+        *out = value_of_int((int64_t)context->facts->connection_id);
+    return status;
+}
+
 /* Evaluates VALIDATE_PASSWORD_STRENGTH. It returns 0, as MySQL does without the validate_password
  * component. */
 static enum status eval_password_strength(const struct expr *expr, struct eval_context *context,
@@ -264,6 +273,8 @@ static const struct function functions[] = {
     {"SYS.FORMAT_STATEMENT", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION,
      resolve_utf8_text, eval_format_statement, 0},
     {"SYS.FORMAT_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_shown, eval_format_time, 0},
+    {"SYS.PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION,
+     function_resolve_int, eval_thread_or_own, 0},
     {"SYS.QUOTE_IDENTIFIER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_utf8_text,
      eval_quote_identifier, 0},
     {"VALIDATE_PASSWORD_STRENGTH", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int,

@@ -15,6 +15,7 @@
 #define SYSTEM_DATABASE SLICE_LITERAL("mysql")
 
 struct account_list;
+struct connection_counts;
 struct deadlock_log;
 struct digest_table;
 struct event_scheduler;
@@ -44,6 +45,7 @@ struct transaction_counts {
 struct work_counts {
     uint64_t questions;
     uint64_t shard_requests; /* The requests that have read or written rows in a shard. */
+    uint64_t rows_examined;
     struct exec_counts executed;
     struct transaction_counts transactions;
     uint64_t tallies[TALLY_COUNT + 1]; /* Statement counts, indexed by enum tally. */
@@ -68,6 +70,7 @@ struct sql_server {
     struct map sessions_by_id;
     struct map sessions_by_waiter;  /* It is never iterated, because its keys are addresses. */
     struct deadlock_log *deadlocks; /* sql/catalog/monitor/deadlock_log.c */
+    struct connection_counts *connection_counts;
     uint64_t statement_bytes_max, memory_bytes;
     uint64_t connections_bytes_max; /* global_connection_memory_limit */
     /* The counts of sessions that have ended or reset their counters. */

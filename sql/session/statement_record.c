@@ -464,6 +464,7 @@ void statement_record_finish(struct session *session) {
     struct sql_server *server = session->server;
     record->error_number = error_of(history)->number;
     measure(session, record);
+    session->counts.rows_examined += record->counts[STATEMENT_ROWS_EXAMINED];
     if (record->has_rare_counts) {
         history->counts_before = session->counts.executed;
         history->sum_before = plan_counts_sum(&history->counts_before);

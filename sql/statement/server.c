@@ -10,6 +10,7 @@
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/metadata_lock.h"
+#include "sql/catalog/monitor/connection_counts.h"
 #include "sql/catalog/monitor/deadlock_log.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
@@ -104,6 +105,7 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     const struct ddl_watch watch = {metadata_deadlock_search, server, METADATA_DEADLOCK_US / 1000};
     cluster_set_ddl_watch(options->cluster, &watch);
     map_open(&server->sessions_by_waiter, server->source);
+    server->connection_counts = connection_counts_open(server);
     server->deadlocks = deadlock_log_open(server);
     globals_load(server, options);
     query_logs_open(server);
@@ -130,6 +132,7 @@ void sql_server_close(struct sql_server *server) {
     account_list_close(server->accounts);
     map_close(&server->sessions_by_id);
     map_close(&server->sessions_by_waiter);
+    connection_counts_close(server->connection_counts);
     deadlock_log_close(server->deadlocks);
     slice_map_close(&server->redis_leaders);
     struct arena arena = server->arena; /* A copy, because the server lives in its own arena. */

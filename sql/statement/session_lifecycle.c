@@ -9,6 +9,7 @@
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/monitor/connection_counts.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/catalog/sql_peer.h"
@@ -134,6 +135,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     session->must_change_password = options->must_change_password;
     use_first(session, options->database);
     memory_begin_limits(session);
+    connection_counts_enter(session);
     list_push_last(&server->sessions, &session->link);
     void *before = map_put(&server->sessions_by_id, session->id, session);
     CHECK(before == NULL);
@@ -155,6 +157,7 @@ void session_close(struct session *session) {
     state_close(session);
     release_tables(session);
     session_flush_counts(session);
+    connection_counts_leave(session);
     list_remove(&session->link);
     void *removed = map_remove(&server->sessions_by_id, session->id);
     CHECK(removed == session);

@@ -63,6 +63,8 @@ static const struct show_column of_engines[] = {{"Engine", 0},  {"Support", 1},
 static const struct show_column of_processlist[] = {{"Id", 0},    {"User", 1},    {"Host", 2},
                                                     {"db", 3},    {"Command", 4}, {"Time", 5},
                                                     {"State", 6}, {"Info", 7}};
+static const struct show_column of_open_tables[] = {
+    {"Database", 0}, {"Table", 1}, {"In_use", 2}, {"Name_locked", 3}};
 static const struct show_column of_variables[] = {{"Variable_name", 0}, {"Value", 1}};
 static const struct show_column of_plugins[] = {
     {"Name", 0}, {"Status", 2}, {"Type", 3}, {"Library", 5}, {"License", 9}};
@@ -118,6 +120,7 @@ static const struct show_list lists[] = {
     {AST_SHOW_CHARSET, 0, I, "CHARACTER_SETS", COLUMNS(of_charsets), 0},
     {AST_SHOW_ENGINES, 0, I, "ENGINES", COLUMNS(of_engines), 0},
     {AST_SHOW_PROCESSLIST, 0, I, "PROCESSLIST", COLUMNS(of_processlist), 0},
+    {AST_SHOW_OPEN_TABLES, 0, "tessera", "open_tables", COLUMNS(of_open_tables), 0},
     {AST_SHOW_VARIABLES, 0, S, "session_variables", COLUMNS(of_variables), 0},
     {AST_SHOW_VARIABLES, SHOW_GLOBAL, S, "global_variables", COLUMNS(of_variables), 0},
     {AST_SHOW_STATUS, 0, S, "session_status", COLUMNS(of_variables), 0},
@@ -220,6 +223,7 @@ static uint32_t like_column(const struct show_list *list) {
     switch ((int)list->kind) {
     case AST_SHOW_PROCEDURE_STATUS:
     case AST_SHOW_FUNCTION_STATUS:
+    case AST_SHOW_OPEN_TABLES:
     case AST_SHOW_EVENTS: return 1;
     case AST_SHOW_TRIGGERS: return 2;
     }
@@ -389,6 +393,8 @@ static enum status find_place(struct show *show) {
     struct session *session = show->session;
     struct slice named = show->ast->schema.size > 0 ? show->ast->schema : show->ast->name.schema;
     uint32_t flags = show->list->flags;
+    /* Without FROM, this statement lists all databases instead of the current one. */
+    if (show->ast->kind == AST_SHOW_OPEN_TABLES) show->database = named;
     if ((flags & (SHOW_IN_DATABASE | SHOW_IN_TABLE)) == 0) return STATUS_OK;
     enum status status = catalog_database(session, named, &show->database);
     if (status != STATUS_OK) return status;

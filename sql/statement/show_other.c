@@ -202,15 +202,6 @@ static enum status show_relay_events(struct session *session, const struct ast_s
     return status;
 }
 
-static enum status show_open_tables(struct session *session) {
-    static const struct text_column columns[] = {{"Database", COLUMN_VARCHAR, 64},
-                                                 {"Table", COLUMN_VARCHAR, 64},
-                                                 {"In_use", COLUMN_BIGINT, 0},
-                                                 {"Name_locked", COLUMN_BIGINT, 0}};
-    show_send_columns(session, columns, ARRAY_COUNT(columns));
-    return STATUS_OK;
-}
-
 static enum status show_profiles(struct session *session) {
     static const struct text_column columns[] = {{"Query_ID", COLUMN_BIGINT, 0},
                                                  {"Duration", COLUMN_VARCHAR, 32},
@@ -261,7 +252,6 @@ enum status show_run(struct session *session, const struct ast_statement *statem
     case AST_SHOW_BINLOG_EVENTS: return show_binlog_events(session, show);
     case AST_SHOW_RELAYLOG_EVENTS: return show_relay_events(session, show);
     case AST_SHOW_REPLICAS: return show_replicas(session);
-    case AST_SHOW_OPEN_TABLES: return show_open_tables(session);
     case AST_SHOW_PROFILES: return show_profiles(session);
     case AST_SHOW_PRIVILEGES: return show_privileges(session);
     case AST_SHOW_BINARY_LOGS: return show_binary_logs(session);

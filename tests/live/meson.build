@@ -80,6 +80,7 @@ live_tests = {
     'limits/yielding': ['extended'],
     'monitoring/audit_log': [],
     'monitoring/cluster': [],
+    'monitoring/daily_queries': [],
     'monitoring/diagnose': [],
     'monitoring/locks': [],
     'monitoring/metrics': [],

@@ -1,9 +1,10 @@
-/* metadata_locks.c: the table performance_schema.metadata_locks.
+/* metadata_locks.c: the tables performance_schema.metadata_locks and tessera.open_tables.
  *
  * Most rows come from the sessions (metadata_lock.h). Two kinds need other sources, which are asked
  * only if some session may be waiting. The controller knows whether a running schema change waits
  * for a transaction, and the shards know the tables of the prepared XA branches.
  */
+#include "base/slice_map.h"
 #include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/monitor/lock_survey.h"
 #include "sql/catalog/monitor/threads.h"
@@ -174,4 +175,67 @@ enum status info_metadata_locks(struct info_row *row) {
     const bool shows_branches = has_waiter && viewer.sees_all &&
                                 cluster_format_level(session_cluster(self)) >= FORMAT_LEVEL_KEYS;
     return status == STATUS_OK && shows_branches ? emit_branches(row) : status;
+}
+
+/* ---- open_tables ---- */
+
+struct table_users {
+    uint64_t count, last_session_id;
+    bool is_name_locked;
+};
+
+static struct slice table_key(struct arena *arena, struct slice database, struct slice table) {
+    struct buffer key = buffer_of(arena);
+    buffer_append_sized(&key, database);
+    buffer_append(&key, table);
+    return buffer_slice(&key);
+}
+
+static void count_user(struct info_row *row, struct slice_map *tables,
+                       const struct session_locks *session) {
+    for (uint32_t i = 0; i < session->lock_count; i++) {
+        const struct metadata_lock *lock = &session->locks[i];
+        if (lock->kind > METADATA_CHANGE || lock->is_pending || has_lapsed(session, lock)) continue;
+        const struct slice key = table_key(row->arena, lock->object.database, lock->object.table);
+        struct table_users *users = slice_map_find(tables, key);
+        if (users == NULL) {
+            users = arena_new(row->arena, struct table_users);
+            slice_map_put(tables, key, users);
+        }
+        if (users->last_session_id != session->id) users->count++;
+        users->last_session_id = session->id;
+        users->is_name_locked |= lock->kind == METADATA_DDL;
+        waiter_count(row->session->waiter, key.size);
+    }
+}
+
+static enum status emit_open_table(struct info_row *row, const struct table_definition *definition,
+                                   const struct table *base) {
+    if (base == NULL) return STATUS_OK;
+    const struct table_users *users =
+        slice_map_find(row->context, table_key(row->arena, definition->database, definition->name));
+    info_text(row, definition->database);
+    info_text(row, definition->name);
+    info_uint(row, users != NULL ? users->count : 0);
+    info_uint(row, users != NULL && users->is_name_locked);
+    return info_emit(row);
+}
+
+/* As in MySQL, whoever may see a table may see how many sessions of all accounts use it. */
+enum status info_open_tables(struct info_row *row) {
+    struct session *self = row->session;
+    const struct viewer viewer = {viewer_of(self).account, true};
+    struct session_locks_list list;
+    struct slice_map tables;
+    enum status status =
+        metadata_locks_collect(self->server, self->waiter, &viewer, row->arena, &list);
+    if (status != STATUS_OK) return status;
+    sql_peers_warn(self, &list.answers);
+    slice_map_open(&tables, session_source(self), self->server->options.seed);
+    for (uint32_t i = 0; i < list.count; i++) count_user(row, &tables, &list.items[i]);
+    row->context = &tables;
+    status = info_each_table(row, emit_open_table);
+    row->context = NULL;
+    slice_map_close(&tables);
+    return status;
 }

@@ -36,7 +36,8 @@ enum status session_rows_answer(struct sql_server *server, struct reader *questi
         [SUBJECT_DEADLOCKS] = deadlock_log_list,
         [SUBJECT_THREADS] = threads_list,
         [SUBJECT_ATTRIBUTES] = connect_attributes_list,
-        [SUBJECT_VARIABLES] = user_variables_list};
+        [SUBJECT_VARIABLES] = user_variables_list,
+        [SUBJECT_CONNECTION_COUNTS] = connection_counts_list};
     const uint8_t subject = reader_u8(question), head[HEAD_BYTES] = {0};
     struct session_list list = {server, viewer_decode(question, out->arena), out, false};
     if (question->failed || subject >= SUBJECT_COUNT) return STATUS_UNSUPPORTED;

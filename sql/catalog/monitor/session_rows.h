@@ -16,6 +16,7 @@ enum session_subject {
     SUBJECT_THREADS,      /* threads.c, like the following two */
     SUBJECT_ATTRIBUTES,
     SUBJECT_VARIABLES,
+    SUBJECT_CONNECTION_COUNTS, /* connection_counts.c */
     SUBJECT_COUNT
 };
 
@@ -36,6 +37,7 @@ void deadlock_log_list(struct session_list *list);
 void threads_list(struct session_list *list);
 void connect_attributes_list(struct session_list *list);
 void user_variables_list(struct session_list *list);
+void connection_counts_list(struct session_list *list);
 
 /* Builds this daemon's reply to SQL_PEER_SESSION_ROWS. Returns UNSUPPORTED for an unknown subject.
  */

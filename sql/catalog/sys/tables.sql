@@ -87,3 +87,25 @@ SELECT object_schema AS table_schema, object_name AS table_name, index_name AS i
 FROM performance_schema.table_io_waits_summary_by_index_usage
 WHERE index_name IS NOT NULL
 ORDER BY sum_timer_wait DESC, count_star DESC;
+
+CREATE VIEW `x$schema_tables_with_full_table_scans` AS
+SELECT object_schema AS object_schema, object_name AS object_name, count_read AS rows_full_scanned, sum_timer_wait AS latency
+FROM performance_schema.table_io_waits_summary_by_index_usage
+WHERE index_name IS NULL AND count_read > 0
+ORDER BY count_read DESC;
+
+CREATE VIEW schema_tables_with_full_table_scans AS
+SELECT object_schema, object_name, rows_full_scanned, FORMAT_PICO_TIME(x.latency) AS latency
+FROM sys.`x$schema_tables_with_full_table_scans` AS x
+ORDER BY rows_full_scanned DESC;
+
+-- As in MySQL, an index counts once for each of its columns.
+CREATE VIEW schema_object_overview AS
+SELECT MIN(db) AS db, object_type, COUNT(*) AS count
+FROM (SELECT table_schema AS db, table_type AS object_type FROM information_schema.tables
+    UNION ALL SELECT table_schema, CONCAT('INDEX (', index_type, ')') FROM information_schema.statistics
+    UNION ALL SELECT routine_schema, routine_type FROM information_schema.routines
+    UNION ALL SELECT trigger_schema, 'TRIGGER' FROM information_schema.triggers
+    UNION ALL SELECT event_schema, 'EVENT' FROM information_schema.events) AS o
+GROUP BY BINARY o.db, object_type
+ORDER BY 1, 2;
