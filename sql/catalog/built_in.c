@@ -24,31 +24,44 @@ static bool is_stored(struct session *session, struct slice database, struct sli
            catalog_view(session, database, name, &view);
 }
 
+/* Grants and stored names distinguish case, so another spelling is another table. */
+static bool is_named(const struct virtual_table *table, struct slice database, struct slice name) {
+    return slice_equal(table->definition->database, database) &&
+           slice_equal(table->definition->name, name);
+}
+
+static const struct sys_view *sys_view_of(struct slice database, struct slice name) {
+    if (!slice_equal(database, SYS_DATABASE)) return NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(sys_views); i++)
+        if (slice_equal(name, slice_of_text(sys_views[i].name))) return &sys_views[i];
+    return NULL;
+}
+
+bool built_in_has_name(const struct session *session, struct slice database, struct slice name) {
+    if (!built_in_is_database(database)) return false;
+    const struct virtual_table *table = info_schema_find(session->server->info, database, name);
+    return table != NULL ? is_named(table, database, name) : sys_view_of(database, name) != NULL;
+}
+
 const struct virtual_table *built_in_table(struct session *session, struct slice database,
                                            struct slice name) {
     const struct virtual_table *table = info_schema_find(session->server->info, database, name);
     if (table == NULL || !built_in_is_database(table->definition->database)) return table;
-    /* Grants and stored names distinguish case, so another spelling is another table. */
-    bool is_exact = slice_equal(table->definition->database, database) &&
-                    slice_equal(table->definition->name, name);
-    return is_exact && !is_stored(session, database, name) ? table : NULL;
+    return is_named(table, database, name) && !is_stored(session, database, name) ? table : NULL;
 }
 
 bool built_in_or_stored_view(struct session *session, struct slice database, struct slice name,
                              struct view *view_out) {
     if (view_find(session, database, name, view_out)) return true;
-    if (!slice_equal(database, SYS_DATABASE) || is_stored(session, database, name)) return false;
-    for (size_t i = 0; i < ARRAY_COUNT(sys_views); i++) {
-        if (!slice_equal(name, slice_of_text(sys_views[i].name))) continue;
-        *view_out = (struct view){.definer = SLICE_LITERAL("`mysql.sys`@`localhost`"),
-                                  .database = SYS_DATABASE,
-                                  .algorithm = SLICE_LITERAL("TEMPTABLE"),
-                                  .text = slice_of_text(sys_views[i].query),
-                                  .is_invoker = true,
-                                  .collation = COLLATION_DEFAULT};
-        return true;
-    }
-    return false;
+    const struct sys_view *view = sys_view_of(database, name);
+    if (view == NULL || is_stored(session, database, name)) return false;
+    *view_out = (struct view){.definer = SLICE_LITERAL("`mysql.sys`@`localhost`"),
+                              .database = SYS_DATABASE,
+                              .algorithm = SLICE_LITERAL("TEMPTABLE"),
+                              .text = slice_of_text(view->query),
+                              .is_invoker = true,
+                              .collation = COLLATION_DEFAULT};
+    return true;
 }
 
 struct slice built_in_view_name(uint32_t index) {

@@ -9,6 +9,9 @@
  *       hide them. SHOW DATABASES therefore lists neither schema, and the listing of a stored
  *       database has only stored objects.
  *   (BUILT-IN-3) Privileges on both schemas are granted and checked as on any database.
+ *   (BUILT-IN-4) Hiding a built-in object needs SUPER. The views of `sys`, the console and `tessera
+ *       top` read these names as an administrator, who would otherwise see forged rows, or run a
+ *       function of the database's owner with all privileges.
  */
 #ifndef SQL_CATALOG_BUILT_IN_H
 #define SQL_CATALOG_BUILT_IN_H
@@ -21,6 +24,8 @@
 bool built_in_is_database(struct slice database);
 /* Returns whether a client can select the database and list its tables. */
 bool built_in_or_stored_database(const struct session *session, struct slice database);
+/* Returns whether `sys` or `tessera` has a built-in table or view of this name, hidden or not. */
+bool built_in_has_name(const struct session *session, struct slice database, struct slice name);
 /* Finds a virtual table of any schema, or returns NULL if it is missing or hidden (BUILT-IN-1). */
 const struct virtual_table *built_in_table(struct session *session, struct slice database,
                                            struct slice name);

@@ -4,7 +4,7 @@
  */
 #include "sql/statement/authorize.h"
 
-#include "sql/catalog/catalog.h"
+#include "sql/catalog/built_in.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 
@@ -44,6 +44,25 @@ static enum status on_stored(struct session *session, uint64_t needed,
     enum status status = catalog_database(session, name->schema, &database);
     return status == STATUS_OK ? privilege_check_table(session, needed, database, name->object)
                                : status;
+}
+
+/* Checks the right to create an object that hides a built-in one (BUILT-IN-4). */
+static enum status for_hiding(struct session *session, struct slice database, struct slice name) {
+    if ((privilege_global(session) & PRIVILEGE(SUPER)) != 0) return STATUS_OK;
+    struct arena *arena = session->frame->arena;
+    return diagnostics_error_text(session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
+                                  "Access denied; you need the SUPER privilege to create '%.192s' "
+                                  "in '%s', because it could hide a built-in object of that schema",
+                                  arena_text(arena, name), arena_text(arena, database));
+}
+
+/* Checks privileges on the name that a table or view is about to get. */
+static enum status on_new_name(struct session *session, uint64_t needed,
+                               const struct ast_name *name) {
+    const struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
+    enum status status = on_stored(session, needed, name);
+    if (status != STATUS_OK || !built_in_has_name(session, database, name->object)) return status;
+    return for_hiding(session, database, name->object);
 }
 
 static bool is_temporary(const struct session *session, const struct ast_name *name) {
@@ -96,7 +115,7 @@ enum status needs_for_create_table(struct session *session, const struct ast_sta
     enum status status =
         create->is_temporary
             ? on_database(session, PRIVILEGE(CREATE_TEMPORARY_TABLES), create->table.schema)
-            : on_stored(session, needed, &create->table);
+            : on_new_name(session, needed, &create->table);
     if (status != STATUS_OK) return status;
     return create->is_like ? on_table(session, PRIVILEGE(SELECT), &create->like)
                            : on_parents(session, create);
@@ -110,7 +129,7 @@ static enum status for_alter_action(struct session *session, const struct ast_na
     switch ((int)action->kind) {
     case AST_ALTER_RENAME_TABLE:
         status = on_table(session, PRIVILEGE(ALTER) | PRIVILEGE(DROP), table);
-        return status == STATUS_OK ? on_stored(session, of_new_name, &action->table) : status;
+        return status == STATUS_OK ? on_new_name(session, of_new_name, &action->table) : status;
     case AST_ALTER_EXCHANGE_PARTITION:
         status = on_stored(session, of_exchange, table);
         return status == STATUS_OK ? on_stored(session, of_exchange, &action->table) : status;
@@ -161,7 +180,7 @@ enum status needs_for_rename_table(struct session *session, const struct ast_sta
         status = on_stored(session, PRIVILEGE(ALTER) | PRIVILEGE(DROP), &rename->from.items[i]);
         if (status == STATUS_OK)
             status =
-                on_stored(session, PRIVILEGE(CREATE) | PRIVILEGE(INSERT), &rename->to.items[i]);
+                on_new_name(session, PRIVILEGE(CREATE) | PRIVILEGE(INSERT), &rename->to.items[i]);
     }
     return status;
 }
@@ -169,8 +188,8 @@ enum status needs_for_rename_table(struct session *session, const struct ast_sta
 enum status needs_for_view(struct session *session, const struct ast_statement *statement) {
     const struct ast_create_view *view = statement->create_view;
     bool replaces = view->or_replace || statement->kind == AST_ALTER_VIEW;
-    return on_stored(session, PRIVILEGE(CREATE_VIEW) | (replaces ? PRIVILEGE(DROP) : 0),
-                     &view->name);
+    return on_new_name(session, PRIVILEGE(CREATE_VIEW) | (replaces ? PRIVILEGE(DROP) : 0),
+                       &view->name);
 }
 
 enum status needs_for_database(struct session *session, const struct ast_statement *statement) {
@@ -235,7 +254,13 @@ static enum status on_routine(struct session *session, uint64_t needed, enum ast
 
 enum status needs_for_create_routine(struct session *session,
                                      const struct ast_statement *statement) {
-    return on_database(session, PRIVILEGE(CREATE_ROUTINE), statement->routine->name.schema);
+    const struct ast_name *name = &statement->routine->name;
+    const struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
+    enum status status = on_database(session, PRIVILEGE(CREATE_ROUTINE), name->schema);
+    /* Many spellings of a function's name are equal, so every function in sys counts. */
+    const bool may_hide =
+        statement->routine->kind == AST_FUNCTION && slice_equal(database, SYS_DATABASE);
+    return status == STATUS_OK && may_hide ? for_hiding(session, database, name->object) : status;
 }
 
 enum status needs_for_change_routine(struct session *session,

@@ -67,6 +67,22 @@ def test_a_database_of_the_same_name_keeps_its_objects_and_its_dump(scene):
     assert len(run(root, "SELECT * FROM tessera.nodes")) == 5
 
 
+def test_only_an_administrator_can_hide_a_built_in_object(scene, tessera_only):
+    root = scene.connect()
+    for statement in ("CREATE USER owner", "GRANT ALL ON tessera.* TO owner", "GRANT ALL ON sys.* TO owner"):
+        run(root, statement)
+    owner = scene.connect(user="owner", database=None)
+    for statement in ("CREATE DATABASE sys", "CREATE DATABASE tessera", "USE tessera", "CREATE TABLE t (a INT)", "CREATE VIEW v AS SELECT 1",
+                      "CREATE TABLE sys.nodes (a INT)", "CREATE TEMPORARY TABLE nodes (a INT)", "CREATE FUNCTION f() RETURNS INT NO SQL RETURN 1"):
+        run(owner, statement)
+    for statement in ("CREATE VIEW lock_waits AS SELECT 1", "CREATE TABLE tessera.shards LIKE t", "RENAME TABLE v TO w, w TO lock_waits",
+                      "ALTER TABLE t RENAME TO sys.processlist", "CREATE OR REPLACE VIEW sys.`x$statement_analysis` AS SELECT 1",
+                      "CREATE FUNCTION sys.Format_Statement(s TEXT) RETURNS TEXT NO SQL SQL SECURITY INVOKER RETURN s"):
+        assert error_of(owner, statement) == 1227, statement
+    for statement in ("DROP USER owner", "DROP DATABASE tessera", "DROP DATABASE sys"):
+        run(root, statement)
+
+
 def test_the_tables_agree_with_the_cluster(scene):
     root = scene.connect(1)
     run(root, "CREATE TABLE t (id INT PRIMARY KEY)")
