@@ -6,6 +6,7 @@
  */
 #include "sql/catalog/info_schema.h"
 
+#include "base/utf8.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
@@ -263,8 +264,20 @@ bool info_wants(struct info_row *row, struct slice database, struct slice table)
     return row->wants(row->to, row->values, known);
 }
 
+/* Any account can put ill-formed bytes into its statement or the name of its lock. Many client
+ * libraries would then fail on the administrator's whole result, so each becomes '?'. */
+static void text_repair(struct value *value, struct arena *arena) {
+    if (value->kind != VALUE_STRING || value->collation != COLLATION_UTF8MB3_GENERAL_CI) return;
+    struct slice text = value_slice(value);
+    if (utf8_is_valid(text)) return;
+    (void)!charset_convert(CHARSET_UTF8MB4, CHARSET_UTF8MB3, text, arena, &text);
+    *value = value_of_string(text, value->collation);
+}
+
 enum status info_emit(struct info_row *row) {
     CHECK(row->at == row->count);
+    for (uint32_t i = 0; i < MIN(row->count, 8 * (uint32_t)sizeof row->columns); i++)
+        if ((row->columns >> i & 1) != 0) text_repair(&row->values[i], row->arena);
     row->at = 0;
     return row->emit(row->to, row->values);
 }

@@ -7,6 +7,7 @@
 #include "sql/catalog/monitor/engine_status.h"
 
 #include "row/format/branch_name.h"
+#include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/monitor/deadlock_log.h"
 #include "sql/catalog/monitor/lock_survey.h"
@@ -215,6 +216,8 @@ enum status engine_status_text(struct session *session, struct slice *text_out) 
     lock_survey_close(&survey);
     buffer_printf(&out, "----------------------------\nEND OF INNODB MONITOR OUTPUT\n"
                         "============================\n");
-    *text_out = buffer_slice(&out);
+    /* A statement may have ill-formed bytes, which become '?'. */
+    (void)!charset_convert(CHARSET_UTF8MB4, CHARSET_UTF8MB3, buffer_slice(&out), out.arena,
+                           text_out);
     return status;
 }

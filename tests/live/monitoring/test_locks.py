@@ -60,6 +60,19 @@ def row_lock_counters(session):
     return {name[len("Innodb_row_lock_"):]: int(value) for name, value in session.do("SHOW GLOBAL STATUS LIKE 'Innodb_row_lock%'")}
 
 
+def test_ill_formed_text_does_not_break_the_administrators_client(connect, tessera_only):
+    blocker, victim, watcher = connect(0), connect(1), connect(0)
+    blocker.do("BEGIN", "UPDATE t SET v = 1 WHERE id = 10", "DO GET_LOCK(0xff41, 0)")
+    waiting = victim.pool.submit(victim.connection.query, b"UPDATE t SET v = 2 /* \xfe */ WHERE id = 10")
+    shown = "UPDATE t SET v = 2 /* ? */ WHERE id = 10"
+    watcher.sees("SELECT waiting_query FROM tessera.lock_waits", [(shown,)])
+    for sql in ("SHOW FULL PROCESSLIST", "TABLE information_schema.innodb_trx", "TABLE performance_schema.threads", "SHOW ENGINE INNODB STATUS"):
+        assert shown in str(watcher.do(sql)), sql
+    assert "'?a'" in str(watcher.do("TABLE performance_schema.metadata_locks")).lower()
+    blocker.do("ROLLBACK")
+    waiting.result()
+
+
 def test_a_blocker_and_its_victim(connect):
     blocker, victim, watcher = connect(0), connect(1), connect(1)
     before = row_lock_counters(watcher)
