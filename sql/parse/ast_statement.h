@@ -386,6 +386,7 @@ struct ast_statement {
     /* The number of literals that became parameters for the plan cache. It is 0 without
      * PARSE_LIFT_LITERALS. */
     uint32_t literal_count;
+    uint32_t parse_mode;    /* The bits of enum parse_mode with which `source` was parsed. */
     bool begins_in_comment; /* `source` begins inside an executable comment. */
     struct ast_local_clauses local_clauses;
     union {

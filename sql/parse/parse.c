@@ -343,6 +343,7 @@ enum status parse_statement(struct arena *arena, const struct parse_input *input
     }
     result->statement = p->statement;
     result->statement->source = statement_source(p, first.data);
+    result->statement->parse_mode = input->mode;
     result->statement->begins_in_comment = ahead.in_executable;
     result->statement->parameter_count = p->parameter_count;
     result->statement->literal_count = p->literal_count;

@@ -9,7 +9,6 @@
 
 #include "sql/common/redact.h"
 #include "sql/parse/grammar.h"
-#include "sql/parse/lexer.h"
 
 /* What the tokens so far say about a literal that would come next. */
 struct context {
@@ -46,9 +45,7 @@ static bool is_literal(const struct token *token) {
            token->kind == TOKEN_HEX_STRING || token->kind == TOKEN_BIT_STRING;
 }
 
-void secrets_append_without(struct slice text, uint32_t mode, size_t bytes_max,
-                            struct buffer *out) {
-    struct lexer lexer = lexer_of(text, 0, mode);
+void secrets_append_without(struct lexer lexer, size_t bytes_max, struct buffer *out) {
     struct context context = {0};
     for (const uint8_t *end = NULL; out->size < bytes_max;) {
         const struct token token = lexer_next(&lexer);

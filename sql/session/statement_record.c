@@ -10,7 +10,7 @@
 #include "sql/common/quote.h"
 #include "sql/common/redact.h"
 #include "sql/parse/grammar.h"
-#include "sql/parse/lexer.h"
+#include "sql/parse/secrets.h"
 #include "sql/session/digest_table.h"
 #include "sql/session/log/query_log.h"
 #include "sql/session/session.h"
@@ -40,6 +40,7 @@ struct statement_history {
     struct slice text;
     const struct value *parameters;
     uint32_t parameter_count;
+    uint32_t parse_mode; /* The mode in which `text` was parsed. */
     /* SHOW WARNINGS replaces the frame's diagnostics by those of the statement before it. */
     const struct diagnostics *diagnostics;
     const struct condition *error; /* The error from statement_record_fail, or NULL. */
@@ -117,10 +118,12 @@ void statement_record_describe(struct session *session, enum statement_origin or
                                struct slice text) {
     session->record->origin = origin;
     history_of(session)->text = trimmed(text);
+    history_of(session)->parse_mode = session->settings->parse_mode;
 }
 
 void statement_record_set_parameters(struct session *session, const struct value *values,
-                                     uint32_t count) {
+                                     uint32_t count, uint32_t parse_mode) {
+    history_of(session)->parse_mode = parse_mode;
     history_of(session)->parameters = values;
     history_of(session)->parameter_count = count;
     if (query_log_is_on(session->server, QUERY_LOG_GENERAL)) general_log_statement(session);
@@ -274,7 +277,7 @@ static struct slice text_with_parameters(const struct session *session, size_t b
     if (history->parameter_count == 0) return history->text;
     const size_t enough = bytes_max + UTF8_BYTES_MAX;
     const struct slice text = slice_part(history->text, 0, enough);
-    struct lexer lexer = lexer_of(text, 0, session->settings->parse_mode);
+    struct lexer lexer = lexer_of(text, 0, history->parse_mode);
     struct buffer out = buffer_of(arena);
     const uint8_t *copied = text.data;
     for (uint32_t count = 0; count < history->parameter_count && out.size <= bytes_max;) {
@@ -303,6 +306,22 @@ struct slice statement_record_text(const struct session *session, size_t bytes_m
                                    struct arena *arena) {
     bool is_complete;
     return full_text(session, bytes_max, arena, &is_complete);
+}
+
+struct slice statement_record_logged_text(const struct session *session, size_t bytes_max,
+                                          struct arena *arena) {
+    const struct statement_history *history = history_of(session);
+    const struct slice text = statement_record_text(session, bytes_max, arena);
+    const bool is_parsed =
+        session->record->origin == STATEMENT_QUERY || session->record->origin == STATEMENT_EXECUTE;
+    if (!is_parsed || redact_passwords(text, arena).data == text.data) return text;
+    struct buffer tokens = buffer_of(arena);
+    const struct slice start = slice_part(history->text, 0, bytes_max);
+    secrets_append_without(lexer_of(start, 0, history->parse_mode), bytes_max, &tokens);
+    if (start.size == history->text.size && tokens.size < bytes_max) return buffer_slice(&tokens);
+    tokens.size = start_of(buffer_slice(&tokens), bytes_max - CUT_MARK.size).size;
+    buffer_append(&tokens, CUT_MARK);
+    return buffer_slice(&tokens);
 }
 
 /* ---- events ---- */

@@ -84,9 +84,10 @@ void statement_record_begin(struct session *session);
  * stay valid until the statement ends. */
 void statement_record_describe(struct session *session, enum statement_origin origin,
                                struct slice text);
-/* Gives the values of the text's `?` parameters, which must stay valid until the statement ends. */
+/* Gives the values of the text's `?` parameters, which must stay valid until the statement ends,
+ * and the mode in which the text was prepared. */
 void statement_record_set_parameters(struct session *session, const struct value *values,
-                                     uint32_t count);
+                                     uint32_t count, uint32_t parse_mode);
 /* Returns the digest of a statement that was parsed with `mode`, for the frame's database. The
  * caller must pass it to digest_release. It may yield the fiber if the statement is long. */
 struct statement_digest *statement_record_digest_of(struct session *session,
@@ -111,6 +112,11 @@ void statement_record_finish(struct session *session);
  * the statement's arena is reset. */
 struct slice statement_record_text(const struct session *session, size_t bytes_max,
                                    struct arena *arena);
+/* Does the same for the logs, once the statement has been parsed. A text that may have a password
+ * loses only its passwords, comments and parameter values, and not all its rest. A client could
+ * otherwise hide any statement from the logs, after a comment that names a password. */
+struct slice statement_record_logged_text(const struct session *session, size_t bytes_max,
+                                          struct arena *arena);
 
 /* ---- current and recent statements (statement_event.h) ---- */
 

@@ -407,7 +407,8 @@ void session_execute(struct session *session, struct prepared_statement *prepare
                      struct result_sink *sink) {
     prepared_begin_execution(session, prepared, sink);
     const struct value *kept = sent_values(session, prepared, values);
-    statement_record_set_parameters(session, kept, prepared->ast->parameter_count);
+    statement_record_set_parameters(session, kept, prepared->ast->parameter_count,
+                                    prepared->parse_mode);
     bool may_have_cursor = cursor == CURSOR_READ && prepared->ast->kind == AST_SELECT;
     enum status status = statement_check_password(session, prepared->ast->kind);
     if (status == STATUS_OK) status = statement_admit(session);

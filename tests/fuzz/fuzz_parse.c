@@ -2,7 +2,8 @@
  *
  * The first byte of the input chooses the SQL mode, and the rest is the statement. An accepted
  * statement is printed, and a printed query must parse again. parse_normalise must count the same
- * literals as the parser. The fast path for rows of literals must agree with the grammar.
+ * literals as the parser. The fast path for rows of literals must agree with the grammar. The
+ * statement's digest and its text for the logs must be bounded.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -10,11 +11,14 @@
 #include "sql/parse/ast_print.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
+#include "sql/parse/secrets.h"
+#include "sql/parse/statement_digest.h"
 #include "tests/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 enum { KEY_MAX = 1 << 16, LITERAL_MAX = 256, MODES = PARSE_LIFT_LITERALS - 1 };
+enum { LOGGED_BYTES_MAX = 256 };
 
 static void check_printed(struct arena *arena, const struct ast_statement *statement) {
     bool is_tree = statement->kind == AST_SELECT || statement->kind == AST_INSERT ||
@@ -59,6 +63,15 @@ static void check_key(struct slice text, uint32_t mode, const struct ast_stateme
     if (statement != NULL) CHECK(normalised.literal_count == statement->literal_count);
 }
 
+static void check_monitored(struct arena *arena, const struct ast_statement *statement) {
+    CHECK(statement_digest_text(statement, statement->parse_mode, NULL, arena).size <= UINT16_MAX);
+    struct buffer logged = buffer_of(arena);
+    struct lexer lexer = lexer_of(statement->source, 0, statement->parse_mode);
+    lexer.in_executable = statement->begins_in_comment;
+    secrets_append_without(lexer, LOGGED_BYTES_MAX, &logged);
+    CHECK(logged.size <= 3 * LOGGED_BYTES_MAX);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) return 0;
     struct chunks chunks = chunks_open();
@@ -71,6 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     bool parses = parse_statement(&arena, &input, &result) == STATUS_OK;
     CHECK(result.next_offset <= text.size);
     if (parses) check_printed(&arena, result.statement);
+    if (parses) check_monitored(&arena, result.statement);
     if (!parses) CHECK(result.error.number != 0);
     check_packed(&arena, &input, &result);
     check_key(text, mode, parses ? result.statement : NULL);

@@ -488,6 +488,7 @@ static void take_plain(struct steps_parser *r) {
     struct ast_statement *statement = part.statement;
     check_allowed(r, statement);
     statement->source = slice_of(from, (size_t)(part.content_end - from));
+    statement->parse_mode = r->p->lexer.mode;
     bool has_rows = statement->kind == AST_SELECT || statement->kind == AST_SHOW ||
                     statement->kind == AST_DESCRIBE ||
                     (statement->kind == AST_EXPLAIN && statement->explain->into.size == 0);

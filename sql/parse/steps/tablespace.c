@@ -144,6 +144,7 @@ struct ast_statement *steps_tablespace(struct steps_parser *r) {
     if (ast->new_name.size == 0) take_options(r, ast);
     struct ast_statement *statement = build_inner(r->p, kind, ast);
     statement->source = slice_of(from, (size_t)(r->p->content_end - from));
+    statement->parse_mode = r->p->lexer.mode;
     steps_take_end(r);
     return statement;
 }

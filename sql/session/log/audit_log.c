@@ -5,6 +5,8 @@
  *   (AUDIT-LOG-2) A daemon numbers its entries from 1, so a gap shows that entries were dropped.
  *   (AUDIT-LOG-3) Only the passwords are removed from a statement, and not the text after them. A
  *       client could otherwise hide the rest of a statement behind a comment that names a password.
+ *   (AUDIT-LOG-4) The text is split into tokens exactly as the parser did. A client could otherwise
+ *       change sql_mode between PREPARE and EXECUTE, so that a part of it looks like a comment.
  */
 #include "row/json/json_build.h"
 #include "sql/parse/secrets.h"
@@ -126,8 +128,9 @@ static struct json_builder statement_entry_begin(struct session *session,
         json_add_slice(&entry, "database", session->frame->database);
     json_add_text(&entry, "command", ast_statement_name(statement));
     struct buffer text = buffer_of(entry.arena);
-    secrets_append_without(statement->source, session->settings->parse_mode, STATEMENT_BYTES_MAX,
-                           &text);
+    struct lexer lexer = lexer_of(statement->source, 0, statement->parse_mode); /* AUDIT-LOG-4 */
+    lexer.in_executable = statement->begins_in_comment;
+    secrets_append_without(lexer, STATEMENT_BYTES_MAX, &text);
     json_add_slice(&entry, "statement", slice_part(buffer_slice(&text), 0, STATEMENT_BYTES_MAX));
     if (text.size >= STATEMENT_BYTES_MAX) json_add_bool(&entry, "truncated", true);
     if (statement->kind == AST_SET) add_globals(&entry, session->server, statement->set);

@@ -59,7 +59,7 @@ void general_log_statement(struct session *session) {
                           : record->origin == STATEMENT_EXECUTE ? "Execute"
                                                                 : "Query";
     struct general_entry entry = entry_of(session, command, arena);
-    entry.argument = statement_record_text(session, QUERY_LOG_TEXT_BYTES_MAX, arena);
+    entry.argument = statement_record_logged_text(session, QUERY_LOG_TEXT_BYTES_MAX, arena);
     entry_log(session->server, &entry, arena);
 }
 

@@ -209,6 +209,6 @@ void slow_log_on_end(struct session *session) {
         .database = session_database(session),
         .text = record->origin == STATEMENT_PREPARE
                     ? SLICE_LITERAL("administrator command: Prepare")
-                    : statement_record_text(session, QUERY_LOG_TEXT_BYTES_MAX, arena)};
+                    : statement_record_logged_text(session, QUERY_LOG_TEXT_BYTES_MAX, arena)};
     entry_log(server, &entry, arena);
 }

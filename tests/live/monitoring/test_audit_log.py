@@ -104,6 +104,17 @@ def test_a_client_can_neither_forge_nor_hide_an_entry(cluster, trail):
     assert trail.fields("ddl", "statement") == [(f"CREATE TABLE odd (a INT) COMMENT '{forged}'",), ("DROP TABLE odd",)]
 
 
+def test_a_statement_is_logged_as_it_was_parsed(trail):
+    for prepared_in, executed_in, sql in (("", "NO_BACKSLASH_ESCAPES", r"CREATE USER 'x\' -- ', shown"),
+                                          ("NO_BACKSLASH_ESCAPES", "", r"CREATE USER 'y\' IDENTIFIED BY 'hush'")):
+        for statement in (f"SET sql_mode = '{prepared_in}', @s = 0x{sql.encode().hex()}", "PREPARE s FROM @s", f"SET sql_mode = '{executed_in}'",
+                          "EXECUTE s"):
+            run(trail.root, statement)
+    run(trail.root, "/*!80000 CREATE USER z IDENTIFIED BY */ 'hush'")
+    assert [text for (text,) in trail.fields("privilege", "statement")] == [
+        r"CREATE USER 'x\' -- ', shown", r"CREATE USER 'y\' IDENTIFIED BY <secret>", "CREATE USER z IDENTIFIED BY <secret>"]
+
+
 def test_turning_the_log_off_and_on_is_logged(trail):
     for sql in ("SET GLOBAL tessera_audit_log = OFF", "CREATE TABLE unseen (a INT)", "SET GLOBAL tessera_audit_log = ON"):
         run(trail.root, sql)

@@ -190,6 +190,16 @@ def test_no_password_reaches_a_log(scene, root, tessera_only):
         assert "hush" not in text and "CREATE USER a IDENTIFIED BY <secret>" in text
 
 
+def test_naming_a_password_hides_no_statement(scene, root, tessera_only):
+    run(root, "SET GLOBAL slow_query_log = ON, GLOBAL general_log = ON")
+    app = logging_all(scene)
+    run(app, "/* identified by */ SELECT 'first'")
+    run(app, "SELECT 'set password hush', 'second'")
+    for name in ("slow_query_log_file", "general_log_file"):
+        text = text_of(root, name)
+        assert "SELECT 'first'" in text and "SELECT 'set password <secret>', 'second'" in text
+
+
 def test_a_file_name_reaches_no_other_file(scene, root, tessera_only):
     directory = os.path.dirname(path_of(root, "general_log_file"))
     for name in ("../tessera.log", f"{directory}/../tessera.log", "/tmp/elsewhere.log", "audit.jsonl", "slow.log.1", "a/b.log", ".log", "",
