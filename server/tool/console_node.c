@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "server/process/program.h"
 #include "server/tool/supervisor.h"
 
 #define AWAIT_US 10000000
@@ -14,6 +15,18 @@ void console_node_start(const struct deployment *deployment, struct start *start
     *start_out = (struct start){.node = DEPLOYMENT_CONSOLE};
     if (deployment->clients.has_no_console) return;
     (void)start_begin(deployment, start_out, start_need(deployment, &start_out->node), &inherited);
+    /* The command may end without waiting for the console, and `tessera down` may come next. */
+    start_await_supervisor(deployment, start_out);
+}
+
+void console_node_renew(const struct deployment *deployment) {
+    const int pid = deployment_node_pid(deployment, &DEPLOYMENT_CONSOLE);
+    if (pid == 0) console_node_print(deployment, "");
+    if (pid == 0 || program_is_run_by(pid)) return;
+    struct start start;
+    (void)supervisor_end(deployment, &DEPLOYMENT_CONSOLE, SUPERVISOR_END_NODE);
+    console_node_start(deployment, &start);
+    console_node_await(deployment, &start);
 }
 
 void console_node_await(const struct deployment *deployment, const struct start *start) {

@@ -17,5 +17,8 @@ void console_node_await(const struct deployment *deployment, const struct start 
 bool console_node_url(const struct deployment *deployment, char url_out[FILE_STATUS_BYTES_MAX]);
 /* Prints `before` and a line with the URL or the problem, unless the console is turned off. */
 void console_node_print(const struct deployment *deployment, const char *before);
+/* Restarts a console that runs another program than this command, as after an upgrade to a release
+ * in another directory. If none runs, it says how to start one. */
+void console_node_renew(const struct deployment *deployment);
 
 #endif

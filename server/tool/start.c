@@ -203,12 +203,10 @@ enum start_outcome starts_await(const struct deployment *deployment, struct star
     }
 }
 
-/* Waits until the supervisor that `start` has spawned holds its lock file or has exited.
- * supervisor_end finds a supervisor through that lock, so it would miss one that is starting. */
-static void await_supervisor(const struct deployment *deployment, const struct start *start) {
+void start_await_supervisor(const struct deployment *deployment, const struct start *start) {
     const struct timespec pause = {.tv_nsec = LOOK_NS};
     uint64_t end_us = clock_monotonic_us() + TIMEOUT_US;
-    while (waitpid(start->supervisor_pid, NULL, WNOHANG) == 0 && clock_monotonic_us() < end_us) {
+    while (start_has_supervisor(start) && clock_monotonic_us() < end_us) {
         struct supervisor_view supervisor;
         supervisor_inspect(deployment, &start->node, &supervisor);
         if (supervisor.pid != 0) return;
@@ -221,7 +219,7 @@ static void undo_role(const struct deployment *deployment, const struct start *s
     for (uint32_t i = count; i-- > 0;) {
         if (starts[i].node.role != role) continue;
         if (starts[i].supervisor_pid == 0 || starts[i].was_running) continue;
-        await_supervisor(deployment, &starts[i]);
+        start_await_supervisor(deployment, &starts[i]);
         supervisor_end(deployment, &starts[i].node, SUPERVISOR_KILL_NODE);
     }
 }

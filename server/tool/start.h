@@ -25,6 +25,9 @@ bool start_begin(const struct deployment *deployment, struct start *start, enum 
                  const struct inherited *inherited);
 /* Returns whether the supervisor that start_begin has spawned still runs. */
 bool start_has_supervisor(const struct start *start);
+/* Waits until that supervisor holds its lock file or has exited. supervisor_end finds a supervisor
+ * through that lock, so it would miss one that is starting. */
+void start_await_supervisor(const struct deployment *deployment, const struct start *start);
 
 /* Blocks SIGINT and SIGTERM, so that only starts_await receives them. */
 void starts_hold_signals(void);

@@ -8,6 +8,7 @@
 
 #include "base/version.h"
 #include "server/tool/admin_request.h"
+#include "server/tool/console_node.h"
 #include "server/tool/rolling.h"
 #include "server/tool/status_report.h"
 #include "server/tool/stop_wait.h"
@@ -142,5 +143,6 @@ int tool_upgrade(int argument_count, char **arguments) {
         rolling_upgrade(&call.deployment, is_forced ? ROLLING_FORCES : ROLLING_WAITS,
                         upgrade_choose) != 0)
         return 1;
+    console_node_renew(&call.deployment);
     return upgrade_conclude(&call.deployment);
 }
