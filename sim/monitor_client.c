@@ -7,6 +7,8 @@
 #define ABSENT_KEYS_MAX 200 /* A client also locks up to this many keys without a row. */
 /* The long statements of one client. Those of a daemon's clients fill more than one page. */
 #define OWN_DIGEST_COUNT 64
+/* A longer statement may have lost a reply, whose time then counts as that of a failover. */
+#define UNTROUBLED_US_MAX 150000
 
 /* Runs a query of one number. Returns -1 if it fails, or warns that its result is incomplete. */
 static int64_t number_seen(struct sql_client *client, const char *query) {
@@ -36,6 +38,51 @@ static int64_t locks_take(struct sql_client *client) {
     return is_locked ? 2 + (int64_t)absent_count : 0;
 }
 
+/* A statement of another client that waits for a lock. */
+struct seen_wait {
+    int64_t thread, event, waited_us;
+};
+
+/* Returns the number of the connection's latest statement, or -1. */
+static int64_t event_seen(struct sql_client *client, int64_t thread) {
+    return number_seen(client, arena_printf(&client->arena,
+                                            "SELECT event_id FROM performance_schema."
+                                            "events_statements_current WHERE thread_id = %lld",
+                                            (long long)thread));
+}
+
+/* Looks for a statement that waits for this client. waited_us is not positive if there is none. */
+static struct seen_wait wait_seen(struct sql_client *client) {
+    const char *waits = "FROM tessera.lock_waits WHERE blocking_pid = CONNECTION_ID()";
+    struct seen_wait seen = {
+        .thread =
+            number_seen(client, arena_printf(&client->arena, "SELECT waiting_pid %s", waits))};
+    if (seen.thread <= 0) return seen;
+    seen.event = event_seen(client, seen.thread);
+    seen.waited_us = number_seen(
+        client, arena_printf(&client->arena, "SELECT wait_microseconds %s AND waiting_pid = %lld",
+                             waits, (long long)seen.thread));
+    if (seen.event <= 0 || event_seen(client, seen.thread) != seen.event) seen.waited_us = 0;
+    return seen;
+}
+
+static void check_lock_time(struct sql_client *client, const struct seen_wait *seen) {
+    if (seen->waited_us <= 0) return;
+    sql_client_sleep(client, PAUSE_US_MAX / 4);
+    /* Clocks drift, so half of the time must do. */
+    const char *query =
+        arena_printf(&client->arena,
+                     "SELECT COUNT(*) FROM performance_schema.events_statements_history "
+                     "WHERE thread_id = %lld AND event_id = %lld AND mysql_errno = 0 "
+                     "AND lock_time DIV 1000000 < %lld AND timer_wait DIV 1000000 < %d",
+                     (long long)seen->thread, (long long)seen->event,
+                     (long long)seen->waited_us / 2, UNTROUBLED_US_MAX);
+    if (number_seen(client, query) > 0)
+        history_violation(client->options.common.history, FOUND_REPORT,
+                          "monitor: a statement's LOCK_TIME lacks its wait of %lld us",
+                          (long long)seen->waited_us);
+}
+
 static void check_own_locks(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     const int64_t held = sql_run(&answer, "BEGIN") ? locks_take(client) : 0;
@@ -50,6 +97,7 @@ static void check_own_locks(struct sql_client *client) {
         number_seen(client, "SELECT trx_rows_locked FROM information_schema.innodb_trx "
                             "WHERE trx_mysql_thread_id = CONNECTION_ID()");
     const bool is_wrong = (listed >= 0 && listed != held) || (counted >= 0 && counted != held);
+    const struct seen_wait seen = wait_seen(client);
     /* COMMIT also succeeds if one of those queries has ended the transaction. */
     const bool is_open = number_seen(client, "SELECT COUNT(*) FROM "
                                              "performance_schema.events_transactions_current "
@@ -58,6 +106,7 @@ static void check_own_locks(struct sql_client *client) {
         history_violation(client->options.common.history, FOUND_REPORT,
                           "monitor: of %lld locks, %lld were listed and %lld counted",
                           (long long)held, (long long)listed, (long long)counted);
+    check_lock_time(client, &seen);
 }
 
 static void check_others(struct sql_client *client) {

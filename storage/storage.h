@@ -57,6 +57,7 @@ enum planted_fault {
     FAULT_FORGET_ENTRY_OWNERS,
     /* A report on locks ends a transaction's list at the end of a page (LOCK-REPORT-1). */
     FAULT_FORGET_REPORT_CURSOR,
+    FAULT_OMIT_WAITS,         /* a reply does not tell how long its request has waited */
     FAULT_FORGET_NAMED_LOCKS, /* a new system primary starts without named locks (X14) */
     FAULT_UNFENCED_HOLDER,    /* a dead daemon's named locks are freed while it can write (X14) */
     /* A join that locks a batch of rows waits for a lock in mid-batch instead of restarting (X16).

@@ -1,4 +1,4 @@
-# Each entry stands for test_<name>.c, which tests sim/<name>.c.
+#Each entry stands for test_ < name>.c, which tests sim / < name>.c.
 sim_tests = [
     'sim',
 ]
@@ -10,8 +10,8 @@ foreach name : sim_tests
         suite: ['unit', 'sim'], timeout: 120)
 endforeach
 
-# Each entry has a world, the first and the last seed, and further suites. `./runtests --all` also
-# runs the first fifth of each range that is not extended under the sanitizers.
+#Each entry has a world, the first and the last seed, and further suites. `./ runtests-- all` also
+#runs the first fifth of each range that is not extended under the sanitizers.
 foreach seeds : [
     ['narrow', 1, 40, []],
     ['narrow', 41, 100, ['extended']],
@@ -68,8 +68,8 @@ endforeach
 
 test('census', sim_executable, args: ['--census', '144'], suite: ['simulator', 'seeds'], timeout: 600)
 
-# Some planted faults show in few seeds, so their search begins at a seed that has shown them. After
-# a change of the simulator, the search only takes longer.
+#Some planted faults show in few seeds, so their search begins at a seed that has shown them.After
+#a change of the simulator, the search only takes longer.
 first_seeds = {
     'abandon-job': 13,
     'admit-foreign': 31,
@@ -94,8 +94,8 @@ first_seeds = {
     'trust-directory': 52,
 }
 
-# A planted fault breaks one rule of the protocol on purpose. The test passes when the simulator's
-# checker for that rule detects it. sim/main.c has the list.
+#A planted fault breaks one rule of the protocol on purpose.The test passes when the simulator's
+#checker for that rule detects it.sim / main.c has the list.
 foreach fault : [
     'skip-sync',
     'skip-term-check',
@@ -120,6 +120,7 @@ foreach fault : [
     'forget-entry-owners',
     'forget-report-cursor',
     'ignore-silent-shard',
+    'omit-waits',
     'forget-named-locks',
     'unfenced-holder',
     'wait-in-batch',
