@@ -78,4 +78,9 @@ MUST_USE enum status cluster_table_sizes(struct cluster *cluster, struct waiter 
                                          struct table_size *sizes, uint32_t count,
                                          struct arena *arena);
 
+/* Works like cluster_sequence_peek, but returns UNAVAILABLE after timeout_us, unless that is 0. */
+MUST_USE enum status cluster_sequence_peek_within(struct cluster *cluster, struct waiter *waiter,
+                                                  const struct table *table, uint64_t timeout_us,
+                                                  uint64_t *next_out);
+
 #endif

@@ -78,6 +78,7 @@ struct allocation {
      * fiber is not woken, because that would cut its next wait short. */
     bool is_suspended;
     uint64_t count, at_least;
+    uint64_t timeout_us; /* If it is not 0, it also ends the wait for a request in flight. */
     uint64_t first;      /* The first value, once the allocation is granted. */
     enum status refusal; /* The error, if the allocation is refused. */
 };
@@ -323,20 +324,35 @@ static void allocation_queue(struct cluster *cluster, struct counter *counter,
     if (!is_in_flight) request_send(cluster, counter);
 }
 
+/* Suspends the fiber while the allocation is queued, but not beyond until_us. */
+static enum status allocation_suspend(struct allocation *allocation, uint64_t until_us) {
+    struct waiter *waiter = allocation->waiter;
+    const uint64_t deadline_before = waiter->deadline_us;
+    enum status status = STATUS_OK;
+    waiter->deadline_us = MIN(deadline_before, until_us);
+    allocation->is_suspended = true;
+    while (allocation->state == ALLOCATION_QUEUED && status == STATUS_OK) {
+        if (waiter->now_us >= until_us)
+            status = STATUS_UNAVAILABLE;
+        else if (waiter_wait(waiter, WAIT_AUTO_INCREMENT) == WAIT_CANCELLED)
+            status = STATUS_CANCELLED;
+    }
+    allocation->is_suspended = false;
+    waiter->deadline_us = deadline_before;
+    return status;
+}
+
 /* Queues the allocation and suspends the fiber until it is granted or fails. It retries lost
- * requests for up to REQUEST_TIMEOUT_US. */
+ * requests for up to its timeout, or else REQUEST_TIMEOUT_US. */
 static enum status allocation_await(struct cluster *cluster, struct counter *counter,
                                     struct allocation *allocation) {
     counter->user_count++;
     enum status status = announce(cluster, allocation->waiter);
-    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    const bool is_brief = allocation->timeout_us != 0;
+    uint64_t until_us = cluster->now_us + (is_brief ? allocation->timeout_us : REQUEST_TIMEOUT_US);
     while (status == STATUS_OK && allocation->state != ALLOCATION_GRANTED) {
         allocation_queue(cluster, counter, allocation);
-        allocation->is_suspended = true;
-        while (allocation->state == ALLOCATION_QUEUED && status == STATUS_OK)
-            if (waiter_wait(allocation->waiter, WAIT_AUTO_INCREMENT) == WAIT_CANCELLED)
-                status = STATUS_CANCELLED;
-        allocation->is_suspended = false;
+        status = allocation_suspend(allocation, is_brief ? until_us : UINT64_MAX);
         if (allocation->state == ALLOCATION_REFUSED) status = allocation->refusal;
         if (allocation->state != ALLOCATION_IDLE || status != STATUS_OK) break;
         status = cluster->now_us >= until_us
@@ -383,12 +399,19 @@ void cluster_sequence_forget(struct cluster *cluster, const struct table *table)
 
 enum status cluster_sequence_peek(struct cluster *cluster, struct waiter *waiter,
                                   const struct table *table, uint64_t *next_out) {
+    return cluster_sequence_peek_within(cluster, waiter, table, 0, next_out);
+}
+
+enum status cluster_sequence_peek_within(struct cluster *cluster, struct waiter *waiter,
+                                         const struct table *table, uint64_t timeout_us,
+                                         uint64_t *next_out) {
     if (table_is_temporary(table)) {
         *next_out = temp_table_of(table)->next_value;
         return STATUS_OK;
     }
     struct counter *counter = counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT);
-    struct allocation allocation = {.waiter = waiter, .first = counter->next};
+    struct allocation allocation = {
+        .waiter = waiter, .timeout_us = timeout_us, .first = counter->next};
     enum status status =
         counter->next < counter->end ? STATUS_OK : allocation_await(cluster, counter, &allocation);
     *next_out = MAX(allocation.first, MAX(table->definition->auto_increment, 1u));

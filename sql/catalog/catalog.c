@@ -6,8 +6,8 @@
  * compared byte by byte. Those that it lacks may be in the schemas of built_in.h.
  */
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/binlog.h"
 #include "sql/catalog/built_in.h"
+#include "sql/catalog/monitor/resources.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/parse/body_scan.h"
@@ -127,7 +127,7 @@ static enum status system_variable(const struct bind_catalog *base, enum ast_sco
         return diagnostics_error(session->frame->diagnostics, ER_INCORRECT_GLOBAL_LOCAL_VAR,
                                  info->name, "SESSION");
     *type_out = variable_column_type(variable);
-    return binlog_variable_read(session, scope, variable, value_out);
+    return resources_read_variable(session, scope, variable, value_out);
 }
 
 static enum status user_variable(const struct bind_catalog *base, struct slice name,

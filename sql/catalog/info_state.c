@@ -21,10 +21,11 @@ bool info_wants_name(struct info_row *row, const char *name) {
     return row->wants(row->to, row->values, 1);
 }
 
-/* Drivers list a few variables at each login, which must not wait for the stream nodes. */
+/* Drivers list a few variables at each login, which must not wait for other nodes. */
 static bool wants_variable(struct info_row *row, enum variable variable) {
-    return !binlog_variable_is_remote(variable) ||
-           info_wants_name(row, variable_info(variable)->name);
+    const bool is_remote =
+        binlog_variable_is_remote(variable) || variable == VARIABLE_innodb_buffer_pool_size;
+    return !is_remote || info_wants_name(row, variable_info(variable)->name);
 }
 
 static enum status rows_of_variables(struct info_row *row, enum ast_scope scope) {
@@ -35,7 +36,7 @@ static enum status rows_of_variables(struct info_row *row, enum ast_scope scope)
             scope != AST_SCOPE_GLOBAL || (variable_info(variable)->scope & VARIABLE_GLOBAL) != 0;
         if (!is_there || !wants_variable(row, variable)) continue;
         struct value value;
-        status = binlog_variable_read(row->session, scope, variable, &value);
+        status = resources_read_variable(row->session, scope, variable, &value);
         if (status != STATUS_OK) break;
         info_literal(row, variable_info(variable)->name);
         info_copy(row, variable_text(variable, &value, row->arena));
@@ -285,7 +286,7 @@ static uint64_t counter_named(const struct counter *counters, uint32_t count, co
 /* Emits the counters of row locks that are no sums over the SQL daemons. Only the shards know the
  * current waits, and they cannot tell below FORMAT_LEVEL_KEYS. */
 static enum status rows_of_row_locks(struct info_row *row, const struct counter *sums,
-                                     uint32_t sum_count) {
+                                     uint32_t sum_count, enum storage_health *health_io) {
     const uint64_t wait_count = counter_named(sums, sum_count, "Innodb_row_lock_waits");
     const uint64_t wait_ms = counter_named(sums, sum_count, "Innodb_row_lock_time");
     struct counter counters[] = {
@@ -297,6 +298,12 @@ static enum status rows_of_row_locks(struct info_row *row, const struct counter 
                                              LOCK_REPORT_WAIT_COUNT, row->arena, &reports);
     if (status == STATUS_CANCELLED) return status;
     counters[1].number = reports.wait_count;
+    if (reports.silent_count > 0) {
+        *health_io = STORAGE_IS_SILENT;
+        diagnostics_warn_text(row->session->frame->diagnostics, ER_UNKNOWN_ERROR,
+                              "%s is incomplete, because %u of the shards did not answer",
+                              counters[1].name, reports.silent_count);
+    }
     return rows_of_counters(row, counters, status == STATUS_OK ? 2 : 1);
 }
 
@@ -326,12 +333,14 @@ static enum status rows_of_status(struct info_row *row, enum ast_scope scope) {
     uint32_t count = counters_of_daemon(row->session->server, counters);
     enum status status = sql_peers_query(row->session, SQL_PEER_COUNTERS, SLICE_EMPTY, &answers);
     if (status != STATUS_OK) return status;
+    sql_peers_warn(row->session, &answers);
     for (uint32_t i = 0; i < answers.count; i++)
         counters_add(counters, count, answers.items[i].text, row->arena);
     if (scope != AST_SCOPE_GLOBAL) counters_take_own(row->session, counters);
     status = rows_of_counters(row, counters, count);
-    if (status == STATUS_OK) status = rows_of_row_locks(row, counters, count);
-    if (status == STATUS_OK) status = resources_emit_status(row);
+    enum storage_health health = STORAGE_MAY_ANSWER;
+    if (status == STATUS_OK) status = rows_of_row_locks(row, counters, count, &health);
+    if (status == STATUS_OK) status = resources_emit_status(row, health);
     return status == STATUS_OK ? rows_of_tls(row) : status;
 }
 

@@ -17,6 +17,8 @@
 #include "sql/common/engine.h"
 
 #define SIZES_WAIT_US 1000000
+/* This outlasts a failover, and still lets a listing answer during an outage. */
+#define COUNTER_WAIT_US 3000000
 
 #define CATALOG "def"
 
@@ -204,8 +206,8 @@ static void put_counter(struct info_row *row, const struct table *base) {
     if (base == NULL || table_auto_increment_column(base->definition) < 0 || !is_read(row, 1) ||
         row->lacks_counters) {
         info_null(row);
-    } else if (cluster_sequence_peek(session_cluster(session), session->waiter, base, &next) ==
-               STATUS_OK) {
+    } else if (cluster_sequence_peek_within(session_cluster(session), session->waiter, base,
+                                            COUNTER_WAIT_US, &next) == STATUS_OK) {
         info_uint(row, catalog_limit_counter(base->definition, next));
     } else {
         row->lacks_counters = true;

@@ -57,6 +57,12 @@ struct purge_counts {
     uint64_t rows, passes, failed_batches;
 };
 
+/* The memory for rows of all live storage daemons, when they last answered (resources.c). */
+struct row_memory {
+    uint64_t used_bytes, limit_bytes; /* They are 0 until then. */
+    uint64_t asked_us;
+};
+
 struct sql_server {
     struct sql_server_options options;
     /* Only for shared data. A session allocates from session_source. */
@@ -76,6 +82,7 @@ struct sql_server {
     /* The counts of sessions that have ended or reset their counters. */
     struct work_counts flushed_counts;
     struct quotas quotas;
+    struct row_memory row_memory;
     struct wait_total wait_totals[WAIT_REASON_COUNT]; /* The waits of all finished statements. */
     struct query_logs *logs; /* The slow, general and audit logs (sql/session/log/query_log.h). */
 

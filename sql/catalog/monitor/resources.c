@@ -5,10 +5,13 @@
  */
 #include "sql/catalog/monitor/resources.h"
 
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/monitor/survey.h"
 #include "sql/catalog/privilege.h"
 
 #define PAGE_BYTES 16384 /* InnoDB's page, the unit in which tools expect memory. */
+/* Some drivers list all variables at each login, so innodb_buffer_pool_size may be this old. */
+#define LIMIT_KEEP_US 10000000
 
 static uint64_t number_of(const struct json *object, const char *key) {
     return json_as_number(json_get(object, key));
@@ -224,22 +227,74 @@ static enum status variable_emit(struct info_row *row, const char *name, uint64_
     return info_emit(row);
 }
 
+/* Adds a storage daemon's figures. Returns false if it has not reported them. */
+static bool row_memory_add(struct row_memory *sum, struct slice report, struct arena *arena) {
+    struct json_reading reading = {0};
+    struct json reply;
+    if (json_read(report, arena, &reading, &reply) != STATUS_OK) return false;
+    sum->used_bytes += number_of(json_get(&reply, "store"), "memory_used");
+    sum->limit_bytes += number_of(json_get(&reply, "store"), "memory_bytes");
+    return true;
+}
+
+/* Updates server->row_memory. Returns CANCELLED, or UNAVAILABLE if a live storage daemon is silent
+ * or none is live. The old figures then stay, because a partial sum would look like a fact. */
+static enum status row_memory_refresh(struct session *session) {
+    struct row_memory sum = {.asked_us = session->waiter->now_us};
+    struct node_statuses statuses;
+    struct arena arena;
+    if (!cluster_is_ready(session_cluster(session))) return STATUS_UNAVAILABLE;
+    arena_open(&arena, session->server->source, 0);
+    enum status status = cluster_node_statuses(session_cluster(session), session->waiter,
+                                               SURVEY_STORAGE, &arena, &statuses);
+    for (uint32_t i = 0; status == STATUS_OK && i < statuses.configuration->node_count; i++)
+        if (node_status_is_wanted(&statuses.configuration->nodes[i], SURVEY_STORAGE) &&
+            !row_memory_add(&sum, statuses.texts[i], &arena))
+            status = STATUS_UNAVAILABLE;
+    arena_close(&arena);
+    if (status != STATUS_CANCELLED) session->server->row_memory.asked_us = sum.asked_us;
+    if (status == STATUS_OK && sum.limit_bytes == 0) return STATUS_UNAVAILABLE;
+    if (status == STATUS_OK) session->server->row_memory = sum;
+    return status;
+}
+
+enum status resources_read_variable(struct session *session, enum ast_scope scope,
+                                    enum variable variable, struct value *value_out) {
+    if (variable != VARIABLE_innodb_buffer_pool_size)
+        return binlog_variable_read(session, scope, variable, value_out);
+    const struct row_memory *memory = &session->server->row_memory;
+    const bool is_recent =
+        memory->asked_us != 0 && session->waiter->now_us < memory->asked_us + LIMIT_KEEP_US;
+    if (!is_recent && row_memory_refresh(session) == STATUS_CANCELLED)
+        return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
+    *value_out = settings_read(session, scope, variable);
+    value_out->u = memory->limit_bytes / PAGE_BYTES * PAGE_BYTES;
+    return STATUS_OK;
+}
+
 /* The memory for rows stands for the buffer pool, because it is what an administrator must watch.
- * Without a configuration the rows are left out, so that SHOW STATUS works in any outage. */
-static enum status pool_emit(struct info_row *row) {
+ * While it is unknown the rows are left out, so that SHOW STATUS works in any outage. */
+static enum status pool_emit(struct info_row *row, enum storage_health health) {
     static const char *const names[] = {
         "Innodb_buffer_pool_bytes_data", "Innodb_buffer_pool_pages_data",
         "Innodb_buffer_pool_pages_free", "Innodb_buffer_pool_pages_total"};
-    struct survey survey;
+    struct session *session = row->session;
     bool is_wanted = false;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) is_wanted |= info_wants_name(row, names[i]);
-    if (!is_wanted || !cluster_is_ready(session_cluster(row->session))) return STATUS_OK;
-    enum status status = survey_take(row, SURVEY_STORAGE, &survey);
-    uint64_t used_bytes = 0, limit_bytes = 0;
-    for (uint32_t i = 0; status == STATUS_OK && i < survey.configuration->node_count; i++) {
-        used_bytes += number_of(part_of(&survey, i, ROLE_STORAGE, "store"), "memory_used");
-        limit_bytes += number_of(part_of(&survey, i, ROLE_STORAGE, "store"), "memory_bytes");
-    }
+    if (!is_wanted) return STATUS_OK;
+    const bool may_skip =
+        health == STORAGE_IS_SILENT && session->server->row_memory.limit_bytes > 0;
+    enum status status = may_skip ? STATUS_UNAVAILABLE : row_memory_refresh(session);
+    if (status == STATUS_CANCELLED) return diagnostics_status(session->frame->diagnostics, status);
+    const uint64_t used_bytes = session->server->row_memory.used_bytes;
+    const uint64_t limit_bytes = session->server->row_memory.limit_bytes;
+    if (status != STATUS_OK)
+        diagnostics_warn_text(session->frame->diagnostics, ER_UNKNOWN_ERROR,
+                              "The figures of the buffer pool are %s, because a storage daemon has "
+                              "not answered",
+                              limit_bytes == 0 ? "missing" : "old");
+    status = STATUS_OK;
+    if (limit_bytes == 0) return status;
     const uint64_t total = limit_bytes / PAGE_BYTES;
     const uint64_t used = MIN(total, (used_bytes + PAGE_BYTES - 1) / PAGE_BYTES);
     const uint64_t numbers[ARRAY_COUNT(names)] = {used_bytes, used, total - used, total};
@@ -248,7 +303,7 @@ static enum status pool_emit(struct info_row *row) {
     return status;
 }
 
-enum status resources_emit_status(struct info_row *row) {
+enum status resources_emit_status(struct info_row *row, enum storage_health health) {
     /* No page of rows is ever read from a disk or written back, and no table uses the key cache. */
     static const char *const zeros[] = {"Innodb_buffer_pool_pages_dirty",
                                         "Innodb_buffer_pool_reads",
@@ -266,7 +321,7 @@ enum status resources_emit_status(struct info_row *row) {
                                    settings_global(server, VARIABLE_key_cache_block_size).u);
     for (size_t i = 0; i < ARRAY_COUNT(zeros) && status == STATUS_OK; i++)
         status = variable_emit(row, zeros[i], 0);
-    return status == STATUS_OK ? pool_emit(row) : status;
+    return status == STATUS_OK ? pool_emit(row, health) : status;
 }
 
 /* ---- replication ---- */

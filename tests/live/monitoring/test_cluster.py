@@ -18,6 +18,11 @@ def column(connection, sql):
     return [row[0] for row in run(connection, sql)]
 
 
+def warnings_of(connection, sql):
+    run(connection, sql)
+    return [warning[2] for warning in run(connection, "SHOW WARNINGS")]
+
+
 def operations(connection, columns, kind):
     return run(connection, f"SELECT {columns} FROM tessera.operations WHERE kind = '{kind}'")
 
@@ -33,7 +38,7 @@ def test_every_built_in_table_and_view_is_listed_and_can_be_read(scene):
             with root.cursor() as cursor:
                 cursor.execute(f"SELECT * FROM `{name}`")
                 assert [field[0] for field in cursor.description] == column(root, f"DESCRIBE `{name}`")
-            assert run(root, "SHOW WARNINGS") == ()
+            assert wait_until(lambda: not warnings_of(root, f"SELECT * FROM `{name}`")), name
     assert "SQL SECURITY INVOKER" in run(root, "SHOW CREATE VIEW sys.schema_unused_indexes")[0][1]
     assert run(root, "SELECT security_type FROM information_schema.views WHERE table_name = 'schema_unused_indexes'") == (("INVOKER",),)
     for statement in ("DELETE FROM tessera.nodes", "DROP TABLE tessera.nodes", "TRUNCATE tessera.nodes", "DROP DATABASE sys",
@@ -173,14 +178,38 @@ def test_silent_shards_give_unknown_values_and_warnings():
         root = pymysql.connect(host="127.0.0.1", port=alone.port, user="root")
         run(root, "CREATE DATABASE d")
         run(root, "CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY)")
+        pool = dict(run(root, "SHOW STATUS LIKE 'Innodb_buffer_pool_pages_total'"))
         pid = alone.pid("store1")
         os.kill(pid, signal.SIGSTOP)
         try:
             assert run(root, "SELECT table_rows, index_length FROM information_schema.tables WHERE table_schema = 'd'") == ((None, None),)
             assert [warning[2] for warning in run(root, "SHOW WARNINGS")] == ["Some sizes are unknown, because a shard has not answered"]
             assert run(root, "SELECT state, row_count FROM tessera.shards") == (("unavailable", None),)
+            assert pool.items() <= dict(run(root, "SHOW GLOBAL STATUS")).items()
+            assert warnings_of(root, "SHOW GLOBAL STATUS") == [
+                "Innodb_row_lock_current_waits is incomplete, because 1 of the shards did not answer",
+                "The figures of the buffer pool are old, because a storage daemon has not answered"]
+            assert warnings_of(root, "SELECT /*+ MAX_EXECUTION_TIME(9000) */ auto_increment FROM information_schema.tables "
+                                     "WHERE table_schema = 'd'") == ["Some AUTO_INCREMENT values are unknown, because a shard has not answered"]
         finally:
             os.kill(pid, signal.SIGCONT)
+        run(root, "INSERT INTO d.t VALUES ()")
+        assert run(root, "SELECT id FROM d.t") == ((1,),)
+
+
+def test_the_counters_warn_when_they_lack_a_sql_daemon():
+    with Cluster("--storage", "1", "--replicas", "1", "--sql", "2") as cluster:
+        root = pymysql.connect(host="127.0.0.1", port=cluster.sql_ports()[0], user="root")
+        assert wait_until(lambda: run(root, "SELECT COUNT(*) FROM tessera.nodes WHERE role = 'sql'") == ((2,),))
+#Without the controller, nobody declares the SQL daemon dead.
+        pids = [cluster.pid("meta1"), cluster.pid("sql2")]
+        try:
+            for pid in pids:
+                os.kill(pid, signal.SIGSTOP)
+            assert "1 of 2 SQL daemons did not answer" in warnings_of(root, "SHOW GLOBAL STATUS LIKE 'Questions'")[0]
+        finally:
+            for pid in pids:
+                os.kill(pid, signal.SIGCONT)
 
 
 def test_a_failover_shows_in_nodes_shards_and_events(scene):

@@ -51,6 +51,14 @@ def test_files_and_memory_count_each_replica(scene):
     check_a_megabyte_is_counted(scene.connect(1), 2)
 
 
+def test_the_size_of_the_buffer_pool_is_the_memory_for_rows(scene):
+    root = scene.connect(0)
+    limit = sum(node["detail"]["store"]["memory_bytes"] for node in scene.cluster.status()["nodes"] if node["role"] == "storage")
+    size = limit // 16384 * 16384
+    assert wait_until(lambda: run(root, "SELECT @@innodb_buffer_pool_size") == ((size,),))
+    assert dict(run(root, "SHOW GLOBAL VARIABLES"))["innodb_buffer_pool_size"] == str(size)
+
+
 def test_an_embedded_server_counts_only_once():
     with Cluster("--embedded") as cluster:
         cluster.mysql("CREATE DATABASE d")
