@@ -183,6 +183,7 @@ def runs_and_cancels_statements_in_the_query_box(scene, browser):
     browser.fill("textarea", "SELECT city, COUNT(*) FROM customers c\nJOIN orders o ON o.customer = c.id\nGROUP BY city ORDER BY 2")
     browser.click("button", "Run and analyze")
     browser.await_text(".measures", "3 rows")
+    browser.await_text(".plan-note", "Waits (ms)", "storage=")
     browser.screenshot("query-plan")
     root = scene.connect(user="root")
     sleepers = "SELECT COUNT(*) FROM information_schema.processlist WHERE info = 'SELECT SLEEP(250)'"

@@ -77,9 +77,20 @@ function menu(section) {
 
 const missingPage = () => emptyState('neutral', 'There is no such page', 'Choose one in the menu.');
 
+/* A fault in one page must not freeze the frame, or leave old figures that look current. */
+function guarded(view, parameters) {
+    try {
+        return view(parameters);
+    } catch (error) {
+        reportError(error);
+        return emptyState('bad', 'This page cannot be drawn',
+            `If loading it again does not help, please report this: ${error}`);
+    }
+}
+
 function frame({ page, parameters }, health, theme) {
     const { view = missingPage, section = page } = PAGES.get(page) ?? {};
-    const body = view(parameters);
+    const body = guarded(view, parameters);
     document.title = `${PAGES.has(page) ? format.capitalized(page) : 'Console'} · Tessera`;
     return h('div.frame', topBar(health, theme), menu(section),
         h('main', { key: page }, page !== 'health' && healthBanner(health), feedBanners(), body));

@@ -18,7 +18,8 @@ function usageBar(fraction, label) {
 }
 
 function roleOf({ role, shards, primary_of: primaries, note }) {
-    const duty = shards.length > 0 && `primary of ${primaries.length} of ${shards.length} shards`;
+    const shardCount = format.plural(shards.length, 'shard');
+    const duty = shards.length > 0 && `primary of ${primaries.length} of ${shardCount}`;
     return stacked(ROLE_NAMES[role] ?? format.capitalized(role), note || duty);
 }
 
@@ -82,7 +83,7 @@ function shardTile({ shard, primary, in_sync: inSync, copies }, wanted) {
     const tone = copies >= wanted ? 'good' : (copies === 0 ? 'bad' : 'warning');
     return h('li', { key: shard, class: tone, title: `In sync: ${inSync.join(', ')}` },
         h('strong', `Shard ${shard}`),
-        h('span', copies === 0 ? 'unavailable' : `${copies} of ${wanted} copies`),
+        h('span', copies === 0 ? 'unavailable' : `${copies} of ${format.plural(wanted, 'replica')}`),
         h('span.note', primary ? `primary ${primary}` : 'no primary'));
 }
 

@@ -52,9 +52,9 @@ function parseOperator(line) {
     };
 }
 
-/* Returns the top operators, and the lines that follow the tree, such as the planner's rules. */
+/* Returns the top operators, and the lines that follow the tree, which name the waits and rules. */
 function parsePlan(text) {
-    const [tree, ...notes] = text.trimEnd().split(/\n(?=[A-Z][a-z ]+: .*(?:\n[A-Z].*)*$)/);
+    const [tree, ...notes] = text.trimEnd().split(/\n(?=[A-Z][a-z ()]+: .*(?:\n[A-Z].*)*$)/);
     const path = [{ children: [] }];
     for (const line of tree.split(/\n(?= *-> )/)) {
         const indent = line.indexOf('-> ');

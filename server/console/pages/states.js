@@ -68,7 +68,8 @@ function incompleteBanner(feeds) {
 }
 
 function deniedBanner(feeds) {
-    const isDenied = ({ error, source }) => error?.isDenied && !source.startsWith('EXPLAIN');
+    /* A plan or a definition needs privileges on its own tables, which these grants lack. */
+    const isDenied = ({ error, source }) => error?.isDenied && !/^(?:EXPLAIN|SHOW)/.test(source);
     return feeds.some(isDenied) && banner('neutral',
         h('strong', `${session.account} lacks privileges for this page. `),
         'An administrator can grant them:', statementBlock(grantsText()));
