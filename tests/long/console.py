@@ -138,7 +138,7 @@ def shows_a_statement_with_its_sample_plan_and_slow_runs(scene, browser):
     for i in range(37):
         run(scene.connect(i % 2), f"SELECT city, SUM(total) FROM customers c JOIN orders ON customer = c.id WHERE total > {i} GROUP BY city")
     for period in ("1 hour", "All time", "5 minutes"):
-        browser.open("statements?search=group by city")
+        browser.open("statements?search=sum(total) from")
         browser.click(".choice button", period)
         browser.await_loaded()
         browser.await_text("tbody tr", "GROUP BY city", "full scan", " 37 ")
@@ -418,10 +418,15 @@ def walks_every_page_with_storage_and_etcd_down(scene, browser):
         browser.await_text(".verdict", "store1 and store2 are down", "tessera start")
         browser.await_text("[aria-label=Nodes] tr", "store1 down")
         browser.screenshot("outage-stranger")
+        browser.click("a", "Try to log in")
+        browser.await_text("form", "may be unable to check passwords")
     finally:
         scene.etcd.start(0)
         scene.cluster.tool("start")
+    expect(wait_until(lambda: "may be unable" not in browser.text(), 120), "the cluster does not recover")
     browser.log_in("admin", PASSWORD)
+    browser.await_text("nav")
+    browser.open("health")
     browser.await_text(".verdict", "All rows have 2 copies", seconds=120)
     for page in walk(browser, "recovered"):
         expect_no_trouble(browser, page)

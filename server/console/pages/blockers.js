@@ -42,17 +42,7 @@ const METADATA_WAITS = sql`SELECT w.owner_thread_id, COALESCE(b.owner_thread_id,
     WHERE w.lock_status = 'PENDING' AND b.lock_status = 'GRANTED'
     ORDER BY is_indirect LIMIT ${WAITS_MAX}`;
 
-/* A writer that waits for FLUSH TABLES WITH READ LOCK is listed with the table that it wants. */
-const GLOBAL_WAITS = sql`SELECT w.owner_thread_id, b.owner_thread_id, NULL,
-    'GLOBAL', NULL, NULL, NULL, NULL, 0
-    FROM performance_schema.metadata_locks b JOIN performance_schema.metadata_locks w
-    ON w.owner_thread_id <> b.owner_thread_id
-    WHERE b.object_type = 'GLOBAL' AND b.lock_type = 'SHARED' AND b.lock_status = 'GRANTED'
-    AND w.object_type <> 'USER LEVEL LOCK' AND w.lock_status = 'PENDING'
-    AND w.lock_type NOT IN ('SHARED', 'SHARED_READ', 'SHARED_READ_ONLY') LIMIT ${WAITS_MAX}`;
-
 const WAITS = sql`(${ROW_WAITS})
-    UNION ALL (${GLOBAL_WAITS})
     UNION ALL (${METADATA_WAITS})`;
 
 export const waitsFeed = () => query('lock waits', WAITS, NOW_EVERY_MS);

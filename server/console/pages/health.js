@@ -126,7 +126,8 @@ function followersCard({ followers = [] }) {
 
 function remarks({ is_reduced: isReduced, upgrade, backups }) {
     const reduced = session.user === null
-        ? 'This host cannot check passwords right now, so it shows this summary without a login.'
+        ? ['A login may fail right now, so this summary needs none. ',
+            h('a', { href: link('now') }, 'Try to log in')]
         : 'Addresses and notes are hidden, because your account lacks the PROCESS privilege.';
     return [
         isReduced && banner('neutral', reduced),

@@ -32,7 +32,7 @@ async function onSubmit(event) {
 function message(isHealthOpen) {
     if (form.error) return h('div', { role: 'alert' }, banner('bad', form.error.message));
     if (isHealthOpen) {
-        return banner('warning', 'This host cannot check passwords right now. ',
+        return banner('warning', 'This host may be unable to check passwords right now. ',
             h('a', { href: link('health') }, 'See the cluster’s health'), '.');
     }
     return session.hasExpired && banner('neutral', 'Your session has ended. Log in again.');

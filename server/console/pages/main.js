@@ -102,7 +102,7 @@ function application() {
     document.documentElement.dataset.theme = theme;
     if (!session.isKnown) return h('main.login', brand(), skeleton());
     const health = healthFeed();
-    /* The server shows the health without a login for as long as it cannot check passwords. */
+    /* The server shows the health without a login for as long as a login may be impossible. */
     const isHealthOpen = health.data?.can_log_in === false && health.error?.status !== 401;
     if (session.user !== null || (isHealthOpen && route.page === 'health')) {
         return [frame(route, health, theme), noticesView()];

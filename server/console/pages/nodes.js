@@ -83,7 +83,8 @@ function shardTile({ shard, primary, in_sync: inSync, copies }, wanted) {
     const tone = copies >= wanted ? 'good' : (copies === 0 ? 'bad' : 'warning');
     return h('li', { key: shard, class: tone, title: `In sync: ${inSync.join(', ')}` },
         h('strong', `Shard ${shard}`),
-        h('span', copies === 0 ? 'unavailable' : `${copies} of ${format.plural(wanted, 'replica')}`),
+        h('span', copies === 0 ? 'unavailable'
+            : `${copies} of ${format.plural(wanted, 'replica')}`),
         h('span.note', primary ? `primary ${primary}` : 'no primary'));
 }
 
