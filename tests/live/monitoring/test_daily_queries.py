@@ -63,7 +63,8 @@ def test_the_status_counts_rows(scene, root):
 
 def test_sys_sorts_statements_by_their_trouble(scene, root):
     def view(name, columns):
-        return run(root, f"SELECT {columns} FROM sys.{name} WHERE db = 'scene' AND BINARY query NOT LIKE '%sys%'")
+        return run(root, f"SELECT {columns} FROM sys.{name} WHERE db = 'scene' AND digest NOT IN (SELECT digest FROM performance_schema.events_statements_summary_by_digest "
+                         "WHERE digest_text LIKE '%sys%')")
 
     other = scene.connect(1)
     for table in ("events_statements_summary_by_digest", "table_io_waits_summary_by_index_usage"):
