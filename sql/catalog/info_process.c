@@ -73,11 +73,17 @@ static const char *state_name(const struct session *session, const struct lock_w
     return is_shown ? wait.text : stage_state(session->stage->kind);
 }
 
-static void connection_encode(const struct session *session, const char *state,
-                              size_t info_bytes_max, struct buffer *out) {
+/* Returns the statement that a connection runs. An account without PROCESS sees only its CALL,
+ * because it may have no right to read the procedure. */
+static struct slice shown_text(const struct session *session, const struct viewer *viewer) {
+    const struct slice inner = session->frame->procedure_text;
+    return viewer->sees_all && inner.size > 0 ? inner : session->command->text;
+}
+
+static void connection_encode(const struct session *session, const char *state, struct slice text,
+                              struct buffer *out) {
     uint64_t since_us = session->command->since_wall_us;
-    struct slice info = session->command->text;
-    info = redact_passwords(slice_part(info, 0, info_bytes_max), out->arena);
+    const struct slice info = redact_passwords(text, out->arena);
     const struct session_stage *stage = session->stage;
     /* A wait for a row lock is part of a stage, but a wait for a metadata lock is a stage itself.
      */
@@ -110,7 +116,8 @@ static void connections_encode(const struct sql_server *server, const struct vie
         const struct session *session = CONTAINER_OF(link, struct session, link);
         if (!viewer_sees(viewer, session)) continue;
         size_t room = buffer_slice(out).size < TEXTS_BYTES_MAX ? info_bytes_max : 0;
-        connection_encode(session, state_name(session, waiters), room, out);
+        connection_encode(session, state_name(session, waiters),
+                          slice_part(shown_text(session, viewer), 0, room), out);
     }
     lock_waiters_close(waiters);
 }

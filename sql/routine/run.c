@@ -152,12 +152,15 @@ static enum status run_statement(struct routine_run *run) {
     const struct query query = routine_bind(run, &step->fragment, &run->routine->queries[run->at]);
     enum status status = routine_check_reads(run, &step->fragment);
     if (status != STATUS_OK) return status;
+    const bool is_shown = !run->is_inner && run->ast->kind == AST_PROCEDURE;
+    if (is_shown) run->frame->procedure_text = step->fragment.text;
     if (step->targets.count > 0)
         status = routine_select_into(run, &query);
     else if (query.text.size > 0)
         status = query_run(session, &query);
     else
         status = run_by_host(run, step->fragment.statement);
+    if (is_shown) run->frame->procedure_text = SLICE_EMPTY;
     return status == STATUS_OK ? end_statement(run) : status;
 }
 

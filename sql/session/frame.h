@@ -78,6 +78,8 @@ struct frame {
      * form for the binlog (statement/logged.h). */
     const struct ast_statement *statement;
     enum status (*log_change)(struct session *session, struct ddl_change *change);
+    /* The query or DML statement of a stored procedure that is running, with ? for variables. */
+    struct slice procedure_text;
     struct slice selected; /* The value of DATABASE(). */
     /* The account on whose authority the statement runs. Read it with session_principal
      * (PRINCIPAL-1). */

@@ -6,6 +6,8 @@
  */
 #include "sql/catalog/monitor/open_transactions.h"
 
+#include "base/utf8.h"
+#include "sql/common/redact.h"
 #include "sql/session/statement_record.h"
 
 /* A transaction gets its number with its first lock. Until then its id is this bit and the
@@ -39,6 +41,14 @@ static uint64_t flags_of(struct session *session, const struct txn_facts *facts)
     return flags;
 }
 
+/* Returns the running statement. For a CALL, that is the procedure's own statement. */
+static struct slice query_of(const struct session *session, struct arena *arena) {
+    const struct slice inner =
+        slice_part(session->frame->procedure_text, 0, STATEMENT_TEXT_BYTES_MAX);
+    if (inner.size == 0) return statement_record_text(session, STATEMENT_TEXT_BYTES_MAX, arena);
+    return redact_passwords(slice_part(inner, 0, utf8_valid_size(inner)), arena);
+}
+
 void open_transaction_describe(struct session *session, const struct txn *txn, struct arena *arena,
                                struct value out[TRANSACTION_VALUE_COUNT]) {
     const struct txn_facts facts = txn_facts_of(txn);
@@ -60,8 +70,7 @@ void open_transaction_describe(struct session *session, const struct txn *txn, s
     out[TRANSACTION_DATABASE] = session_row_text(session_database(session));
     if (session->command->kind == COMMAND_SLEEPS) return;
     out[TRANSACTION_TABLES_IN_USE] = value_of_uint(session->pins.count);
-    out[TRANSACTION_QUERY] =
-        session_row_text(statement_record_text(session, STATEMENT_TEXT_BYTES_MAX, arena));
+    out[TRANSACTION_QUERY] = session_row_text(query_of(session, arena));
 }
 
 void open_transactions_list(struct session_list *list) {

@@ -1,4 +1,6 @@
 """What administrators ask besides digests and locks: connections, open tables, row counts and the smaller views of sys."""
+import concurrent.futures
+
 import pytest
 
 from live import wait_until
@@ -86,3 +88,24 @@ def test_sys_sorts_statements_by_their_trouble(scene, root):
                      "(SELECT MAX(avg_latency) FROM sys.`x$statement_analysis`)") == ((1,),)
     assert run(root, "SELECT sys.ps_thread_id(NULL) = PS_CURRENT_THREAD_ID(), "
                      "sys.ps_thread_id(CONNECTION_ID()) = PS_CURRENT_THREAD_ID()") == ((1, 1),)
+
+
+def test_a_waiting_procedure_shows_its_statement(scene, root):
+    inner = "UPDATE t SET a = 7 WHERE id = 3"
+    run(root, f"CREATE PROCEDURE p() BEGIN SELECT a INTO @a FROM t WHERE id = 1; {inner}; END")
+    run(root, "GRANT EXECUTE ON scene.* TO visitor")
+    blocker, caller = scene.connect(0), scene.connect(1, user="visitor")
+    info = f"SELECT info FROM information_schema.processlist WHERE id = {caller.thread_id()}"
+    run(blocker, "BEGIN")
+    run(blocker, "DELETE FROM t WHERE id = 3")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        call = pool.submit(run, caller, "CALL p()")
+        try:
+            assert wait_until(lambda: run(root, "SELECT waiting_query FROM sys.innodb_lock_waits") == ((inner,),), 20)
+            assert run(root, info) == ((inner,),)
+            if not scene.is_mysql:  # MySQL reveals the procedure's text.
+                assert run(scene.connect(user="visitor"), info) == (("CALL p()",),)
+        finally:
+            run(blocker, "ROLLBACK")
+        call.result()
+    assert wait_until(lambda: run(root, info) == ((None,),), 20)
