@@ -133,11 +133,11 @@ groups:
           description: "Commits wait for them. Check what else uses that disk."
 
       - alert: TesseraConnectionsNearLimit
-        expr: tessera_connections / tessera_connections_limit > 0.8
+        expr: sum by (job, instance) (tessera_connections) / max by (job, instance) (tessera_connections_limit) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.node }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} of max_connections."
+          summary: "The SQL daemons of {{ $labels.instance }} have {{ $value | humanizePercentage }} of max_connections."
           description: "SHOW PROCESSLIST shows which clients hold them."
 
   - name: tessera-workload

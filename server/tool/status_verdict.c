@@ -27,6 +27,7 @@ enum problem {
     PROBLEM_STOPPING,
     PROBLEM_NOT_READY,
     PROBLEM_MEMORY_FULL,
+    PROBLEM_CONNECTIONS_FULL,
     PROBLEM_UNSUPERVISED,
     PROBLEM_ETCD,
     PROBLEM_NOTED, /* The daemon serves, and its note describes another problem. */
@@ -55,6 +56,8 @@ static const struct {
     [PROBLEM_NOT_READY] = {"is not ready yet", "are not ready yet", "logs", "follow the log of"},
     [PROBLEM_MEMORY_FULL] = {"has no memory left for new rows", "have no memory left for new rows",
                              NULL, "delete rows, or raise --memory and restart"},
+    [PROBLEM_CONNECTIONS_FULL] = {"has reached max_connections", "have reached max_connections",
+                                  NULL, "raise max_connections, or KILL connections of"},
     [PROBLEM_UNSUPERVISED] = {"has no supervisor", "have no supervisor", "start", "supervise"},
     [PROBLEM_ETCD] = {"misses a member of etcd", "miss a member of etcd", NULL,
                       "check the member of etcd that is named in the note on"},
@@ -92,6 +95,21 @@ static bool node_is_told_to_exit(const struct status_report *report,
     return false;
 }
 
+static uint64_t node_sql_number(const struct node_state *node, const char *key) {
+    return json_as_number(json_get(json_get(node->reply, "sql"), key));
+}
+
+/* max_connections applies to all SQL daemons of a host together. */
+static bool node_refuses_clients(const struct status_report *report,
+                                 const struct node_state *node) {
+    const uint64_t limit = node_sql_number(node, "connections_max");
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < report->count && limit != 0; i++)
+        if (strcmp(report->nodes[i].host, node->host) == 0)
+            count += node_sql_number(&report->nodes[i], "connections");
+    return limit != 0 && count >= limit;
+}
+
 static enum problem problem_of(const struct status_report *report, const struct node_state *node) {
     const struct json *store = json_get(node->reply, "store");
     if (node->reply == NULL && node_is_told_to_exit(report, node)) return PROBLEM_NONE;
@@ -109,6 +127,7 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (node_store_number(node, "memory_used") >
         node_store_number(node, "memory_bytes") / 100 * MEMORY_FULL_PERCENT)
         return PROBLEM_MEMORY_FULL;
+    if (node_refuses_clients(report, node)) return PROBLEM_CONNECTIONS_FULL;
     if (!node->is_remote && node->supervisor.pid == 0) return PROBLEM_UNSUPERVISED;
     if (etcd_note_is_due(node->reply)) return PROBLEM_ETCD;
     return node->note[0] != '\0' ? PROBLEM_NOTED : PROBLEM_NONE;
