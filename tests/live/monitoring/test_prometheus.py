@@ -62,7 +62,8 @@ HEALTHY = {
     'tessera_storage_memory_used_bytes{instance="b"}': 79, 'tessera_storage_memory_limit_bytes{instance="b"}': 100,
     'tessera_redo_sync_duration_seconds_bucket{le="0.1"}': "0+99x40", 'tessera_redo_sync_duration_seconds_bucket{le="1"}': "0+99x40",
     'tessera_redo_sync_duration_seconds_bucket{le="+Inf"}': "0+99x40",
-    'tessera_connections{instance="a"}': 79, 'tessera_connections_limit{instance="a"}': 100,
+    'tessera_connections{instance="a",node="x"}': 39, 'tessera_connections_limit{instance="a",node="x"}': 100,
+    'tessera_connections{instance="a",node="y"}': 39, 'tessera_connections_limit{instance="a",node="y"}': 100,
     'tessera_statement_duration_seconds_count{instance="a"}': "0+100x40",
     'tessera_statement_errors_total{reason="other"}': "0+50x40", 'tessera_statement_errors_total{reason="deadlock"}': "0+4x40",
     'tessera_statement_lock_wait_seconds_bucket{le="1"}': "0+9x40", 'tessera_statement_lock_wait_seconds_bucket{le="16"}': "0+9x40",
@@ -92,7 +93,7 @@ FAULTS = [
     ("DiskNearlyFull", {"disk_free": 9}),
     ("DiskStalled", {"stalled": 1}),
     ("RedoSyncSlow", {'redo_sync.*"0.1"': "0+90x40"}),
-    ("ConnectionsNearLimit", {"connections{": 81}),
+    ("ConnectionsNearLimit", {"connections{": 41}),
     ("StatementsFailing", {"deadlock": "0+6x40"}),
     ("LockWaitsLong", {'lock_wait.*"1"': "0+1x40"}),
     ("ReplicationStopped", {"channel_connected": 0}),
@@ -123,6 +124,21 @@ def test_each_fault_fires_its_alerts_and_no_other(tmp_path):
     promtool("test", "rules", tmp_path / "tests.yml")
     tested = {name for alerts, _ in FAULTS for name in alerts.split()}
     assert tested == set(re.findall(r"alert: Tessera(\w+)", (SHIPPED / "alerts.yml").read_text()))
+
+
+def test_the_panels_of_backups_and_replication_tell_absence_from_health(tmp_path):
+    panels = {panel["title"]: panel for panel in json.loads((SHIPPED / "grafana-dashboard.json").read_text())["panels"]}
+    series = {"tessera_backup_last_success_timestamp_seconds": 20, "tessera_backup_restorable_timestamp_seconds": 50,
+              "tessera_backup_warnings": 2, "tessera_replication_channel_connected": 0, "tessera_replication_channel_lag_seconds": 7,
+              "tessera_binlog_size_bytes": 158}
+    expected = {"Age of the last backup": 40, "Age of the archived binlog": 10, "Backup warnings": 2, "Disconnected channels": 1,
+                "Replication lag": 7, "Binlog size": 158}
+    test = {"interval": "1m", "input_series": [{"series": name + '{job="tessera"}', "values": f"{value}+0x2"} for name, value in series.items()],
+            "promql_expr_test": [{"expr": panels[title]["targets"][0]["expr"].replace("$job", job), "eval_time": "1m",
+                                  "exp_samples": [{"labels": "{}", "value": value if job == "tessera" else -1}]}
+                                 for title, value in expected.items() for job in ("tessera", "other")]}
+    (tmp_path / "tests.yml").write_text(json.dumps({"tests": [test]}))
+    promtool("test", "rules", tmp_path / "tests.yml")
 
 
 # ---- a real Prometheus ----
