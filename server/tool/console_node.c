@@ -21,7 +21,9 @@ void console_node_start(const struct deployment *deployment, struct start *start
 
 void console_node_renew(const struct deployment *deployment) {
     const int pid = deployment_node_pid(deployment, &DEPLOYMENT_CONSOLE);
-    if (pid == 0) console_node_print(deployment, "");
+    struct supervisor_view supervisor;
+    supervisor_inspect(deployment, &DEPLOYMENT_CONSOLE, &supervisor);
+    if (pid == 0 && supervisor.pid == 0) console_node_print(deployment, "");
     if (pid == 0 || program_is_run_by(pid)) return;
     struct start start;
     (void)supervisor_end(deployment, &DEPLOYMENT_CONSOLE, SUPERVISOR_END_NODE);

@@ -18,6 +18,12 @@ static enum status reply_parse(struct info_row *row, const struct configuration_
     return STATUS_OK;
 }
 
+static bool has_live_storage(const struct cluster_configuration *configuration) {
+    for (uint32_t i = 0; i < configuration->node_count; i++)
+        if (node_status_is_wanted(&configuration->nodes[i], SURVEY_STORAGE)) return true;
+    return false;
+}
+
 enum status survey_take(struct info_row *row, uint32_t roles, struct survey *survey_out) {
     struct session *session = row->session;
     struct node_statuses statuses;
@@ -25,6 +31,9 @@ enum status survey_take(struct info_row *row, uint32_t roles, struct survey *sur
                                                row->arena, &statuses);
     if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
     const struct cluster_configuration *configuration = statuses.configuration;
+    if ((roles & SURVEY_STORAGE) != 0 && !has_live_storage(configuration))
+        diagnostics_warn_text(session->frame->diagnostics, ER_UNKNOWN_ERROR,
+                              "The result is incomplete, because no storage daemon is live");
     *survey_out = (struct survey){
         configuration, arena_array(row->arena, const struct json *, configuration->node_count)};
     for (uint32_t i = 0; i < configuration->node_count && status == STATUS_OK; i++) {

@@ -11,6 +11,7 @@ import pytest
 from cluster.test_join import Machine
 from console import Console
 from live import EMBEDDED, ROOT, Cluster, free_port, wait_until
+from prometheus import scrape, target_of
 
 SLEEPERS = "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'SELECT SLEEP%'"
 
@@ -174,6 +175,12 @@ def test_options_move_the_console_and_a_taken_port_stops_nothing():
         assert cluster.pid("sql1") == daemon
 
 
+def test_down_leaves_no_console_after_a_command_that_does_not_wait_for_it():
+    with Cluster(*EMBEDDED) as cluster:
+        cluster.tool("scale", "--storage", "2")
+        assert "stopping console" in cluster.tool("down")
+
+
 def test_a_host_that_joins_has_a_console_even_without_a_sql_daemon():
     with Machine("first") as first, Machine("witness") as witness:
         assert "the web console is at https://" in witness.join(first.found().invite(), "--witness")
@@ -212,3 +219,8 @@ def test_a_first_visitor_sees_health_while_etcd_and_all_storage_are_down():
         health = visitor.health()
         assert health["health"] == "unavailable" and len(health["hosts"]) == 3
         assert len([node for node in health["nodes"] if node["role"] == "storage" and node["state"] != "serving"]) == 4
+        targets = [target_of(host) for host in (first, second, third)]
+        assert wait_until(lambda: all(scrape(target).values("tessera_controller_has_leader") == [0] for target in targets), 60)
+        for target in targets:
+            samples = scrape(target)
+            assert samples.values("tessera_daemon_up", role="meta") == [1] and samples.sum("tessera_daemon_up", role="storage") == 0

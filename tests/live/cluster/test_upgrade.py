@@ -82,6 +82,15 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             cluster.tool("start")
 
 
+def test_an_upgrade_to_another_directory_includes_the_console():
+    with with_release(Cluster("--memory", "512M"), OLD) as cluster:
+        cluster.build = os.path.join(cluster.directory, "new")
+        os.mkdir(cluster.build)
+        install(NEW, os.path.join(cluster.build, "server"))
+        cluster.tool("upgrade", timeout=300)
+        assert os.path.samefile(f"/proc/{cluster.pid('console')}/exe", os.path.join(cluster.build, "server", "tessera"))
+
+
 def test_old_programs_refuse_an_embedded_server_unless_it_began_lower():
     with with_release(Cluster("--embedded", "--format-level", "1"), NEW) as cluster:
         install(OLD, programs(cluster))

@@ -195,6 +195,19 @@ def test_silent_shards_give_unknown_values_and_warnings():
             os.kill(pid, signal.SIGCONT)
         run(root, "INSERT INTO d.t VALUES ()")
         assert run(root, "SELECT id FROM d.t") == ((1,),)
+        alone.tool("kill", "store1")
+        assert wait_until(lambda: warnings_of(root, "SELECT * FROM performance_schema.file_summary_by_instance") ==
+                          ["The result is incomplete, because no storage daemon is live"])
+
+
+def test_a_host_at_max_connections_is_not_healthy(scene):
+    root = scene.connect(0)
+    scene.connect(0), scene.connect(1), scene.connect(1)
+    run(root, f"SET GLOBAL max_connections = {len(scene.connections)}")
+    try:
+        assert wait_until(lambda: "degraded: sql1 and sql2 have reached max_connections" in scene.cluster.tool("status"))
+    finally:
+        run(root, "SET GLOBAL max_connections = DEFAULT")
 
 
 def test_the_counters_warn_when_they_lack_a_sql_daemon():
