@@ -244,7 +244,7 @@ static enum status row_memory_refresh(struct session *session) {
     struct node_statuses statuses;
     struct arena arena;
     if (!cluster_is_ready(session_cluster(session))) return STATUS_UNAVAILABLE;
-    arena_open(&arena, session->server->source, 0);
+    arena_open(&arena, session_source(session), 0);
     enum status status = cluster_node_statuses(session_cluster(session), session->waiter,
                                                SURVEY_STORAGE, &arena, &statuses);
     for (uint32_t i = 0; status == STATUS_OK && i < statuses.configuration->node_count; i++)
