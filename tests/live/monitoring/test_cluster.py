@@ -205,7 +205,7 @@ def test_a_host_at_max_connections_is_not_healthy(scene):
     scene.connect(0), scene.connect(1), scene.connect(1)
     run(root, f"SET GLOBAL max_connections = {len(scene.connections)}")
     try:
-        assert wait_until(lambda: "degraded: sql1 and sql2 have reached max_connections" in scene.cluster.tool("status"))
+        assert wait_until(lambda: "degraded: sql1 and sql2 have reached max_connections" in scene.cluster.tool("status")), scene.cluster.tool("status")
     finally:
         run(root, "SET GLOBAL max_connections = DEFAULT")
 
