@@ -132,8 +132,9 @@ groups:
           summary: "Syncs of the redo log of {{ $labels.node }} on {{ $labels.instance }} are slow."
           description: "Commits wait for them. Check what else uses that disk."
 
+      # By default, one account is refused at 75%.
       - alert: TesseraConnectionsNearLimit
-        expr: sum by (job, instance) (tessera_connections) / max by (job, instance) (tessera_connections_limit) > 0.8
+        expr: sum by (job, instance) (tessera_connections) / max by (job, instance) (tessera_connections_limit) > 0.7
         for: 5m
         labels: {severity: warning}
         annotations:

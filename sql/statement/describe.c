@@ -35,7 +35,7 @@ void sql_server_describe(const struct sql_server *server, struct json_builder *j
     const struct plan_cache_counts plans = plan_cache_counts(server->plans);
     json_add_number(json, "connections", counters->threads_connected);
     json_add_number(json, "active_connections", counters->threads_running);
-    json_add_number(json, "connections_max", sql_server_limits(server).connections_max);
+    json_add_number(json, "connections_max", server->quotas.limits[QUOTA_CONNECTIONS].ordinary_max);
     json_add_number(json, "accepted_connections", counters->connections);
     json_add_number(json, "failed_connections", counters->aborted_connects);
     json_add_number(json, "received_bytes", counters->bytes_received);
