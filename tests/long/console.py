@@ -154,6 +154,20 @@ def shows_a_statement_with_its_sample_plan_and_slow_runs(scene, browser):
 
 
 @case
+def hides_only_its_own_statements(scene, browser):
+    run(scene.connect(), "/* console */ SELECT MAX(total) AS disguised FROM orders")
+    list(walk(browser, "own"))
+    browser.open("statements?search=disguised")
+    browser.await_text("tbody tr", "disguised")
+    for name in ("tessera.", "performance_schema.", "sys."):
+        browser.open(f"statements?search=from {name}")
+        browser.await_loaded()
+        browser.await_text("main", "No statement matches")
+    browser.open("statements?own=1&search=from tessera.")
+    browser.await_text("tbody", "tessera.operations")
+
+
+@case
 def never_executes_a_statement_to_draw_its_plan(scene, browser):
     connection = scene.connect()
     run(connection, "UPDATE products SET stock = counted() WHERE id = 30001")

@@ -24,6 +24,10 @@ const ORDERS = {
     locks: sql`lock_time`,
     errors: sql`errors`,
 };
+/* Any client can write the console's comment. A statement that uses stored rows, or that takes a
+ * second on average, is therefore listed in spite of it. */
+const IS_OWN = sql`COALESCE(sample_text, '') LIKE ${`${OWN_COMMENT}%`}
+    AND shards_asked = 0 AND rows_affected = 0 AND avg_time < 1e12`;
 
 export const chosenPeriod = ({ period }) => (Object.hasOwn(PERIODS, period) ? period : '5m');
 export const periodChoice = (period) => choice('period', PERIODS, period);
@@ -35,7 +39,7 @@ export const examinedPerRow = (row) =>
 /* A name is matched without its quotes and spaces, as the list shows it. */
 function listQuery(period, order, { search, own }) {
     const text = sql`REPLACE(REPLACE(CONCAT_WS('', schema_name, digest_text), '\`', ''), ' ', '')`;
-    const isListed = own ? sql`TRUE` : sql`COALESCE(sample_text, '') NOT LIKE ${`${OWN_COMMENT}%`}`;
+    const isListed = own ? sql`TRUE` : sql`NOT (${IS_OWN})`;
     return sql`SELECT schema_name, digest, LEFT(digest_text, 1000) AS text, calls, total_time,
         p99_time, lock_time, rows_examined, rows_sent, rows_affected, shards_asked, full_scans,
         errors, COUNT(*) OVER () AS all_digests, SUM(calls) OVER () AS all_calls,
