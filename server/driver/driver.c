@@ -179,9 +179,9 @@ static void driver_send(struct driver *driver, const struct message *message) {
         peers_send(driver->peers, message);
 }
 
-void driven_carry_out(struct driven *driven) {
-    struct effects *effects = &driven->effects;
-    if (effects->count == 0 && effects->deadline_us == UINT64_MAX) return;
+/* This is not inlined, so that the many turns without effects do not pay for its frame. */
+__attribute__((noinline)) static void driven_carry_out_list(struct driven *driven) {
+    const struct effects *effects = &driven->effects;
     for (uint32_t i = 0; i < effects->count; i++) {
         const struct effect *effect = &effects->list[i];
         switch (effect->kind) {
@@ -212,6 +212,12 @@ void driven_carry_out(struct driven *driven) {
         }
         UNREACHABLE();
     }
+}
+
+void driven_carry_out(struct driven *driven) {
+    struct effects *effects = &driven->effects;
+    if (effects->count == 0 && effects->deadline_us == UINT64_MAX) return;
+    if (effects->count > 0) driven_carry_out_list(driven);
     /* The new effects can only make the state machine's deadline earlier (DRIVER-4). */
     driven->deadline_us = MIN(driven->deadline_us, effects->deadline_us);
     effects_clear(effects);
