@@ -918,6 +918,10 @@ MUST_USE enum status cluster_count_rows(struct cluster *cluster, struct waiter *
 
 /* ---- statements that wait in a shard, for the process list ---- */
 
+/* Names the waits of the requests that a KILL or a timeout has interrupted (WAIT-8). Call it after
+ * the statement's rollback. It suspends the fiber until the shards have refused those requests, but
+ * for at most 250 ms. */
+void cluster_collect_interrupted_waits(struct cluster *cluster, struct waiter *waiter);
 /* Asks all shards and the controller which requests wait, and why. The list is in `arena`, and
  * any SQL daemon can pass it to lock_waiters_open. A shard that does not answer within 250 ms is
  * listed as silent. Returns OK or CANCELLED. */

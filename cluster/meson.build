@@ -62,6 +62,7 @@ cluster_sources = files(
     'scan/split.c',
     'rpc/backup_read.c',
     'txn/txn.c',
+    'rpc/interrupted.c',
     'rpc/leader_check.c',
     'txn/write.c',
 )

@@ -9,6 +9,7 @@
 #include "cluster/rpc/rpc.h"
 
 #include "cluster/cluster_private.h"
+#include "cluster/rpc/interrupted.h"
 #include "cluster/rpc/rpc_time.h"
 
 #define SLOT_BITS      20
@@ -23,6 +24,7 @@ static size_t slots_bytes(uint32_t count) {
 }
 
 void rpc_table_close(struct rpc_table *rpcs) {
+    interrupted_close(rpcs);
     if (rpcs->slot_count > 0)
         rpcs->source->give(rpcs->source, rpcs->slots, slots_bytes(rpcs->slot_count));
     *rpcs = (struct rpc_table){.source = rpcs->source};
@@ -247,7 +249,10 @@ struct rpc *rpc_find(const struct rpc_table *rpcs, uint64_t id) {
 struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message) {
     struct rpc_table *rpcs = &cluster->rpcs;
     struct rpc *rpc = rpc_find(rpcs, message->header.request_id);
-    if (rpc == NULL) return NULL;
+    if (rpc == NULL) {
+        interrupted_on_answer(cluster, message);
+        return NULL;
+    }
     uint8_t kind = message->header.kind;
     if (kind != rpc->answer_kind && kind != MESSAGE_DONE) return NULL;
     rpc_keep(rpc, message);
@@ -301,6 +306,8 @@ struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor) {
 enum status rpc_wait(struct cluster *cluster, struct rpc *rpc) {
     while (rpc->state == RPC_SENT) {
         if (waiter_wait(rpc->waiter, rpc_time_reason(rpc)) == WAIT_CANCELLED) {
+            if (rpc->kind == MESSAGE_WRITE || rpc->kind == MESSAGE_CHANGE)
+                interrupted_add(cluster, rpc);
             rpc_forget(cluster, rpc);
             return STATUS_CANCELLED;
         }

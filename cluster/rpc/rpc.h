@@ -68,6 +68,9 @@ struct rpc_table {
     uint32_t *free_slots;
     uint32_t slot_count, free_count;
     uint64_t sequence;
+    /* The forgotten requests of cancelled fibers (interrupted.c). It is NULL before the first. */
+    struct interrupted_request *interrupted;
+    uint32_t interrupted_count;
 };
 
 void rpc_table_open(struct rpc_table *rpcs, struct chunk_source *source);

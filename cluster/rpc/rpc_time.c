@@ -49,17 +49,23 @@ void rpc_time_refine(const struct rpc *rpc, enum wait_reason reason, uint64_t us
     waiter_refine(waiter, rpc_time_reason(rpc), &(struct wait_parts){&part, 1, now_us});
 }
 
+uint32_t rpc_time_decode(struct slice waits, struct wait_part parts_out[LISTED_WAIT_NONE]) {
+    uint32_t count = 0;
+    struct reader reader = reader_of(waits);
+    while (reader_left(&reader) > 0 && count < LISTED_WAIT_NONE) {
+        parts_out[count].reason = rpc_time_reason_of(reader_u8(&reader));
+        parts_out[count++].us = reader_varint(&reader);
+        if (reader.failed) return 0;
+    }
+    return count;
+}
+
 void rpc_time_on_waits(const struct rpc *rpc, struct slice waits, uint64_t now_us) {
     struct waiter *waiter = rpc_time_waiter(rpc);
     if (waiter == NULL) return;
     struct wait_part parts[LISTED_WAIT_NONE];
-    uint32_t count = 0;
-    struct reader reader = reader_of(waits);
-    while (reader_left(&reader) > 0 && count < ARRAY_COUNT(parts)) {
-        parts[count].reason = rpc_time_reason_of(reader_u8(&reader));
-        parts[count++].us = reader_varint(&reader);
-        if (reader.failed) return;
-    }
+    const uint32_t count = rpc_time_decode(waits, parts);
+    if (count == 0) return;
     waiter_refine(waiter, rpc_time_reason(rpc), &(struct wait_parts){parts, count, now_us});
 }
 

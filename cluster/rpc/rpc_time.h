@@ -17,6 +17,8 @@ struct waiter *rpc_time_waiter(const struct rpc *rpc);
 
 /* Notes that the request has waited for `reason` during the `us` before `now_us`. */
 void rpc_time_refine(const struct rpc *rpc, enum wait_reason reason, uint64_t us, uint64_t now_us);
+/* Decodes a reply's field `waits`. Returns the number of parts, which is 0 if it is damaged. */
+uint32_t rpc_time_decode(struct slice waits, struct wait_part parts_out[LISTED_WAIT_NONE]);
 /* Notes the waits that a reply reports in its field `waits`. */
 void rpc_time_on_waits(const struct rpc *rpc, struct slice waits, uint64_t now_us);
 void rpc_time_on_lost(const struct rpc *rpc, uint64_t now_us);

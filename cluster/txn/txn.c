@@ -13,6 +13,7 @@
 
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
+#include "cluster/rpc/interrupted.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/committer.h"
@@ -645,7 +646,10 @@ void txn_note_waiting(struct txn *txn, uint16_t shard) {
 }
 
 void txn_forget_rpc(struct txn *txn, struct rpc *rpc) {
-    if (rpc->state == RPC_SENT) txn_note_waiting(txn, rpc->shard);
+    if (rpc->state == RPC_SENT) {
+        txn_note_waiting(txn, rpc->shard);
+        interrupted_add(txn->cluster, rpc);
+    }
     rpc_forget(txn->cluster, rpc);
 }
 

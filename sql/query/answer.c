@@ -55,6 +55,7 @@ void answer_send(struct session *session, enum status status) {
     struct answer *answer = session->frame->answer;
     uint16_t flags = session_status_flags(session);
     if (status != STATUS_OK) {
+        cluster_collect_interrupted_waits(session_cluster(session), session->waiter);
         send_error(session, status);
         session->frame->recall->row_count = -1;
         return;

@@ -166,6 +166,36 @@ def test_a_waiting_statement_is_current_and_gets_its_lock_time(scene, pair):
         assert "row_lock " in slow["waits"]
 
 
+@pytest.mark.parametrize("start, sql, error", [
+    ("DO 0", "UPDATE t SET v = 2 WHERE id = 1", 1317),
+    ("BEGIN", "UPDATE t SET v = 2 WHERE id = 1", 1317),
+    ("DO 0", "DELETE FROM t WHERE v < 5", 1317),
+    ("DO 0", "INSERT INTO t (id) VALUES (1)", 1317),
+    ("BEGIN", "SELECT * FROM t FOR UPDATE", 1317),
+    ("DO 0", "SELECT /*+ MAX_EXECUTION_TIME(300) */ * FROM t WHERE id = 1 FOR UPDATE", 3024),
+])
+def test_an_interrupted_lock_wait_is_lock_time(scene, pair, start, sql, error):
+    def status():
+        return {name: int(value) for name, value in run(observer, "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock%'")}
+
+    (blocker, victim), observer = pair, scene.connect(0)
+    before = status()
+    run(blocker, "BEGIN")
+    run(blocker, "UPDATE t SET v = 11")
+    run(victim, start)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(error_of, victim, sql)
+        if error == 1317:
+            assert wait_until(lambda: status()["Innodb_row_lock_current_waits"] > 0)
+            time.sleep(0.15)
+            run(observer, f"KILL QUERY {victim.thread_id()}")
+        assert waiting.result() == error
+    row, after = summary(observer, sql), status()
+    assert SECOND // 10 < row["sum_lock_time"] <= row["sum_timer_wait"]
+    assert after["Innodb_row_lock_waits"] - before["Innodb_row_lock_waits"] == 1
+    assert after["Innodb_row_lock_time"] - before["Innodb_row_lock_time"] >= 100
+
+
 def test_the_history_has_the_last_ten_statements(pair):
     first, second = pair
     for i in range(25):

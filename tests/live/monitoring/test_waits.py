@@ -77,6 +77,15 @@ def test_row_lock(watch, sql):
     assert entry["Lock_time"] == entry["Row_lock_wait"]
 
 
+def test_a_row_lock_wait_that_is_killed(watch):
+    run(watch.other, "BEGIN")
+    run(watch.other, "UPDATE t SET v = 1")
+    watch.start("UPDATE t SET v = 2", "Waiting for row lock")
+    run(watch.other, f"KILL QUERY {watch.app.thread_id()}")
+    entry = watch.finish("Row_lock_wait", 1317)
+    assert entry["Lock_time"] == entry["Row_lock_wait"]
+
+
 @pytest.mark.slow
 def test_a_row_lock_that_times_out(watch):
     run(watch.other, "BEGIN")
