@@ -360,7 +360,7 @@ struct plan_size {
  * (plan/reads.c). All are 0 for a lookup by unique key. */
 struct plan_reads {
     uint32_t scans, ranges, full_joins, range_joins;
-    uint32_t table_scans; /* scans of a whole table that use no index, not even for their order */
+    uint32_t table_scans; /* the scans for which MySQL sets NO_INDEX_USED */
     uint32_t kept_tables; /* intermediate results that MySQL would count as temporary tables */
 };
 

@@ -4,13 +4,18 @@
  * Select_full_join and Select_full_range_join count the joined tables that are read in these ways.
  * Lookups by equality and full-text searches count as none of these. The numbers are computed once
  * per plan, so that an execution only has to add them.
+ *
+ * The count of table scans follows MySQL's NO_INDEX_USED, which is set for the access type ALL. So
+ * it omits a scan for which InnoDB would read only an index, although Tessera has no index-only
+ * scans. MySQL also omits the scan of a single-table UPDATE or DELETE.
  */
 #include "sql/plan/private.h"
 
-enum place { PLACE_FIRST, PLACE_JOINED };
+/* PLACE_PROBING is the first table of a hash join. */
+enum place { PLACE_FIRST, PLACE_PROBING, PLACE_JOINED };
 
 static void note_whole(enum place place, struct plan_reads *reads) {
-    if (place == PLACE_FIRST)
+    if (place != PLACE_JOINED)
         reads->scans++;
     else
         reads->full_joins++;
@@ -25,13 +30,66 @@ static void note_scan(const struct access_path *path, enum place place, struct p
     bool is_range = false; /* false if every part equals a single value */
     for (uint32_t i = 0; i < path->part_count; i++)
         is_range |= !path->parts[i].is_points || path->parts[i].interval_count != 1;
-    if (is_range && place == PLACE_FIRST) reads->ranges++;
+    if (is_range && place != PLACE_JOINED) reads->ranges++;
     if (is_range && place == PLACE_JOINED) reads->range_joins++;
+}
+
+/* Returns whether the index has the column's whole value. */
+static bool index_has_value(const struct index_definition *index, uint32_t column) {
+    for (uint32_t i = 0; i < index->part_count; i++)
+        if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
+    return false;
+}
+
+/* Returns whether the index and the primary key together have all columns that are read. */
+static bool index_covers(const struct bound_table *table, const struct index_definition *index) {
+    const struct index_definition *primary = table_primary(table->base->definition);
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const bool is_read = table->columns[i] != NULL && table->columns[i]->reference_count > 0;
+        if (is_read && !index_has_value(index, i) && !index_has_value(primary, i)) return false;
+    }
+    return true;
+}
+
+static bool has_covering_index(const struct bound_table *table) {
+    const struct table_definition *definition = table->base->definition;
+    const struct access_input input = {.base = table->base, .table = table};
+    /* The key of a generated row id is no index for MySQL. */
+    for (uint32_t i = table_row_id_column(definition) >= 0; i < definition->index_count; i++) {
+        const struct index_definition *index = &definition->indexes[i];
+        if (index->kind <= INDEX_ORDERED && access_allows_index(&input, i) &&
+            index_covers(table, index))
+            return true;
+    }
+    return false;
 }
 
 static bool scans_table(const struct plan_scan *scan) {
     return scan->path->kind == ACCESS_FULL && scan->path->index == 0 && scan->path->match == NULL &&
-           scan->order != SCAN_INDEX_ORDER;
+           scan->order != SCAN_INDEX_ORDER &&
+           (scan->row_slot != UINT32_MAX || !has_covering_index(scan->bound));
+}
+
+/* Returns whether a query has no table or a single group, so that MySQL takes it as a constant. */
+static bool is_one_row(const struct plan_node *node) {
+    while (node->kind != PLAN_GROUP && node->inner == NULL && node->input != NULL)
+        node = node->input;
+    return node->kind == PLAN_ONCE || (node->kind == PLAN_GROUP && node->group->key_count == 0);
+}
+
+/* Returns whether MySQL would read all of a table or of an intermediate result for this node. It
+ * builds an index on a derived table that is joined. */
+static bool uses_no_index(const struct plan_node *node, enum place place) {
+    switch ((int)node->kind) {
+    case PLAN_SCAN: return scans_table(node->scan);
+    case PLAN_JSON: return true;
+    case PLAN_DERIVED:
+        return place == PLACE_FIRST && (node->step != NULL || !is_one_row(node->query->root));
+    case PLAN_SET:
+        for (uint32_t i = 1; i < node->set.arm_count && !node->set.is_of_one_table; i++)
+            if (!node->set.arms[i].is_all) return true;
+    }
+    return false;
 }
 
 static bool keeps_table(const struct plan_node *node) {
@@ -60,18 +118,31 @@ static void note_node(const struct plan_node *node, enum place place, struct pla
     reads->kept_tables += keeps_table(node);
     note_parts(node, reads);
     if (node->kind == PLAN_SCAN) note_scan(node->scan->path, place, reads);
-    reads->table_scans += node->kind == PLAN_SCAN && scans_table(node->scan);
+    reads->table_scans += uses_no_index(node, place);
     if (node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED || node->kind == PLAN_CTE_REUSE)
         note_whole(place, reads);
+    if (node->kind == PLAN_HASH && place == PLACE_FIRST) place = PLACE_PROBING;
     if (node->input != NULL) note_node(node->input, place, reads);
     if (node->inner != NULL && node->kind != PLAN_LOOKUP)
         note_node(node->inner, PLACE_JOINED, reads);
 }
 
+static void note_modify(const struct plan_modify *modify, struct plan_reads *reads) {
+    const struct plan_node *node = modify->source;
+    note_node(node, PLACE_FIRST, reads);
+    while (node->inner == NULL && node->input != NULL) node = node->input;
+    if (node->kind == PLAN_SCAN) reads->table_scans -= scans_table(node->scan);
+    for (uint32_t i = 0; modify->applies != NULL && i < modify->bound->target_count; i++) {
+        struct plan_node *const *applies = modify->applies[i];
+        for (uint32_t at = 0; applies != NULL && at < modify->bound->targets[i].assignment_count;
+             at++)
+            if (applies[at] != NULL) note_parts(applies[at], reads);
+    }
+}
+
 struct plan_reads plan_reads_of(const struct plan *plan) {
     struct plan_reads reads = {0};
     if (plan->query != NULL) note_node(plan->query->root, PLACE_FIRST, &reads);
-    if (plan->modify != NULL && plan->modify->source != NULL)
-        note_node(plan->modify->source, PLACE_FIRST, &reads);
+    if (plan->modify != NULL && plan->modify->source != NULL) note_modify(plan->modify, &reads);
     return reads;
 }

@@ -188,11 +188,18 @@ static bool is_administrative(const struct statement_record *record) {
     return false;
 }
 
+/* MySQL also logs an UPDATE or DELETE of a whole table, although its NO_INDEX_USED is 0. */
+static bool uses_no_index(const struct statement_record *record) {
+    const bool modifies = record->digest != NULL && (record->digest->tally == TALLY_update ||
+                                                     record->digest->tally == TALLY_delete);
+    return record->counts[STATEMENT_NO_INDEX_USED] > 0 ||
+           (modifies && record->counts[STATEMENT_SCANS] > 0);
+}
+
 void slow_log_on_end(struct session *session) {
     struct sql_server *server = session->server;
     const struct statement_record *record = session->record;
-    bool is_unindexed =
-        server->logs->wants_unindexed && record->counts[STATEMENT_NO_INDEX_USED] > 0;
+    bool is_unindexed = server->logs->wants_unindexed && uses_no_index(record);
     if (!slow_log_is_slow(session) && !is_unindexed) return;
     if (record->digest == NULL && record->error_number != 0) return; /* QUERY-LOG-3 */
     if (record->counts[STATEMENT_ROWS_EXAMINED] < session->settings->examined_rows_min) return;

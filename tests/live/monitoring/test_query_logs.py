@@ -78,8 +78,11 @@ def test_the_variables_choose_the_statements(scene, root):
     run(root, "SET GLOBAL log_queries_not_using_indexes = ON")
     run(app, "SELECT MIN(v) FROM t")
     run(app, "SELECT v FROM t WHERE id = 1")
+    run(app, "SELECT COUNT(*) FROM t")
+    run(app, "UPDATE t SET x = 1 WHERE id = 1")
+    run(app, "UPDATE t SET x = 2")
     assert [sql for sql in slow_texts(app) if not sql.startswith("SET")] == [
-        "ALTER TABLE t ADD x INT", "SELECT SUM(v) FROM t", "SELECT MIN(v) FROM t"]
+        "ALTER TABLE t ADD x INT", "SELECT SUM(v) FROM t", "SELECT MIN(v) FROM t", "UPDATE t SET x = 2"]
 
 
 def test_the_throttle_counts_what_it_suppresses(scene, root, tessera_only):

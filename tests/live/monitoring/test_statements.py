@@ -100,14 +100,12 @@ def test_37_calls_on_two_daemons_are_one_row(pair):
     ("SELECT v FROM t WHERE u = 7", 1, 1, 0, 0),
     ("SELECT v FROM t WHERE k = 7", 4, 4, 0, 0),
     ("SELECT id FROM t WHERE v = 1 FOR UPDATE", 20, ROWS, 0, 1),
-    ("UPDATE t SET v = 11 WHERE v = 1", 0, ROWS, 20, 1),
+    ("UPDATE t SET v = 11 WHERE v = 1", 0, ROWS, 20, 0),
     ("UPDATE t SET v = 11 WHERE id = 5 AND v = 0", 0, 1, 0, 0),
     ("DELETE FROM t WHERE id = 5", 0, 1, 1, 0),
     ("INSERT INTO t (id) VALUES (1000), (1001)", 0, 0, 2, 0),
 ])
-def test_rows_are_counted(scene, pair, sql, sent, examined, affected, no_index):
-    if scene.is_mysql and sql.startswith("UPDATE"):
-        no_index = 0  # MySQL says that an UPDATE of a whole table uses the primary key.
+def test_rows_are_counted(pair, sql, sent, examined, affected, no_index):
     run(pair[0], sql)
     assert pick(summary(pair[1], sql), "sum_rows_sent sum_rows_examined sum_rows_affected sum_no_index_used") == (
         sent, examined, affected, no_index)
@@ -126,6 +124,34 @@ def test_only_full_scans_are_listed_as_such(pair):
         found = [row for row in rows(pair[1], f"SELECT * FROM {view} WHERE db = 'scene'") if "FROM `t`" in row["query"]]
         assert [pick(row, "query exec_count no_index_used_pct rows_examined_avg") for row in found] == [
             ("SELECT `id` FROM `t` WHERE `v` = ?", 2, 100, ROWS)]
+
+
+def test_no_index_used_follows_mysql(pair):
+    """The table p has only a primary key, and h has no index."""
+    indexed = """SELECT COUNT(*) FROM t; SELECT COUNT(*) FROM p; SELECT id FROM p; SELECT SUM(k) FROM t; SELECT id, k FROM t;
+        SELECT k, COUNT(*) FROM t GROUP BY k; SELECT DISTINCT k FROM t; SELECT * FROM t ORDER BY id DESC;
+        UPDATE t SET v = v + 1; UPDATE h SET v = 1 ORDER BY v LIMIT 2; DELETE FROM p; DELETE FROM h WHERE v = 1;
+        INSERT INTO h SELECT k, k FROM t; SELECT COUNT(*) FROM p JOIN t USING (id); SELECT (SELECT COUNT(*) FROM p);
+        SELECT * FROM (SELECT * FROM p WHERE id = 1) d; SELECT * FROM (SELECT 1) d; SELECT * FROM (SELECT COUNT(*) FROM p) d;
+        SELECT id FROM (SELECT * FROM p) d; SELECT 1 UNION ALL SELECT 2"""
+    unindexed = """SELECT COUNT(*) FROM h; SELECT COUNT(v) FROM p; SELECT k, u FROM t; SELECT k FROM t IGNORE INDEX (k);
+        SELECT * FROM t LIMIT 1; SELECT * FROM t ORDER BY v LIMIT 3; SELECT * FROM p JOIN t USING (id);
+        UPDATE p, h SET p.v = 1 WHERE p.id = h.id; UPDATE p SET v = (SELECT MAX(v) FROM h) WHERE id = 1;
+        UPDATE p SET v = 0 WHERE v IN (SELECT v FROM h); DELETE p FROM p JOIN h USING (id); INSERT INTO h SELECT * FROM p;
+        SELECT * FROM (SELECT * FROM p WHERE id < 5 LIMIT 3) d; SELECT * FROM (SELECT k, COUNT(*) FROM t GROUP BY k) d;
+        SELECT 1 UNION SELECT 2; SELECT * FROM JSON_TABLE('[1]', '$[*]' COLUMNS (a INT PATH '$')) j"""
+    first, second = pair
+    run(first, "CREATE TABLE p (id INT PRIMARY KEY, v INT) SELECT id, v FROM t")
+    run(first, "CREATE TABLE h SELECT id, v FROM t")
+    wrong = []
+    for expected, statements in enumerate((indexed, unindexed)):
+        for sql in statements.split(";"):
+            run(first, "BEGIN")
+            run(first, sql)
+            if current(second, first)["no_index_used"] != expected:
+                wrong.append(sql)
+            run(first, "ROLLBACK")
+    assert wrong == []
 
 
 def test_sorts_errors_and_warnings_are_counted(pair):
