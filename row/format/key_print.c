@@ -26,6 +26,20 @@ static void print_bytes(struct slice bytes, struct buffer *out) {
     if (bytes.size > STRING_CHARS_MAX) buffer_append(out, OMISSION);
 }
 
+/* Quotes a string as InnoDB does. */
+static void print_quoted(struct slice text, struct buffer *out) {
+    buffer_append_byte(out, '\'');
+    for (size_t i = 0; i < text.size; i++) {
+        const uint8_t byte = text.data[i];
+        if (byte == '\'' || byte == '\\') buffer_append_byte(out, byte);
+        if (byte == 0)
+            buffer_append(out, SLICE_LITERAL("\\0"));
+        else
+            buffer_append_byte(out, byte);
+    }
+    buffer_append_byte(out, '\'');
+}
+
 static void print_string(struct slice text, uint16_t collation, struct buffer *out) {
     const uint8_t charset = collation_charset(collation)->id;
     const struct slice shown = slice_part(text, 0, charset_offset(charset, text, STRING_CHARS_MAX));
@@ -35,8 +49,7 @@ static void print_string(struct slice text, uint16_t collation, struct buffer *o
         print_bytes(text, out);
         return;
     }
-    const struct value value = value_of_string(utf8, COLLATION_DEFAULT);
-    value_print(&value, out);
+    print_quoted(utf8, out);
     if (shown.size < text.size) buffer_append(out, OMISSION);
 }
 
@@ -155,10 +168,9 @@ static void print_sort_key(const struct row_column *column, struct slice sort_ke
         return;
     }
     const struct slice guess = string_guess(column->collation, sort_key, out->arena);
-    const struct value value = value_of_string(guess, COLLATION_DEFAULT);
     struct buffer guessed_key = buffer_of(out->arena);
     collation_sort_key(column->collation, guess, &guessed_key);
-    value_print(&value, out);
+    print_quoted(guess, out);
     if (!slice_equal(buffer_slice(&guessed_key), sort_key)) buffer_append(out, OMISSION);
 }
 

@@ -136,7 +136,10 @@ static bool add_row_locks(struct page *page, const struct shard_txn *txn) {
         page->cursor.lock_count++;
         page->cursor.last = held.name;
         page->items_left--; /* A lock of a dropped table is work too. */
-        if (describe_row_lock(&page->describer, txn, &held, &item.lock))
+        if (!describe_row_lock(&page->describer, txn, &held, &item.lock)) continue;
+        /* A row that has yet to be inserted has no known key. As in InnoDB, its lock is listed
+         * only as a part of a wait. */
+        if (item.lock.extent != LOCK_EXTENT_RECORD || item.lock.data.size > 0)
             report_item_append(&page->items, &item);
     }
     return true;

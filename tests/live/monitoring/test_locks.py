@@ -161,6 +161,25 @@ def test_keys_of_all_kinds_are_readable(connect, tessera_only):
                   ("names", None, None, "IS", None), ("names", None, "PRIMARY", "S,GAP", "['ann' .. 'bob 2']")])
 
 
+def test_keys_are_quoted_as_in_innodb(connect):
+    holder, watcher = connect(0), connect(1)
+    holder.do("CREATE TABLE names (s VARCHAR(20) PRIMARY KEY)", r"""INSERT INTO names VALUES ('O''Hara "\\\0\n.')""",
+              "BEGIN", "SELECT * FROM names FOR UPDATE")
+    assert ("PRIMARY", "X", "GRANTED", "'O''Hara \"\\\\\\0\n.'") in watcher.locks_of(holder)
+
+
+def test_a_blocked_insert_has_no_lock_without_a_key(connect):
+    holder, inserter, third, watcher = connect(0), connect(1), connect(0), connect(0)
+    holder.do("CREATE TABLE names (id INT PRIMARY KEY, u INT UNIQUE)", "BEGIN", "INSERT INTO names VALUES (1, 7)")
+    inserter.start("INSERT INTO names VALUES (2, 7)")
+    watcher.sees(WAITS, [(inserter.id, holder.id)])
+    assert {(index, data) for index, _, _, data in watcher.locks_of(inserter)} == {(None, None), ("u", "7, 1")}
+    third.start("SELECT * FROM names WHERE id = 2 FOR UPDATE")
+    watcher.sees(WAITS, [(inserter.id, holder.id), (third.id, inserter.id)])
+    watcher.sees("SELECT lock_mode, lock_status FROM performance_schema.data_locks WHERE lock_data = '2'",
+                 [("X,REC_NOT_GAP", "GRANTED"), ("X,REC_NOT_GAP", "WAITING")])
+
+
 def test_an_exchanged_partition_has_its_new_name(connect, tessera_only):
     holder, watcher = connect(0), connect(1)
     holder.do("CREATE TABLE parts (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2", "CREATE TABLE plain (id INT PRIMARY KEY)",
