@@ -227,21 +227,31 @@ static enum status eval_current_thread(const struct expr *expr, struct eval_cont
     *out = value_of_uint(context->facts->connection_id);
     return STATUS_OK;
 }
-static enum status eval_thread(const struct expr *expr, struct eval_context *context,
-                               struct value *out) {
+
+/* Evaluates PS_THREAD_ID, which gives `of_null` for NULL. The session looks the connection up. */
+static enum status find_thread(const struct expr *expr, struct eval_context *context,
+                               struct value of_null, struct value *out) {
     struct function_input in;
     enum status status = function_read(expr, context, "i", &in, out);
-    if (status == STATUS_OK && !in.is_null) *out = value_of_int(in.args[0].i);
-    return status;
+    if (status != STATUS_OK) return status;
+    *out = of_null;
+    if (in.is_null) return STATUS_OK;
+    if (context->wait_call == NULL)
+        return diagnostics_unsupported(context->diagnostics, "PS_THREAD_ID in this clause");
+    const struct value id = value_of_uint((uint64_t)in.args[0].i);
+    return context->wait_call(context->session, &(struct waiting_call){expr->function, &id, 1},
+                              out);
+}
+
+static enum status eval_thread(const struct expr *expr, struct eval_context *context,
+                               struct value *out) {
+    return find_thread(expr, context, value_null(), out);
 }
 
 /* Evaluates sys.ps_thread_id, for which NULL means the caller's connection. */
 static enum status eval_thread_or_own(const struct expr *expr, struct eval_context *context,
                                       struct value *out) {
-    enum status status = eval_thread(expr, context, out);
-    if (status == STATUS_OK && value_is_null(out))
-        *out = value_of_int((int64_t)context->facts->connection_id);
-    return status;
+    return find_thread(expr, context, value_of_int((int64_t)context->facts->connection_id), out);
 }
 
 /* Evaluates VALIDATE_PASSWORD_STRENGTH. It returns 0, as MySQL does without the validate_password
@@ -264,7 +274,8 @@ static const struct function functions[] = {
      eval_load_file, 0},
     {"PS_CURRENT_THREAD_ID", FUNCTION_SCALAR, 0, 0, FUNCTION_NEVER_NULL | FUNCTION_READS_SESSION,
      function_resolve_int, eval_current_thread, 0},
-    {"PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_thread, 0},
+    {"PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_WAITS, function_resolve_int,
+     eval_thread, 0},
     {"STATEMENT_DIGEST", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION, resolve_digest,
      eval_digest, 0},
     {"STATEMENT_DIGEST_TEXT", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION,
@@ -273,7 +284,7 @@ static const struct function functions[] = {
     {"SYS.FORMAT_STATEMENT", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION,
      resolve_utf8_text, eval_format_statement, 0},
     {"SYS.FORMAT_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_shown, eval_format_time, 0},
-    {"SYS.PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_READS_SESSION,
+    {"SYS.PS_THREAD_ID", FUNCTION_SCALAR, 1, 1, NULLABLE | FUNCTION_WAITS | FUNCTION_READS_SESSION,
      function_resolve_int, eval_thread_or_own, 0},
     {"SYS.QUOTE_IDENTIFIER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_utf8_text,
      eval_quote_identifier, 0},

@@ -163,6 +163,10 @@ struct session {
     struct statement_record *record;
     struct txn_work *work;     /* That statement's work in the shards. */
     struct work_counts counts; /* The counters of SHOW STATUS, which any file may raise. */
+    /* The connections of all SQL daemons as PS_THREAD_ID has last seen them, and when it did
+     * (sql/catalog/monitor/threads.c). */
+    struct map known_threads;
+    uint64_t known_threads_wall_us;
 };
 
 /* Returns the principal of the running statement, which is never NULL. */

@@ -166,6 +166,7 @@ void session_close(struct session *session) {
     charset_sink_close(session);
     table_lock_close(session);
     metadata_wait_close(session);
+    if (session->known_threads.source != NULL) map_close(&session->known_threads);
     statement_close(session);
     arena_close(&session->state_arena);
     quota_holder_close(&session->quota);

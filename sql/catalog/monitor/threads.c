@@ -12,6 +12,7 @@
 #include "sql/session/user_variable.h"
 
 #define ATTRIBUTE_NAME_BYTES_MAX  32
+#define KNOWN_THREADS_AGE_US_MAX  1000000
 #define ATTRIBUTE_VALUE_BYTES_MAX 1024
 #define VARIABLE_BYTES_MAX        (64 * KIB) /* A longer value of a user variable is cut. */
 
@@ -84,6 +85,35 @@ static void add_thread(struct session_list *list, const struct session *session)
 }
 
 void threads_list(struct session_list *list) { sessions_list(list, add_thread); }
+
+static enum status known_threads_renew(struct session *session) {
+    const struct session_rows_query query = {SUBJECT_THREADS, THREAD_ID + 1, {.sees_all = true}};
+    const struct arena_mark mark = arena_mark(session->frame->arena);
+    struct session_rows rows;
+    enum status status = session_rows_collect(session, &query, &rows);
+    if (status != STATUS_OK) return status;
+    if (session->known_threads.source != NULL) map_close(&session->known_threads);
+    map_open(&session->known_threads, session_source(session));
+    for (uint32_t i = 0; i < rows.count; i++)
+        map_put(&session->known_threads, session_row_number(&rows.items[i][THREAD_ID]), session);
+    session->known_threads_wall_us = session->server->wall_us;
+    arena_release(session->frame->arena, &mark);
+    return STATUS_OK;
+}
+
+enum status threads_find(struct session *session, uint64_t connection_id, struct value *out) {
+    *out = value_of_int((int64_t)connection_id);
+    if (map_find(&session->server->sessions_by_id, connection_id) != NULL) return STATUS_OK;
+    /* A statement may call the function for each row, so it reuses the list for a while. */
+    const bool is_recent =
+        session->known_threads_wall_us >= session->command->since_wall_us &&
+        session->server->wall_us - session->known_threads_wall_us < KNOWN_THREADS_AGE_US_MAX;
+    const enum status status = is_recent ? STATUS_OK : known_threads_renew(session);
+    if (status == STATUS_CANCELLED) return diagnostics_status(session->frame->diagnostics, status);
+    if (status == STATUS_OK && map_find(&session->known_threads, connection_id) == NULL)
+        *out = value_null();
+    return status;
+}
 
 struct thread_join {
     struct info_row *row;

@@ -20,5 +20,8 @@ enum process_column {
 MUST_USE enum status processes_visit(struct session *session,
                                      enum status (*visit)(void *context, const struct value *),
                                      void *context);
+/* Gives the connection's thread id, or NULL if no SQL daemon has it. It may suspend the fiber. */
+MUST_USE enum status threads_find(struct session *session, uint64_t connection_id,
+                                  struct value *out);
 
 #endif

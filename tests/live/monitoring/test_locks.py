@@ -111,6 +111,17 @@ def test_a_blocker_and_its_victim(connect):
     assert 0 < after["time"] - before["time"] <= after["time_max"] + 1 and after["time_avg"] > 0
 
 
+def test_only_a_live_connection_has_a_thread_id(connect):
+    near, far, watcher = connect(0), connect(1), connect(0)
+    assert watcher.do("SELECT PS_THREAD_ID(999999), PS_THREAD_ID(0), PS_THREAD_ID(-1), PS_THREAD_ID(NULL), "
+                      "sys.ps_thread_id(999999)") == [(None,) * 5]
+    for other in (near, far):
+        query = f"SELECT PS_THREAD_ID({other.id})"
+        assert watcher.do(query) == other.do("SELECT PS_CURRENT_THREAD_ID()")
+        watcher.do(f"KILL {other.id}")
+        watcher.sees(query, [(None,)])
+
+
 def test_a_queue_of_waiters(connect):
     first, second, writer, reader, watcher = connect(0), connect(1), connect(0), connect(1), connect(0)
     for holder in (first, second):
