@@ -78,3 +78,14 @@ struct slice redact_passwords(struct slice text, struct arena *arena) {
     }
     return text;
 }
+
+struct slice redact_strings(struct slice text, struct arena *arena) {
+    for (size_t offset = 0; offset < text.size; offset++) {
+        if (text.data[offset] != '\'' && text.data[offset] != '"') continue;
+        struct buffer shown = buffer_of(arena);
+        buffer_append(&shown, slice_part(text, 0, offset));
+        buffer_append(&shown, SLICE_LITERAL("<secret>"));
+        return buffer_slice(&shown);
+    }
+    return text;
+}

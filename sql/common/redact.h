@@ -7,5 +7,8 @@
 /* Returns `text` itself if it cannot hold a password. Otherwise returns a copy in the arena, in
  * which "<secret>" replaces all that follows the keywords that introduce the password. */
 struct slice redact_passwords(struct slice text, struct arena *arena);
+/* Does the same from the first quote on, for a text that has failed to parse. A misspelled keyword
+ * may precede its password, and a missing quote may turn its strings inside out. */
+struct slice redact_strings(struct slice text, struct arena *arena);
 
 #endif

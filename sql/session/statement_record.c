@@ -248,6 +248,13 @@ static struct slice text_shown(struct slice text, size_t bytes_max, struct arena
     return buffer_slice(&shown);
 }
 
+/* Returns whether a finished statement, or the text that it was to prepare, has not been parsed. */
+static bool is_unparsed(const struct statement_record *record) {
+    return record->error_number == ER_PARSE_ERROR ||
+           (record->error_number != 0 && record->digest == NULL &&
+            record->origin != STATEMENT_SCHEDULED);
+}
+
 /* Appends a parameter as a literal. Of a string it takes at most `bytes_max` bytes. */
 static void append_literal(struct buffer *out, const struct value *value, size_t bytes_max) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
@@ -296,6 +303,10 @@ static struct slice full_text(const struct session *session, size_t bytes_max, s
                               bool *is_complete_out) {
     const struct slice text = text_shown(text_with_parameters(session, bytes_max, arena), bytes_max,
                                          arena, is_complete_out);
+    if (!history_of(session)->is_running && is_unparsed(session->record)) {
+        *is_complete_out = false;
+        return redact_strings(text, arena);
+    }
     /* A table shows '?' for bytes that are not text. */
     *is_complete_out =
         *is_complete_out && session->record->origin != STATEMENT_KEYS && utf8_is_valid(text);
@@ -362,6 +373,9 @@ static void encode_recent(const struct session *session, const struct recent_sta
     if (recent->record.digest == NULL) event.database = slice_of(database, recent->database_size);
     event.message = redact_passwords(
         slice_of(database + recent->database_size, recent->message_size), out->arena);
+    if (is_unparsed(&recent->record)) event.text = redact_strings(event.text, out->arena);
+    if (recent->record.error_number == ER_PARSE_ERROR)
+        event.message = redact_strings(event.message, out->arena);
     event.sqlstate = slice_of_text(recent->sqlstate);
     statement_event_encode(&event, out);
 }

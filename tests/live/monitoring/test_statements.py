@@ -319,6 +319,22 @@ def test_passwords_are_not_shown_and_reading_needs_a_privilege(scene, pair):
     run(root, "DROP USER reader")
 
 
+@pytest.mark.parametrize("sql, shown", [
+    ("CREATE USER x IDENTIFED BY 'hunter2'", "CREATE USER x IDENTIFED BY <secret>"),
+    ('SET PASWORD FOR x = "hunter2"', "SET PASWORD FOR x = <secret>"),
+    ("CREATE USER 'x IDENTIFED BY 'hunter2'", "CREATE USER <secret>"),
+    ("DO 1; CREATE USER x IDENTIFED BY 'hunter2'", "DO 1"),
+    ("PREPARE s FROM 'CREATE USER x IDENTIFED BY ''hunter2'''", "PREPARE s FROM <secret>"),
+])
+def test_the_strings_of_a_syntax_error_are_not_shown(pair, sql, shown, tessera_only):
+    first, second = pair
+    run(first, "SET long_query_time = 0")
+    assert error_of(first, sql) == 1064
+    assert current(second, first)["sql_text"] == shown
+    for table in (BY_DIGEST, HISTORY, CURRENT, "tessera.slow_statements", "tessera.statement_statistics", "sys.session"):
+        assert "hunter2" not in str(run(second, f"SELECT * FROM {table}")), table
+
+
 @pytest.mark.parametrize("count", [22000, pytest.param(100000, marks=pytest.mark.slow)])
 def test_too_many_digests_go_to_the_overflow_row(scene, pair, count, tessera_only):
     def lost():
