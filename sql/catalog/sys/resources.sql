@@ -1,4 +1,4 @@
--- resources.sql: the views of the sys schema about waits and memory.
+-- resources.sql: the views of the sys schema about waits, memory and its own version.
 
 CREATE VIEW `x$waits_global_by_latency` AS
 SELECT event_name AS events, count_star AS total, sum_timer_wait AS total_latency, avg_timer_wait AS avg_latency,
@@ -34,3 +34,7 @@ SELECT SUM(current_number_of_bytes_used) AS total_allocated FROM performance_sch
 
 CREATE VIEW memory_global_total AS
 SELECT FORMAT_BYTES(x.total_allocated) AS total_allocated FROM sys.`x$memory_global_total` AS x;
+
+-- The views follow this version of MySQL's sys schema.
+CREATE VIEW version AS
+SELECT '2.1.2' AS sys_version, VERSION() AS mysql_version;

@@ -109,3 +109,7 @@ def test_a_waiting_procedure_shows_its_statement(scene, root):
             run(blocker, "ROLLBACK")
         call.result()
     assert wait_until(lambda: run(root, info) == ((None,),), 20)
+
+
+def test_sys_names_its_version(scene):
+    assert run(scene.connect(), "SELECT sys_version, mysql_version = VERSION() FROM sys.version") == (("2.1.2", 1),)
