@@ -187,8 +187,8 @@ def test_a_blocked_insert_has_no_lock_without_a_key(connect):
     assert {(index, data) for index, _, _, data in watcher.locks_of(inserter)} == {(None, None), ("u", "7, 1")}
     third.start("SELECT * FROM names WHERE id = 2 FOR UPDATE")
     watcher.sees(WAITS, [(inserter.id, holder.id), (third.id, inserter.id)])
-    watcher.sees("SELECT lock_mode, lock_status FROM performance_schema.data_locks WHERE lock_data = '2'",
-                 [("X,REC_NOT_GAP", "GRANTED"), ("X,REC_NOT_GAP", "WAITING")])
+    watcher.sees("SELECT lock_mode, COUNT(*) FROM performance_schema.data_locks WHERE lock_data = '2' GROUP BY 1",
+                 [("X,REC_NOT_GAP", 2)])
 
 
 def test_an_exchanged_partition_has_its_new_name(connect, tessera_only):

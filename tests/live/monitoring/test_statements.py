@@ -205,9 +205,9 @@ def test_an_interrupted_lock_wait_is_lock_time(scene, pair, start, sql, error):
         return {name: int(value) for name, value in run(observer, "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock%'")}
 
     (blocker, victim), observer = pair, scene.connect(0)
-    before = status()
     run(blocker, "BEGIN")
-    run(blocker, "UPDATE t SET v = 11")
+    run(blocker, "UPDATE t SET v = 11")  # It may itself wait briefly, for the commit that has filled the table.
+    before = status()
     run(victim, start)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = pool.submit(error_of, victim, sql)
