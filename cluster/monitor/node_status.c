@@ -39,3 +39,28 @@ enum status cluster_node_statuses(struct cluster *cluster, struct waiter *waiter
     }
     return status;
 }
+
+const struct configuration_node *node_status_find(const struct cluster_configuration *configuration,
+                                                  uint64_t number) {
+    return number > UINT16_MAX ? NULL : configuration_node_find(configuration, (uint16_t)number);
+}
+
+const struct host_record *node_status_host(const struct cluster_configuration *configuration,
+                                           const struct configuration_node *node) {
+    return host_of_node(configuration->hosts, configuration->host_count, node->node);
+}
+
+struct slice node_status_address(const struct cluster_configuration *configuration,
+                                 const struct configuration_node *node, struct arena *arena) {
+    const struct host_record *host = node_status_host(configuration, node);
+    if (host == NULL) return node->address;
+    char *endpoint = arena_alloc(arena, HOST_ENDPOINT_BYTES);
+    host_node_endpoint(host, node->node, endpoint);
+    return slice_of_text(endpoint);
+}
+
+bool node_status_is_in_sync(const struct configuration_shard *shard,
+                            const struct configuration_node *node) {
+    const struct configuration_replica *replica = configuration_replica_find(shard, node->node);
+    return replica != NULL && replica->incarnation == node->incarnation;
+}

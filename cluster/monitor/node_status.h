@@ -26,4 +26,18 @@ MUST_USE enum status cluster_node_statuses(struct cluster *cluster, struct waite
                                            uint32_t roles, struct arena *arena,
                                            struct node_statuses *statuses_out);
 
+/* ---- what the configuration says about a node ---- */
+
+/* These two return NULL if the configuration has no such node, or no host for it. */
+const struct configuration_node *node_status_find(const struct cluster_configuration *configuration,
+                                                  uint64_t number);
+const struct host_record *node_status_host(const struct cluster_configuration *configuration,
+                                           const struct configuration_node *node);
+/* Returns the address for other hosts if the node has a host, and otherwise its local address. */
+struct slice node_status_address(const struct cluster_configuration *configuration,
+                                 const struct configuration_node *node, struct arena *arena);
+/* Returns whether the node's present incarnation is in the shard's in-sync set. */
+bool node_status_is_in_sync(const struct configuration_shard *shard,
+                            const struct configuration_node *node);
+
 #endif

@@ -14,9 +14,7 @@ static const struct json *process_of(const struct survey *survey, uint32_t index
 }
 
 static const struct host_record *host_of(const struct survey *survey, uint32_t index) {
-    const struct cluster_configuration *configuration = survey->configuration;
-    return host_of_node(configuration->hosts, configuration->host_count,
-                        configuration->nodes[index].node);
+    return node_status_host(survey->configuration, &survey->configuration->nodes[index]);
 }
 
 /* ---- hosts ---- */
@@ -95,14 +93,12 @@ static enum status node_emit(struct info_row *row, const struct survey *survey, 
     const struct configuration_node *node = &survey->configuration->nodes[index];
     const struct host_record *host = host_of(survey, index);
     const struct json *reply = survey->replies[index];
-    char endpoint[HOST_ENDPOINT_BYTES];
-    if (host != NULL) host_node_endpoint(host, node->node, endpoint);
     info_text(row, node->name);
     info_uint(row, node->node);
     info_text(row, host == NULL ? SLICE_LITERAL(ONLY_HOST) : host->name);
     info_literal(row, role_name(node));
     node_put_state(row, node, reply);
-    info_text_or_null(row, host == NULL ? node->address : slice_of_text(endpoint));
+    info_text_or_null(row, node_status_address(survey->configuration, node, row->arena));
     if (node->group == 0)
         info_null(row);
     else
@@ -183,12 +179,11 @@ static enum status replica_emit(struct info_row *row, const struct survey *surve
                                 const struct configuration_node *node) {
     const struct json *replica = replica_of(survey, node->node, shard->shard);
     const struct json *primary = replica_of(survey, shard->primary, shard->shard);
-    const struct configuration_replica *in_sync = configuration_replica_find(shard, node->node);
     const uint64_t newest = json_as_number(json_get(primary, "appended"));
     info_uint(row, shard->shard);
     info_text(row, node->name);
     info_json(row, json_get(replica, "role"));
-    info_uint(row, in_sync != NULL && in_sync->incarnation == node->incarnation);
+    info_uint(row, node_status_is_in_sync(shard, node));
     info_json(row, json_get(replica, "applied"));
     info_json(row, json_get(replica, "synced"));
     if (replica == NULL || primary == NULL)

@@ -51,18 +51,13 @@ enum status survey_take_for_process(struct info_row *row, uint32_t roles,
     return status == STATUS_OK ? survey_take(row, roles, survey_out) : status;
 }
 
-static const struct configuration_node *node_of(const struct survey *survey, uint64_t node) {
-    return node > UINT16_MAX ? NULL
-                             : configuration_node_find(survey->configuration, (uint16_t)node);
-}
-
 const struct json *survey_reply(const struct survey *survey, uint64_t node) {
-    const struct configuration_node *found = node_of(survey, node);
+    const struct configuration_node *found = node_status_find(survey->configuration, node);
     return found == NULL ? NULL : survey->replies[found - survey->configuration->nodes];
 }
 
 void info_node_name(struct info_row *row, const struct survey *survey, uint64_t node) {
-    const struct configuration_node *found = node_of(survey, node);
+    const struct configuration_node *found = node_status_find(survey->configuration, node);
     info_text_or_null(row, found == NULL ? SLICE_EMPTY : found->name);
 }
 
