@@ -209,6 +209,8 @@ struct schema_counts schema_counts(const struct cluster *cluster);
 
 /* Takes a reference to the newest dictionary version. The caller must call schema_release. */
 struct schema *schema_hold(struct cluster *cluster);
+/* Takes one more reference to a version that the caller holds, and returns that version. */
+struct schema *schema_share(struct schema *schema);
 void schema_release(struct cluster *cluster, struct schema *schema);
 /* Returns the newest dictionary version, which is valid until the fiber next waits. After the
  * controller has declared this daemon dead, it returns NULL until the daemon has registered again

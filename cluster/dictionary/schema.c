@@ -506,8 +506,12 @@ struct schema *schema_hold(struct cluster *cluster) {
     struct schemas *schemas = &cluster->schemas;
     CHECK(schemas->newest != NULL);
     if (schemas->opened_count > TABLES_OPENED_MAX) schemas_evict_tables(schemas);
-    schemas->newest->ref_count++;
-    return schemas->newest;
+    return schema_share(schemas->newest);
+}
+
+struct schema *schema_share(struct schema *schema) {
+    schema->ref_count++;
+    return schema;
 }
 
 void schema_release(struct cluster *cluster, struct schema *schema) {

@@ -112,6 +112,8 @@ void read_group_dissolve(struct session *session) {
     stop_early_scan(group, CONTAINER_OF(link, struct queued_read, link));
     txn_rollback(group->reader, &floor);
     group->reader = NULL;
+    schema_release(session_cluster(session), group->schema);
+    group->schema = NULL;
 }
 
 void read_group_clear(struct session *session) {
@@ -130,7 +132,8 @@ static void start_early_scans(struct session *session) {
     LIST_EACH(link, &group->queue) {
         struct queued_read *read = CONTAINER_OF(link, struct queued_read, link);
         if (group->request_count >= REQUESTS_AHEAD_MAX || waiter_must_stop(session->waiter)) return;
-        if (read->is_started || read->entry->schema_version != group->schema_version) continue;
+        if (read->is_started || read->entry->schema_version != schema_version(group->schema))
+            continue;
         uint64_t before = txn_read_count(txn);
         frame_push_ahead(session, read);
         query_start_early(session, read, txn);
@@ -160,7 +163,7 @@ static enum status begin_group(struct session *session) {
     enum status status = txn_take_snapshot(txn); /* READ-GROUP-2 */
     if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
     group->reader = txn_open_reader(txn);
-    group->schema_version = schema_version(session->schema);
+    group->schema = schema_share(session->schema);
     group->since_us = session->waiter->now_us;
     group->now_us = session->command->now_us;
     return STATUS_OK;
@@ -177,8 +180,7 @@ enum status read_group_join(struct session *session, const struct query *query,
                     transaction->isolation != ISOLATION_READ_UNCOMMITTED &&
                     session->gtid_next == NULL;
     const struct schema *newest = schema_current(session_cluster(session));
-    bool is_current = newest == session->schema &&
-                      schema_version(newest) == group->schema_version &&
+    bool is_current = newest == session->schema && newest == group->schema &&
                       session->waiter->now_us - group->since_us < AGE_US_MAX;
     if (!is_plain || !is_current) read_group_dissolve(session); /* READ-GROUP-3 */
     if (!is_plain) return STATUS_OK;

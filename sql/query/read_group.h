@@ -53,7 +53,8 @@ struct read_group {
     struct queued_read *running; /* The running statement if it was queued, or NULL. */
     /* Holds the snapshot, and the early scans of autocommit reads. NULL if there is no group. */
     struct txn *reader;
-    uint32_t schema_version;
+    /* The group holds its dictionary, because an early scan uses its table between statements. */
+    struct schema *schema;
     uint32_t request_count; /* The requests of early scans whose statements have not ended. */
     uint64_t since_us;
     int64_t now_us; /* The value of NOW() for the reads of the group. */
