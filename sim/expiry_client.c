@@ -183,7 +183,8 @@ static void make_tables(struct sql_client *client) {
 static void expiry_turn(struct sql_client *client) {
     const struct workload_options *options = &client->options.common;
     const bool is_audit = *options->phase == WORKLOAD_AUDIT;
-    if (is_audit && !options->makes_tables) return;
+    /* A run may resume its workload after the audit, which has removed the time to live. */
+    if (*own_of(client)->is_audited || (is_audit && !options->makes_tables)) return;
     if (!client->has_tables)
         make_tables(client);
     else if (is_audit)
