@@ -1,4 +1,4 @@
-#Each entry stands for test_ < name>.c, which tests sim / < name>.c.
+# Each entry stands for test_<name>.c, which tests sim/<name>.c.
 sim_tests = [
     'sim',
 ]
@@ -10,8 +10,8 @@ foreach name : sim_tests
         suite: ['unit', 'sim'], timeout: 120)
 endforeach
 
-#Each entry has a world, the first and the last seed, and further suites. `./ runtests-- all` also
-#runs the first fifth of each range that is not extended under the sanitizers.
+# Each entry has a world, the first and the last seed, and further suites. `./runtests --all` also
+# runs the first fifth of each range that is not extended under the sanitizers.
 foreach seeds : [
     ['narrow', 1, 40, []],
     ['narrow', 41, 100, ['extended']],
@@ -68,18 +68,22 @@ endforeach
 
 test('census', sim_executable, args: ['--census', '144'], suite: ['simulator', 'seeds'], timeout: 600)
 
-#Some planted faults show in few seeds, so their search begins at a seed that has shown them.After
-#a change of the simulator, the search only takes longer.
+# Some planted faults show in few seeds, so their search begins at a seed that has shown them. After
+# a change of the simulator, the search only takes longer.
 first_seeds = {
     'abandon-job': 13,
     'admit-foreign': 31,
     'answer-early': 16,
-    'early-statement': 4,
+    'blind-takeover': 26,
     'cover-unchecked': 31,
+    'early-statement': 4,
     'false-leader-check': 194,
+    'forget-carried-locks': 54,
     'forget-escalation': 43,
+    'forget-ready': 11,
     'hide-hosts': 19,
     'ignore-floors': 82,
+    'ignore-pins': 6,
     'keep-lost-tail': 114,
     'keep-plan': 81,
     'keep-published-term': 515,
@@ -90,17 +94,13 @@ first_seeds = {
     'restart-first': 40,
     'serve-unconfirmed': 194,
     'skip-definitions': 10,
+    'skip-takeover': 5,
     'skip-term-check': 43,
     'trust-directory': 52,
-    'forget-carried-locks': 54,
-    'blind-takeover': 26,
-    'ignore-pins': 6,
-    'forget-ready': 11,
-    'skip-takeover': 5,
 }
 
-#A planted fault breaks one rule of the protocol on purpose.The test passes when the simulator's
-#checker for that rule detects it.sim / main.c has the list.
+# A planted fault breaks one rule of the protocol on purpose. The test passes when the simulator's
+# checker for that rule detects it. sim/main.c has the list.
 foreach fault : [
     'skip-sync',
     'skip-term-check',
