@@ -61,7 +61,7 @@ enum reported_state {
     F(u32, row_lock_count)                                                                         \
     F(u32, range_lock_count) F(u64, lock_bytes) F(u64, write_count) F(bytes, branch)
 
-/* What a lock protects, in the terms of InnoDB. */
+/* The part of a table that a lock protects. The terms are InnoDB's. */
 enum lock_extent {
     LOCK_EXTENT_TABLE,    /* The transaction has requested locks of this mode in the table. */
     LOCK_EXTENT_RECORD,   /* One row or index entry. */

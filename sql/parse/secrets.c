@@ -10,7 +10,7 @@
 #include "sql/common/redact.h"
 #include "sql/parse/grammar.h"
 
-/* What the tokens so far say about a literal that would come next. */
+/* The state of a scan over the tokens. It decides whether the next literal is a secret. */
 struct context {
     bool is_of_password; /* The statement has had a keyword that introduces passwords. */
     bool is_set_password, is_secret_next;

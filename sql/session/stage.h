@@ -26,8 +26,9 @@ enum stage_kind {
 struct progress_report {
     char kind[33], target[256], step[33], unit[33];
     uint64_t done, total;
-    uint64_t gained, elapsed_us; /* What the command has done itself, and in which time. */
-    uint64_t wall_us;            /* When the report arrived. */
+    /* This run of the command has completed `gained` of the `done` units, in `elapsed_us`. */
+    uint64_t gained, elapsed_us;
+    uint64_t wall_us;  /* When the report arrived. */
     bool is_cancelled; /* KILL QUERY has named the connection, so the next report fails. */
 };
 

@@ -43,7 +43,7 @@ struct crew {
     struct chunk *chunks;
     uint32_t chunk_count, chunk_capacity;
     bool (*work)(struct worker *worker, const struct chunk *chunk);
-    const char *verb;              /* What the progress line says was done to the rows. */
+    const char *verb;              /* The progress line prints this word for the work. */
     struct progress_link progress; /* Only the main thread uses it. */
     /* The mutex of the threads guards the rest. */
     uint32_t chunks_taken, chunks_done;

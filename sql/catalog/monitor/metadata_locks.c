@@ -221,7 +221,7 @@ static enum status emit_open_table(struct info_row *row, const struct table_defi
     return info_emit(row);
 }
 
-/* As in MySQL, whoever may see a table may see how many sessions of all accounts use it. */
+/* As in MySQL, an account that may see a table also sees its use by all other accounts. */
 enum status info_open_tables(struct info_row *row) {
     struct session *self = row->session;
     const struct viewer viewer = {viewer_of(self).account, true};

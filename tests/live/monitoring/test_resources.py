@@ -38,7 +38,7 @@ def check_a_megabyte_is_counted(connection, copies):
     before = figures()
     run(connection, "INSERT INTO t VALUES " + ", ".join(f"({key}, RANDOM_BYTES(1000))" for key in range(1000)))
     assert wait_until(lambda: figures()[1] - before[1] >= copies * 10 ** 6)
-    written, used, _, pool = (now - then for now, then in zip(figures(), before))
+    written, used, _, pool = (later - earlier for later, earlier in zip(figures(), before))
     assert written >= copies * 10 ** 6 and used < copies * 1.8 * 10 ** 6 and copies * 10 ** 6 <= pool < copies * 1.8 * 10 ** 6
     run(connection, "DROP TABLE t")
     assert wait_until(lambda: figures()[2] - before[2] >= copies * 10 ** 6)
