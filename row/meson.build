@@ -41,6 +41,7 @@ row_sources = files(
     'text/collation_list.c',
     'text/like.c',
     'text/search.c',
+    'text/unicode.c',
     'text/words.c',
     'type/type.c',
     'type/value.c',
@@ -50,14 +51,16 @@ row_sources = files(
 # Generates the collation weights from the Unicode table (DUCET) that is installed with Perl.
 collation_tables = custom_target('collation_tables',
     output: 'collation_tables.c',
-    command: [find_program('python3'), files('text/collation_tables.py')],
+    command: [find_program('python3'), files('text/pinned.py', 'text/collation_tables.py'),
+        '8b438e9208dfe83792396d25253d1589d928ac38e6c83d54b53173394d651871'],
     depend_files: files('text/collation_tables.py', 'text/unicode_old.def'),
     capture: true)
 
 # Generates the conversion tables of the East Asian character sets from Python's codecs.
 charset_tables = custom_target('charset_tables',
     output: 'charset_tables.c',
-    command: [find_program('python3'), files('text/charset_tables.py')],
+    command: [find_program('python3'), files('text/pinned.py', 'text/charset_tables.py'),
+        'b98c2a382cca08b00acb1404cb5727943b7ac69e538d16d44b89dd947324c614'],
     depend_files: files('text/charset_tables.py'),
     capture: true)
 

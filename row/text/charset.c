@@ -11,12 +11,12 @@
  * Well-formed UTF-8 is as the Unicode standard defines it: no overlong forms, no surrogates, and
  * nothing above U+10FFFF. utf8mb3 also excludes everything above U+FFFF.
  */
-#include <unicode/uchar.h>
 
 #include "base/wait.h"
 #include "base/yielding_copy.h"
 #include "row/text/charset_codes.h"
 #include "row/text/collation_private.h"
+#include "row/text/unicode.h"
 
 static const struct charset charsets[CHARSET_COUNT] = {
     [CHARSET_BINARY] = {CHARSET_BINARY, 1, COLLATION_BINARY, COLLATION_BINARY, "binary",
@@ -453,8 +453,8 @@ struct slice collation_change_case(uint16_t id, struct slice text, enum letter_c
     while (at < end) {
         uint32_t size;
         uint32_t code_point = char_at(charset, at, end, &size);
-        uint32_t changed = (uint32_t)(to == LETTER_UPPER ? u_toupper((UChar32)code_point)
-                                                         : u_tolower((UChar32)code_point));
+        uint32_t changed =
+            to == LETTER_UPPER ? unicode_upper(code_point) : unicode_lower(code_point);
         bool stray = size == 1 && *at >= 0x80 && code_point == CODE_POINT_STRAY;
         if (stray || changed == code_point || !char_encode(&encoder, changed, &buffer)) {
             buffer_append(&buffer, slice_of(at, size));

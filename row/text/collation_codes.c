@@ -12,10 +12,10 @@
  *   ae 01 to ff b4      a Chinese character, by its position in the pinyin list
  *   ff ff fe 50         a user-defined or unlisted character, by its native code
  */
-#include <unicode/uchar.h>
 
 #include "row/text/charset_codes.h"
 #include "row/text/collation_private.h"
+#include "row/text/unicode.h"
 
 #define SIGN_LAST_BYTE  0xa9u /* the highest lead byte of a two-byte symbol */
 #define FOUR_BYTES_MARK 0xaau
@@ -59,7 +59,7 @@ static uint32_t put_two(uint32_t number, uint8_t *weights) {
 }
 
 static uint32_t pinyin_weights(uint8_t charset, uint32_t internal, uint8_t *weights) {
-    if (charset == CHARSET_GB18030) internal = (uint32_t)u_toupper((UChar32)internal);
+    if (charset == CHARSET_GB18030) internal = unicode_upper(internal);
     uint32_t reading =
         internal < 0x10000 ? pinyin_pages[pinyin_index[internal >> 8]][internal & 0xff] : 0;
     if (reading != 0) return put_two(READINGS_FIRST + reading, weights);

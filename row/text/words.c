@@ -5,9 +5,8 @@
  */
 #include "row/text/words.h"
 
-#include <unicode/uchar.h>
-
 #include "row/text/collation_private.h"
+#include "row/text/unicode.h"
 
 #define CHARS_A_CALL 16384
 
@@ -18,8 +17,7 @@ static bool is_word_point(uint32_t code_point) {
                code_point == '_';
     }
     if (code_point == CODE_POINT_STRAY) return false;
-    const uint32_t kinds = U_GC_L_MASK | U_GC_M_MASK | U_GC_N_MASK;
-    return (U_GET_GC_MASK((UChar32)code_point) & kinds) != 0;
+    return unicode_is_alphanumeric(code_point);
 }
 
 bool word_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end, uint32_t *size_out) {

@@ -2,6 +2,7 @@
 row_tests = [
     'text/charset',
     'text/collation',
+    'text/stability',
     'type/decimal',
     'json/json',
     'json/json_build',

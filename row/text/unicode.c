@@ -1,0 +1,37 @@
+/* unicode.c: ICU's character properties, limited to one version of Unicode.
+ *
+ * Unicode's stability policy keeps the case pairs of existing characters. An old character can only
+ * gain a partner that is new, so both characters of a pair are checked.
+ */
+#include "row/text/unicode.h"
+
+#include <unicode/uchar.h>
+
+#include "base/check.h"
+
+#define UNICODE_VERSION 1500 /* 100 times the major number, plus the minor one */
+static_assert(U_ICU_VERSION_MAJOR_NUM >= 72, "ICU 72 is the first to know Unicode 15.0");
+
+static bool is_too_new(uint32_t code_point) {
+    UVersionInfo age;
+    u_charAge((UChar32)code_point, age);
+    return age[0] * 100 + age[1] > UNICODE_VERSION;
+}
+
+static uint32_t case_partner(uint32_t code_point, uint32_t partner) {
+    if (partner == code_point || is_too_new(code_point) || is_too_new(partner)) return code_point;
+    return partner;
+}
+
+uint32_t unicode_upper(uint32_t code_point) {
+    return case_partner(code_point, (uint32_t)u_toupper((UChar32)code_point));
+}
+
+uint32_t unicode_lower(uint32_t code_point) {
+    return case_partner(code_point, (uint32_t)u_tolower((UChar32)code_point));
+}
+
+bool unicode_is_alphanumeric(uint32_t code_point) {
+    const uint32_t kinds = U_GC_L_MASK | U_GC_M_MASK | U_GC_N_MASK;
+    return (U_GET_GC_MASK((UChar32)code_point) & kinds) != 0 && !is_too_new(code_point);
+}

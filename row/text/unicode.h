@@ -1,0 +1,18 @@
+/* row/text/unicode.h: character properties that are the same with every version of ICU.
+ *
+ * Stored keys depend on letter case and on the words of full-text search. A newer ICU knows more
+ * characters, so these functions treat those that came after UNICODE_VERSION as unassigned.
+ */
+#ifndef ROW_TEXT_UNICODE_H
+#define ROW_TEXT_UNICODE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* These return the character in the other case, or the character itself if it has no such form. */
+uint32_t unicode_upper(uint32_t code_point);
+uint32_t unicode_lower(uint32_t code_point);
+/* Returns whether the character is a letter, a mark or a number. */
+bool unicode_is_alphanumeric(uint32_t code_point);
+
+#endif
