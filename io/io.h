@@ -12,6 +12,7 @@
 #include "io/cgroup.h"
 #include "io/channel.h"
 #include "io/config_store.h"
+#include "io/crash.h"
 #include "io/disk.h"
 #include "io/distrust.h"
 #include "io/entropy.h"

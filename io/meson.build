@@ -4,6 +4,7 @@ io_sources = files(
     'cgroup.c',
     'channel.c',
     'config_store.c',
+    'crash.c',
     'disk.c',
     'distrust.c',
     'entropy.c',
@@ -31,6 +32,10 @@ io_sources = files(
     'worker.c',
 )
 
+# libbacktrace names the frames of a crash. It is a part of GCC, whose headers clang does not search.
+backtrace_path = run_command(cc.cmd_array(), '-print-file-name=libbacktrace.a', check: true).stdout().strip()
+io_sources += fs.copyfile(fs.parent(backtrace_path) / 'include' / 'backtrace.h')
+
 io_below = [
     base_dep,
     dependency('libevent_core'),
@@ -40,6 +45,7 @@ io_below = [
     dependency('sqlite3'),
     dependency('hwloc'),
     dependency('threads'),
+    cc.find_library('backtrace'),
 ]
 io_dep = declare_dependency(dependencies: io_below)
 if io_sources.length() > 0

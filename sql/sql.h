@@ -139,6 +139,10 @@ struct sql_counters *sql_server_counters(struct sql_server *server);
 struct json_builder;
 /* Adds the counters and histograms of this daemon to its status report. */
 void sql_server_describe(const struct sql_server *server, struct json_builder *json);
+/* Returns the kind of the statement whose fiber is running, such as "insert", and the id of its
+ * connection. Returns NULL if there is none. It only reads, so a crash handler may call it. */
+const char *sql_server_running_statement(const struct sql_server *server,
+                                         uint64_t *connection_id_out);
 
 /* The limits that server/ must enforce, with the values that SET GLOBAL last gave them. */
 struct sql_limits {

@@ -180,6 +180,7 @@ int console_command(int argument_count, char **arguments) {
     process->console.deployment = call.deployment;
     tls_begin();
     log_set_name(DEPLOYMENT_CONSOLE.name);
+    crash_catch_signals();
     process_lock(process);
     log_info("tessera " TESSERA_VERSION " is starting as the web console (pid %d)", (int)getpid());
     console_open(&process->console);

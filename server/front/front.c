@@ -310,6 +310,17 @@ static void front_find_blockers(void *context, const struct admin *request,
     open_work_find_blockers(context, request, json);
 }
 
+static void front_describe_crash(const void *context, char *text_out, size_t size) {
+    const struct front *front = context;
+    uint64_t connection_id;
+    const char *kind = sql_server_running_statement(front->server, &connection_id);
+    if (kind == NULL)
+        snprintf(text_out, size, "no statement was running");
+    else
+        snprintf(text_out, size, "connection %lu was running a statement of the kind %s",
+                 (unsigned long)connection_id, kind);
+}
+
 static void front_describe(void *context, struct json_builder *json) {
     const struct front *front = context;
     json_add_bool(json, "root_is_open", front->is_ready && front_root_is_open(front));
@@ -399,6 +410,7 @@ struct front *front_open(const struct front_options *options) {
         front->log_files = log_files_open(options->data_directory);
     }
     front->server = front_open_server(front);
+    crash_set_describer(front_describe_crash, front);
     front->counters = sql_server_counters(front->server);
     front->counters->started_wall_us = clock_wall_us();
     front_prepare_login(front);
@@ -473,6 +485,7 @@ void front_stop(struct front *front) {
 }
 
 void front_close(struct front *front) {
+    crash_set_describer(NULL, NULL);
     driver_set_guest(front->options.driver, &(struct driver_guest){0});
     LIST_EACH(link, &front->listeners) listener_close(CONTAINER_OF(link, struct listener, link));
     LIST_EACH(link, &front->connections)

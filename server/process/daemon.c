@@ -320,6 +320,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
      * process exits. */
     tls_begin();
     log_set_name(options->name);
+    crash_catch_signals();
     log_info("%s " TESSERA_VERSION " is starting in %s (pid %d)", program_invocation_short_name,
              options->data, (int)getpid());
     if (daemon_host(daemon).size > HOST_CHARS_MAX)

@@ -519,3 +519,22 @@ void statement_record_finish(struct session *session) {
     if (record->duration_ns >= MIN(session->settings->long_query_us, (uint64_t)SLOW_RUN_US) * 1000)
         keep_slow_run(session, summary);
 }
+
+static const char *kind_of(const struct statement_record *record) {
+    if (record->origin == STATEMENT_KEYS) return "key_batch";
+    if (record->origin == STATEMENT_SCHEDULED) return "event";
+    if (record->origin == STATEMENT_INTERNAL) return "internal";
+    if (record->digest == NULL) return "unparsed";
+    return record->digest->tally < TALLY_COUNT ? tally_name(record->digest->tally) : "other";
+}
+
+const char *sql_server_running_statement(const struct sql_server *server,
+                                         uint64_t *connection_id_out) {
+    LIST_EACH(link, &server->sessions) {
+        struct session *session = CONTAINER_OF(link, struct session, link);
+        if (!history_of(session)->is_running || session->waiter->reason != WAIT_NONE) continue;
+        *connection_id_out = session->id;
+        return kind_of(session->record);
+    }
+    return NULL;
+}

@@ -466,6 +466,7 @@ int tool_archiver(int argument_count, char **arguments) {
     if (archiver == NULL) die_no_memory("the archiver");
     archiver->deployment = &call.deployment;
     log_set_name(node.name);
+    crash_catch_signals();
     archiver_open(archiver);
     deployment_path(&call.deployment, &node, "pid", path);
     enum status status = file_lock(path, &lock_fd, NULL);
