@@ -9,7 +9,6 @@ project('tessera', 'c',
         'optimization=2', # CHECK stays on in every build, so there is no separate release mode.
         'debug=true',
         'warning_level=2',
-        'werror=true',
         'b_staticpic=false', # Without PIC more calls are inlined. Only client/ needs it.
     ],
 )

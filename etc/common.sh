@@ -7,27 +7,25 @@ die() {
     exit 1
 }
 
-# packages_missing LIST...: prints the listed packages that are not installed, one on each line. For
-# an entry such as `npm (command npm)` any installation of the command is enough, because Debian's
-# package would conflict with one from another source.
+# packages_missing: reads a list of packages, and prints those that are not installed. An entry may
+# have a condition:
+#   npm (command npm)         Any installation of the command is enough, because Debian's package
+#                             would conflict with one from another source.
+#   mydumper (if available)   Only some of the supported systems have the package.
 packages_missing() {
-    local package command
-    sed -e 's/#.*//' -e '/^[[:space:]]*$/d' "$@" | sort -u | while read -r package _ command; do
-        if [ -n "$command" ] && command -v "${command%)}" >/dev/null; then continue; fi
-        dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null | grep -qx installed ||
-            printf '%s\n' "$package"
+    local package condition argument
+    while read -r package condition argument; do
+        if dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed; then continue; fi
+        if [ "$condition" = '(command' ] && command -v "${argument%)}" >/dev/null; then continue; fi
+        if [ "$condition" = '(if' ] && [ -z "$(apt-cache madison "$package")" ]; then continue; fi
+        printf '%s\n' "$package"
     done
 }
 
-# packages_install LIST...: installs the missing packages. If none is missing, it needs neither the
-# network nor root.
-packages_install() {
+# packages_install_missing: reads a list of packages, and installs those that are missing.
+packages_install_missing() {
     local missing=() root=()
-    if ! command -v dpkg-query >/dev/null; then
-        say "this system has no dpkg, so install the packages of $* by hand"
-        return
-    fi
-    mapfile -t missing < <(packages_missing "$@")
+    mapfile -t missing < <(packages_missing)
     [ ${#missing[@]} -gt 0 ] || return 0
     if [ "$(id -u)" != 0 ]; then
         command -v sudo >/dev/null || die "install these as root, then run the command again: ${missing[*]}"
@@ -37,6 +35,19 @@ packages_install() {
     "${root[@]}" apt-get update -q || say "apt-get update failed; trying the existing package lists"
     "${root[@]}" env DEBIAN_FRONTEND=noninteractive \
         apt-get install -y -q --no-install-recommends "${missing[@]}" || die "could not install: ${missing[*]}"
+}
+
+# packages_install LIST...: installs the missing packages. If none is missing, it needs neither the
+# network nor root. Entries with a condition come last, because another package may fulfil it.
+packages_install() {
+    local entries
+    if ! command -v dpkg-query >/dev/null; then
+        say "this system has no dpkg, so install the packages of $* by hand"
+        return
+    fi
+    entries=$(sed -e 's/#.*//' -e '/^[[:space:]]*$/d' "$@" | sort -u)
+    packages_install_missing < <(grep -vF '(' <<<"$entries")
+    packages_install_missing < <(grep -F '(' <<<"$entries")
 }
 
 # build_setup DIR COMPILER [MESON OPTION]...: creates the build directory, or applies the options to

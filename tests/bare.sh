@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Runs ./quickstart and ./runtests on a minimal Debian 12, to find packages that our lists forget.
+# Runs ./quickstart and ./runtests on a minimal Debian, to find packages that our lists forget.
 # The script builds a chroot with mmdebstrap and clones the committed tree into it. It needs root.
 #
 #   tests/bare.sh                     both commands, with the time that each takes
+#   tests/bare.sh --debian 12|13      chooses the release (default: 12)
 #   tests/bare.sh --all               runs `./runtests --all` instead of `./runtests`
-#   tests/bare.sh --quickstart-only   only ./quickstart
+#   tests/bare.sh --quickstart-only   only ./quickstart, the README's first session and sysbench
 #   tests/bare.sh --cache DIR         shares the ccache directory DIR (only --all installs ccache)
 #   tests/bare.sh --root DIR          builds the chroot in the new directory DIR, not below $TMPDIR
 #   tests/bare.sh --keep              keeps the chroot afterwards
@@ -17,7 +18,7 @@ cd "$(dirname "$(readlink -f "$0")")/.." || exit 1
 
 usage() { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"; }
 
-debian='' cache='' keep=0 quickstart_only=0 test_options=()
+version=12 debian='' cache='' keep=0 quickstart_only=0 test_options=()
 while [ $# -gt 0 ]; do
     case $1 in
     --root)
@@ -26,6 +27,10 @@ while [ $# -gt 0 ]; do
         ;;
     --cache)
         cache=$(readlink -e "${2:?--cache needs a directory}") || die "no directory $2"
+        shift
+        ;;
+    --debian)
+        version=${2:?--debian needs 12 or 13}
         shift
         ;;
     --all) test_options=(--all) ;;
@@ -39,6 +44,11 @@ while [ $# -gt 0 ]; do
     esac
     shift
 done
+case $version in
+12) codename=bookworm ;;
+13) codename=trixie ;;
+*) die "--debian takes 12 or 13" ;;
+esac
 [ "$(id -u)" = 0 ] || die "building a chroot needs root"
 
 # finish: removes the chroot. Its processes and mounts disappear shortly after the first process of
@@ -65,7 +75,7 @@ read_settings() {
     local name value
     # shellcheck disable=SC2016 # apt's variables
     mapfile -t archives < <(apt-get indextargets 'Created-By: Packages' 'Origin: Debian' \
-        --format 'deb $(REPO_URI) $(RELEASE) $(COMPONENT)' | sort -u)
+        --format 'deb $(REPO_URI) $(RELEASE) $(COMPONENT)' | sed -E "s/^(deb [^ ]+) [a-z]+/\1 $codename/" | sort -u)
     [ ${#archives[@]} -gt 0 ] || die "apt knows no archive of Debian; does \`apt-get update\` help?"
     mapfile -t apt_options < <(apt-config dump Acquire)
     for name in {http,https,no}_proxy {HTTP,HTTPS,NO}_PROXY; do
@@ -85,7 +95,7 @@ make_root() {
     local certificates=$debian/usr/local/share/ca-certificates
     if [[ ${archives[*]} = *https:* ]]; then include=(--include=ca-certificates); fi
     mmdebstrap --quiet --variant=minbase "${apt_options[@]/#/--aptopt=}" "${include[@]}" \
-        bookworm "$debian" "${archives[@]}" || die "could not make the root"
+        "$codename" "$debian" "${archives[@]}" || die "could not make the root"
     cp /etc/hosts "$debian/etc/hosts"
     if [ -f $bundle ]; then
         mkdir -p "$certificates"
@@ -128,13 +138,15 @@ fact() {
     say "$text took $(((SECONDS - from) / 60)) min $(((SECONDS - from) % 60)) s"
 }
 
-# Runs in the chroot, and connects with the command line that ./quickstart prints for the user.
-quickstart_answers() {
-    local client
-    ./quickstart --port 0 | tee /tmp/said || return 1
-    read -r _ client < <(grep '^  mysql ' /tmp/said)
-    [ "$($client -N -e 'SELECT COUNT(*) > 0 FROM sample.customers')" = 1 ] || return 1
-    say "the cluster answers"
+# first_session PORT: runs in the chroot. sysbench is installed last, so that its dependencies cannot
+# stand in for a package that ./quickstart forgets.
+first_session() {
+    local sysbench=(sysbench oltp_read_write --mysql-host=127.0.0.1 "--mysql-port=$1" --mysql-user=root --mysql-db=sample)
+    ./quickstart --port "$1"
+    tests/live/first_session.py "$1"
+    packages_install <(echo sysbench)
+    "${sysbench[@]}" prepare
+    "${sysbench[@]}" --threads=4 --time=5 run
     ./quickstart stop
 }
 
@@ -142,17 +154,17 @@ passed=0 failed=0 running='' archives=() apt_options=()
 environment=(HOME=/root "TERM=${TERM:-dumb}")
 if [ -n "$cache" ]; then environment+=(CCACHE_DIR=/ccache CCACHE_NOHASHDIR=1); fi
 environment+=(PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin)
-packages_install <(printf '%s\n' mmdebstrap git)
+packages_install <(printf '%s\n' mmdebstrap git python3)
 read_settings
 # The directory must be new, because finish removes it.
 if [ -n "$debian" ]; then mkdir "$debian"; else debian=$(mktemp -d); fi || exit 1
 trap finish EXIT
 trap 'exit 130' HUP INT TERM
 chmod 755 "$debian"
-say "making a root of Debian 12's minimal packages"
+say "making a root of Debian $version's minimal packages"
 make_root
-fact "./quickstart" inside bash -c \
-    "set -o pipefail; $(declare -f say quickstart_answers); quickstart_answers"
+port=$(PYTHONPATH=tests/live/lib python3 -c 'import live; print(live.free_port())')
+fact "./quickstart and the first session" inside bash -ec ". etc/common.sh; $(declare -f first_session); first_session $port"
 if [ $quickstart_only = 0 ]; then fact "./runtests ${test_options[*]}" inside ./runtests "${test_options[@]}"; fi
 say "$((SECONDS / 60)) min $((SECONDS % 60)) s"
 printf '%d passed, %d failed\n' $passed $failed

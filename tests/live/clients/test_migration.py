@@ -7,6 +7,7 @@ both directions.
 """
 import os
 import random
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -97,6 +98,7 @@ def test_mysqldump_copies_the_shop(servers, direction):
 
 
 @pytest.mark.parametrize("direction", ["in", "out"])
+@pytest.mark.skipif(shutil.which("mydumper") is None, reason="Debian 13 has no mydumper")
 def test_mydumper_copies_the_shop(servers, direction):
     source, target = servers if direction == "in" else reversed(servers)
     with tempfile.TemporaryDirectory() as directory:

@@ -45,7 +45,8 @@ def wordpress_pages(directory):
     content = os.path.join(pages, "wp-content")
     for kind in ("themes", "plugins"):
         os.makedirs(os.path.join(content, kind))
-    os.symlink(os.path.join(WORDPRESS, "wp-content/themes/twentytwentythree"), os.path.join(content, "themes/twentytwentythree"))
+    for theme in os.scandir(os.path.join(WORDPRESS, "wp-content/themes")):
+        os.symlink(theme.path, os.path.join(content, "themes", theme.name))
     shutil.copy(os.path.join(OWN, "visits.php"), os.path.join(content, "plugins"))
     return pages
 
