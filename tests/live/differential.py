@@ -8,6 +8,10 @@ them.
     large    queries over thousands of rows, without each rule that shaped their plan
     windows  window functions, compared with SQLite
     arrays   searches and changes of JSON arrays, with and without a multi-valued index
+    features concurrent changes and ALTERs of a table with variants, compared with a plain table
+
+The tables draw variants and the connections draw settings (lib/variants.py). The cluster has eight
+shards and two SQL daemons, unless you give --embedded.
 
 Every third case has so little memory that rows spill to files. A difference is shrunk before it is
 printed. A case depends only on the seed and its number, so --seed S --generator NAME --case N
@@ -16,19 +20,22 @@ still occur.
 """
 import argparse
 import os
+import random
 import sys
 import time
 
 import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from generators import against_sqlite, arrays, indexes, large_tables, planner_rules, windows  # noqa: E402
+import variants  # noqa: E402
+from generators import against_sqlite, arrays, features, indexes, large_tables, planner_rules, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
 from live import EMBEDDED, Cluster, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
-                                           windows.Windows, arrays.Arrays)}
+                                           windows.Windows, arrays.Arrays, features.Features)}
+SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")
 SHOWN_MAX = 20  # A generator stops after this many differences.
 GONE = {0, 2006, 2013}
@@ -39,18 +46,39 @@ class Client:
     CR_SERVER_LOST (2013), and the next one runs on the restarted daemon."""
 
     def __init__(self, cluster, *settings):
-        self.cluster, self.settings, self.cursor = cluster, settings, None
+        self.cluster, self.settings, self.cursor, self.case_name = cluster, settings, None, None
         self.connect()
         self.execute("DROP DATABASE IF EXISTS d")
         self.execute("CREATE DATABASE d COLLATE utf8mb4_bin")
         self.execute("USE d")
 
+    @staticmethod
+    def open_connection(port, **options):
+        return pymysql.connect(host="127.0.0.1", port=port, user="root", autocommit=True, read_timeout=120, **options)
+
     def connect(self):
-        self.cursor = pymysql.connect(
-            host="127.0.0.1", port=self.cluster.port, user="root", autocommit=True, read_timeout=120
-        ).cursor()
+        self.cursor = self.open_connection(self.cluster.port).cursor()
         for statement in self.settings:
             self.cursor.execute(statement)
+
+    def restart(self):
+        self.cluster.restart()
+        self.connect()
+        self.cursor.execute("USE d")
+
+    def begin_case(self, seed, number):
+        """Draws the settings of a case, and returns their statements."""
+        self.case_name = f"{seed} {number}"
+        drawn = [tmp_table_size(number), *variants.draw_settings(random.Random(f"{self.case_name} settings"))]
+        for statement in (variants.reset_settings(), *self.settings, *drawn):
+            self.execute(statement)
+        return drawn
+
+    def vary(self, table, column, only_neutral=True):
+        """Adds variants to a table whose key is `id`, and returns their statements. They depend only
+        on the case and the table's name, so the shrinking of a case gets the same ones."""
+        rng = random.Random(f"{self.case_name} {table}")
+        return variants.apply(self, variants.draw_variants(rng, table, "id", column, only_neutral))
 
     def execute(self, statement):
         try:
@@ -58,9 +86,7 @@ class Client:
         except pymysql.err.MySQLError as error:
             if error.args and error.args[0] not in GONE:
                 raise
-            self.cluster.restart()
-            self.connect()
-            self.cursor.execute("USE d")
+            self.restart()
             raise pymysql.err.OperationalError(2013, "the daemon ended, or was silent for 120 s") from None
 
     def fetchall(self):
@@ -72,12 +98,12 @@ def run_generator(name, options, cluster, seconds):
     generator, until, number, found = GENERATORS[name](options, KNOWN), time.monotonic() + seconds, options.case or 0, 0
     cursor = Client(cluster, *generator.settings)
     while time.monotonic() < until and found < SHOWN_MAX:
+        settings = "; ".join(cursor.begin_case(options.seed, number))
         try:
-            cursor.execute(tmp_table_size(number))
             generator.case(cursor, number)
         except Difference as difference:
             found += 1
-            print(f"\ntests/live/differential.py --seed {options.seed} --generator {generator.name} --case {number}\n  {tmp_table_size(number)}\n{difference}", flush=True)
+            print(f"\ntests/live/differential.py --seed {options.seed} --generator {generator.name} --case {number}\n{settings};\n{difference}", flush=True)
             print(f"  gives {difference.got}\n  not   {difference.expected}", flush=True)
         if options.case is not None:
             break
@@ -95,9 +121,10 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--generator", choices=GENERATORS)
     parser.add_argument("--case", type=int)
+    parser.add_argument("--embedded", action="store_true", help="use one process with one shard")
     options = parser.parse_args()
     names = [options.generator] if options.generator else GENERATORS
-    with Cluster(*EMBEDDED) as cluster:
+    with Cluster(*(EMBEDDED if options.embedded else SHARDED)) as cluster:
         failed = [run_generator(name, options, cluster, options.seconds / len(names)) > 0 for name in names]
         gone = KNOWN.gone(Client(cluster)) if options.generator is None else []
     for kind in gone:

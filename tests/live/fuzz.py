@@ -10,6 +10,7 @@
     stranger   an account without privileges, which must neither see nor change a secret database
     tenant     the same for an account that has all privileges on one other database
 
+`places`, `functions`, `kills` and `beside` draw table variants and session settings (lib/variants.py).
 All generators except `sizes` and `heavy` need the sanitizer build BUILD-asan, which `./runtests --all`
 makes. A case depends only on the seed and its number, so --seed S --generator NAME --case N repeats
 it. The faults that generators/fuzz.known lists are ignored, but they must still occur.
@@ -39,6 +40,8 @@ GENERATORS = {row[0].name: row for row in (
     (intruders.Stranger, SANITIZED, EMBEDDED, (), 0.06),
     (intruders.Tenant, SANITIZED, EMBEDDED, intruders.TENANT_SCHEMA, 0.14),
 )}
+# These generators get other variants and settings after so many cases.
+CASES_PER_VARIATION = {"places": 100, "functions": 500, "kills": 10, "beside": 1}
 
 
 def share_of(name, names):
@@ -47,6 +50,8 @@ def share_of(name, names):
 
 def report(options, name, runner, number, fault):
     print(f"\n{fault.kind}\n  tests/live/fuzz.py --seed {options.seed} --generator {name} --case {number}", flush=True)
+    for statement in runner.variation:
+        print("  ", statement, flush=True)
     if fault.steps:
         for step in runner.shortest(fault) or ["(the fault did not recur)"]:
             print("  ", str(step)[:1000], flush=True)
@@ -60,7 +65,10 @@ def run_generator(name, options, seconds):
         runner, generator = getattr(make, "runner_type", CaseRunner)(watched, schema), make(options, KNOWN)
         generator.begin(runner)
         until, number, new = time.monotonic() + seconds, options.case or 0, set()
+        period = CASES_PER_VARIATION.get(name)
         while time.monotonic() < until:
+            if period and (number % period == 0 or number == options.case):
+                runner.vary(f"{options.seed} {name} {number // period}")
             try:
                 generator.case(runner, number)
             except Fault as fault:

@@ -49,6 +49,8 @@ class Pair:
             self.lite.execute(f"CREATE TABLE {name}_before AS SELECT * FROM {name}")
         for statement in self.statements:
             cursor.execute(statement)
+        for name, columns in TABLES.items():
+            self.statements += cursor.vary(name, columns[1], only_neutral=False)
 
     def answers(self, node):
         """Returns Tessera's answer and SQLite's. Both are None if only one of them supports the

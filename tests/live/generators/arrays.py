@@ -102,6 +102,7 @@ class Arrays:
                 f"CREATE TABLE keyed ({COLUMNS}, {'UNIQUE' if is_unique else 'KEY'} k ({key}))"]
         for statement in done:
             cursor.execute(statement)
+        done += cursor.vary("keyed", "a")
 
         def expect(statement, expected):
             self.asked += 1

@@ -1,6 +1,7 @@
 """Runs the steps of a fuzzer case on a watched cluster, classifies faults, and shrinks a failing
 case."""
 import collections
+import random
 import re
 import struct
 import time
@@ -8,6 +9,7 @@ from typing import NamedTuple
 
 import pymysql
 
+import variants
 from generators.watched_cluster import GONE, kind_of
 
 HISTORY_STEPS = 400  # A crash may depend on this many earlier steps.
@@ -53,6 +55,15 @@ class CaseRunner:
     def __init__(self, watched, schema):
         self.watched, self.schema, self.connection = watched, schema, None
         self.history = collections.deque(maxlen=HISTORY_STEPS)
+        self.variation = []
+        self.prepare()
+
+    def vary(self, seed):
+        """Recreates the schema with other variants of the tables t and u, and with other settings."""
+        rng = random.Random(seed)
+        self.variation = [*variants.draw_variants(rng, "t", "id", "a"), *variants.draw_variants(rng, "u", "id", "a"),
+                          *variants.draw_settings(rng, only_neutral=False)]
+        self.history.clear()
         self.prepare()
 
     def prepare(self):
@@ -63,6 +74,7 @@ class CaseRunner:
             cursor.execute("DROP DATABASE IF EXISTS f")
             for statement in self.schema:
                 cursor.execute(statement)
+            variants.apply(cursor, self.variation)
 
     def close(self):
         if self.connection is not None and self.connection.open:

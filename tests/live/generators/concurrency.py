@@ -10,6 +10,7 @@ import time
 
 import pymysql
 
+import variants
 from generators.case_runner import Fault
 from live import tmp_table_size
 from generators.watched_cluster import GONE
@@ -215,6 +216,8 @@ UPDATE t JOIN u USING (id) SET t.b = u.b WHERE u.a < 30
 INSERT INTO t VALUES (5000, 1, 'x') ON DUPLICATE KEY UPDATE a = a + 1
 INSERT INTO t SELECT id + 9000, a, b FROM u WHERE id < 100
 REPLACE INTO u VALUES (3, 3, 'r')
+INSERT IGNORE INTO u VALUES (8000, 3, 'i'), (595, 8000, 'i')
+UPDATE IGNORE u SET a = a + 1 WHERE id < 5
 DELETE FROM t WHERE id > 4999
 DELETE FROM u WHERE a = 12 LIMIT 1
 BEGIN
@@ -324,6 +327,8 @@ class Beside:
     def works(self, connection, statements, name, until, odd):
         rng = random.Random(f"{self.seed} beside {name}")
         try:
+            for setting in variants.draw_settings(rng, only_neutral=False):
+                run_sql(connection, setting)
             run_sql(connection, "SET @one = 1, lock_wait_timeout = 1, innodb_lock_wait_timeout = 1")
             while time.monotonic() < until:
                 run_sql(connection, rng.choice(statements))

@@ -56,6 +56,7 @@ class World:
             ]
         for statement in self.statements:
             cursor.execute(statement)
+        self.statements += cursor.vary("k", "mark", only_neutral=False)
         self.ranks = {field.name: self.rank(field) for field in fields_}
 
     def rank(self, field):

@@ -43,6 +43,8 @@ class World:
                 self.statements.append(f"INSERT INTO {name} VALUES {values}")
         for statement in self.statements:
             cursor.execute(statement)
+        for name, columns in TABLES.items():
+            self.statements += cursor.vary(name, columns[1], only_neutral=False)
 
     def run_sql(self, node, switches):
         for switch in switches:

@@ -212,18 +212,22 @@ class Windows:
         insert = [f"INSERT INTO w VALUES {values}"] if rows else []
         return ["DROP TABLE IF EXISTS w", CREATE.format(keys), *insert]
 
-    def answers(self, cursor, rows, keys, query):
-        """Returns Tessera's answer and SQLite's."""
+    def create(self, cursor, rows, keys):
+        """Creates the table with its variants, and returns the statements."""
         for statement in self.fill(rows, keys):
             cursor.execute(statement)
+        return self.fill(rows, keys) + cursor.vary("w", "a", only_neutral=False)
+
+    def answers(self, cursor, rows, keys, query):
+        """Returns Tessera's answer and SQLite's."""
+        self.create(cursor, rows, keys)
         return run_sql(cursor, query), told(lite_with(self.fill(rows, "")), query)
 
     def case(self, cursor, number):
         self.rng = random.Random(f"{self.seed} windows {number}")
         rows, keys = self.rows(), self.rng.choice(KEYS)
         lite = lite_with(self.fill(rows, ""))
-        for statement in self.fill(rows, keys):
-            cursor.execute(statement)
+        self.create(cursor, rows, keys)
         for _ in range(QUERIES):
             query = self.query()
             self.asked += 1
@@ -244,4 +248,4 @@ class Windows:
                     rows = fewer
             step //= 2
         got, expected = self.answers(cursor, rows, keys, query)
-        return Difference([*self.fill(rows, keys), query], got, expected)
+        return Difference([*self.create(cursor, rows, keys), query], got, expected)

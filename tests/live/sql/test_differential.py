@@ -4,8 +4,25 @@ import argparse
 import pytest
 
 import differential
+import variants
+from live import Cluster
 
 SECONDS = 30  # The generators share this time.
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*differential.SHARDED) as sharded:
+        yield sharded
+
+
+def test_every_variant_fits_a_simple_table(cluster):
+    """The generators omit a variant that is refused, so they would not notice one that never works."""
+    client = differential.Client(cluster)
+    for variant in variants.TABLE_VARIANTS:
+        client.execute(f"CREATE TABLE {variant.name} (id INT PRIMARY KEY, a INT)")
+        for statement in variants.statements_of(variant, variant.name, "id", "a"):
+            client.execute(statement)
 
 
 @pytest.mark.parametrize("name", differential.GENERATORS)
