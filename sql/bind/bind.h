@@ -130,6 +130,8 @@ struct bound_row {
  * input->catalog is not used. */
 MUST_USE enum status bind_row_of_table(const struct bind_input *input, const struct table *base,
                                        struct bound_row *row_out);
+/* Removes a column from those that a write computes, because the writer supplies its value. */
+void bind_generated_omit(struct bound_generated *generated, uint32_t column);
 /* Resolves the element type of CAST(.. AS type ARRAY). Raises ER_NOT_SUPPORTED_YET (1235) for a
  * type that a multi-valued index cannot hold. */
 MUST_USE enum status bind_array_type(const struct ast_type *ast, struct arena *arena,

@@ -265,6 +265,7 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     keep_places(binder, insert->query);
     if (insert->query->column_count != insert->column_count) return report_value_count(binder, 1);
     keep_utc_timestamps(binder, insert);
+    if (ast->copies_generated) return STATUS_OK;
     static const struct expr selected = {.kind = EXPR_COLUMN};
     for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++)
         status = bind_check_generated(binder, insert->table, insert->columns[i], &selected);
@@ -295,7 +296,8 @@ enum status bind_assigned(struct binder *binder, const struct bound_table *table
     return bind_stored_text(binder, definition->default_text, out);
 }
 
-static enum status bind_defaults(struct binder *binder, struct bound_insert *insert) {
+static enum status bind_defaults(struct binder *binder, const struct ast_insert *ast,
+                                 struct bound_insert *insert) {
     const struct bound_table *table = insert->table;
     const struct table_definition *definition = table->base->definition;
     insert->default_expressions = arena_array(binder->arena, struct expr *, table->column_count);
@@ -308,7 +310,10 @@ static enum status bind_defaults(struct binder *binder, struct bound_insert *ins
     }
     binder->scope->new_row_table = NULL;
     if (status != STATUS_OK) return status;
-    return bind_generated(binder, insert->table, NULL, &insert->generated);
+    status = bind_generated(binder, insert->table, NULL, &insert->generated);
+    for (uint32_t i = 0; ast->copies_generated && i < insert->column_count; i++)
+        bind_generated_omit(&insert->generated, insert->columns[i]);
+    return status;
 }
 
 static enum status bind_on_duplicate(struct binder *binder, const struct ast_insert *ast,
@@ -429,7 +434,7 @@ static enum status bind_insert_parts(struct binder *binder, const struct ast_ins
                      NEED_INSERT | (ast->is_replace ? NEED_DELETE : 0));
     status =
         ast->query != NULL ? bind_source(binder, ast, insert) : bind_values(binder, ast, insert);
-    if (status == STATUS_OK) status = bind_defaults(binder, insert);
+    if (status == STATUS_OK) status = bind_defaults(binder, ast, insert);
     *BIND_PUSH(binder->arena, &scope->tables, &scope->table_count) = insert->named;
     if (status == STATUS_OK) open_source(binder, insert->query);
     if (status == STATUS_OK) status = bind_on_duplicate(binder, ast, insert);

@@ -67,6 +67,14 @@ enum status bind_generated(struct binder *binder, struct bound_table *table, uin
     return status;
 }
 
+void bind_generated_omit(struct bound_generated *generated, uint32_t column) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < generated->count; i++)
+        if (generated->columns[i].column != column)
+            generated->columns[count++] = generated->columns[i];
+    generated->count = count;
+}
+
 enum status bind_target_generated(struct binder *binder, struct bound_target *target) {
     const struct table_definition *definition = target->table->base->definition;
     uint8_t *changed = arena_alloc_zeroed(binder->arena, definition->column_count);

@@ -70,6 +70,13 @@ MUST_USE enum status alter_inherit_slots(struct ddl_alter *alter,
                                          const struct alter_clauses *clauses,
                                          struct table_definition *definition);
 
+/* ---- alter_values.c ---- */
+
+/* Returns for each column of the finished definition the old column whose values a rebuild copies
+ * into it, or -1 if the rebuild computes them (ALTER-VALUES-1). */
+const int32_t *alter_copied_sources(const struct ddl_alter *alter,
+                                    const struct table_definition *definition);
+
 /* ---- alter_confirm.c ---- */
 
 /* Returns whether the definition adds a unique index or a constraint that writes can violate. */

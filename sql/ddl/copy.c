@@ -19,18 +19,20 @@
 #include "sql/query/transaction.h"
 #include "sql/session/stage.h"
 
-/* Selects whether columns_of lists the copied columns by their new or their old names. Generated
+/* Selects whether columns_of lists the copied columns by their new or their old names. VIRTUAL
  * columns are never listed, because the INSERT computes them. */
 enum copy_side { COPY_TO, COPY_FROM };
 
-static struct ast_exprs columns_of(const struct ddl_alter *alter, enum copy_side side) {
+static struct ast_exprs columns_of(const struct ddl_alter *alter, const int32_t *sources,
+                                   enum copy_side side) {
     struct arena *arena = alter->table.arena;
     uint32_t capacity = alter->table.column_count;
     struct ast_exprs list = {.items = arena_array(arena, struct ast_expr *, capacity),
                              .capacity = capacity};
     for (uint32_t i = 0; i < capacity; i++) {
-        int32_t source = alter->sources[i];
-        if (source < 0 || (alter->table.columns[i].options & COLUMN_GENERATED) != 0) continue;
+        int32_t source = sources[i];
+        if (source < 0 || (alter->table.columns[i].options & COLUMN_GENERATED_VIRTUAL) != 0)
+            continue;
         struct slice name =
             side == COPY_TO ? alter->table.columns[i].name : alter->old->columns[source].name;
         ast_make_push(&list, ast_make_column(arena, name));
@@ -63,12 +65,15 @@ static const struct ast_statement *copy_statement(const struct ddl_alter *alter,
     struct arena *arena = alter->table.arena;
     const struct ast_name to = catalog_name_of(copy->definition, arena);
     const struct ast_name from = catalog_name_of(alter->old, arena);
-    const struct ast_exprs targets = columns_of(alter, COPY_TO),
-                           sources = columns_of(alter, COPY_FROM);
+    const int32_t *copied = alter_copied_sources(alter, copy->definition);
+    const struct ast_exprs targets = columns_of(alter, copied, COPY_TO),
+                           sources = columns_of(alter, copied, COPY_FROM);
     if (targets.count == 0) return NULL;
     struct ast_query *query = ast_make_select(arena, &sources, &from, NULL);
     query->order = order_of(alter);
-    return ast_make_insert(arena, &to, &targets, query);
+    const struct ast_statement *statement = ast_make_insert(arena, &to, &targets, query);
+    statement->insert->copies_generated = true;
+    return statement;
 }
 
 /* Raises the new table's AUTO_INCREMENT counter to that of the old table, if both have one. */

@@ -6,6 +6,7 @@ sources = files(
     'alter_install.c',
     'alter_method.c',
     'alter_slots.c',
+    'alter_values.c',
     'alter_rename.c',
     'backfill.c',
     'check.c',

@@ -114,20 +114,6 @@ const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
 
 /* ---- the request ---- */
 
-static const int32_t *sources_of(const struct ddl_alter *alter,
-                                 const struct table_definition *definition) {
-    int32_t *sources = arena_array(alter->table.arena, int32_t, definition->column_count);
-    const uint32_t visible_count = table_visible_column_count(definition);
-    for (uint32_t i = 0; i < definition->column_count; i++) {
-        bool is_copied =
-            i < visible_count && (definition->columns[i].options & COLUMN_GENERATED) == 0;
-        sources[i] = is_copied ? alter->sources[i] : -1;
-    }
-    if (table_row_id_column(definition) >= 0)
-        sources[table_row_id_column(definition)] = table_row_id_column(alter->old);
-    return sources;
-}
-
 /* Returns the definition's foreign keys, of which the new ones await their validation. */
 static const struct foreign_key_definition *
 foreign_keys_of(const struct ddl_alter *alter, const struct table_definition *definition) {
@@ -158,7 +144,7 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
     struct session *session = alter->table.session;
     const struct settings *settings = session->settings;
     struct conversion conversion = {
-        .sources = sources_of(alter, definition),
+        .sources = alter_copied_sources(alter, definition),
         .source_count = definition->column_count,
         .now_epoch_us = session->command->now_us,
         .packet_bytes_max = settings->packet_bytes_max,

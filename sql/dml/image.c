@@ -129,6 +129,8 @@ static enum status expressions_open(struct image_maker *maker,
         .waiter = options->eval->waiter};
     enum status status = bind_row_of_table(&input, maker->successor.base, &maker->bound);
     if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < maker->conversion.source_count; i++)
+        if (maker->conversion.sources[i] >= 0) bind_generated_omit(&maker->bound.generated, i);
     maker->eval.slots =
         arena_alloc_zeroed(options->arena, (maker->bound.slot_count + 1) * sizeof(struct value));
     maker->copy.shown_table = maker->old->definition->name;

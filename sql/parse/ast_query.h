@@ -289,6 +289,8 @@ struct ast_assignments {
 /* An INSERT or REPLACE statement. */
 struct ast_insert {
     bool is_replace, is_ignore;
+    /* The query supplies the values of the generated columns in the list. No SQL text sets this. */
+    bool copies_generated;
     enum ast_priority priority;
     struct slice hints;
     struct ast_name table;

@@ -252,6 +252,15 @@ def test_images_use_the_settings_and_the_time_of_the_alter(connect):
     assert_like_model(connect(), change, settings)
 
 
+def test_images_keep_the_generated_values_of_their_writers(connect):
+    client = connect()
+    columns = ", at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED, PRIMARY KEY (id)"
+    with rebuilding(connect, "MODIFY n BIGINT", columns, ("SET time_zone = '+05:00'",)) as alter:
+        client("SET time_zone = '-08:00'", "UPDATE t SET at = '2024-01-01 03:00:00' WHERE id < 9")
+    assert alter.error is None
+    assert client("SELECT DISTINCT hour FROM t WHERE id < 9") == ((3,),)
+
+
 def test_the_counter_continues_after_the_writers_values(connect):
     client = connect()
     with rebuilding(connect, "MODIFY n BIGINT", ", serial INT AUTO_INCREMENT PRIMARY KEY") as alter:

@@ -1,0 +1,93 @@
+/* alter_values.c: decides which values a rebuild copies, and which it computes.
+ *
+ * The result of an expression can depend on the session, for example on its time zone or its
+ * sql_mode. The session of an ALTER TABLE is not the one that wrote the rows, so evaluating an
+ * expression again could change a value that the statement does not mention.
+ *
+ *   (ALTER-VALUES-1) A rebuild copies the value of a generated column, unless the statement changes
+ *       the column's expression, its type, or one of its inputs.
+ */
+#include "sql/ddl/alter.h"
+
+/* Returns whether the type `to` holds each value of the old column unchanged, apart from its
+ * character set. */
+static bool keeps_values(const struct ddl_alter *alter, uint32_t source, struct column_type to) {
+    const struct column_type *from = &alter->old->columns[source].type;
+    const bool is_strict = (alter->table.session->settings->eval_mode & EVAL_STRICT) != 0;
+    /* Only strict mode refuses a NULL, instead of replacing it. */
+    if (column_type_is_nullable(from) && !column_type_is_nullable(&to) && !is_strict) return false;
+    if (((from->flags ^ to.flags) & (COLUMN_UNSIGNED | COLUMN_ZEROFILL)) != 0) return false;
+    if ((to.flags & COLUMN_ZEROFILL) != 0 && from->length != to.length) return false;
+    if (column_kind_is_integer(from->kind) && column_kind_is_integer(to.kind))
+        return from->kind <= to.kind;
+    if (column_kind_is_text(from->kind) && column_kind_is_text(to.kind) &&
+        column_kind_is_blob(from->kind))
+        return from->kind <= to.kind;
+    if (column_kind_is_text(from->kind) && from->kind == to.kind) return from->length <= to.length;
+    to.collation = from->collation;
+    return alter_innodb_keeps_type(alter->old, source, &to);
+}
+
+/* Returns whether `column` has the values of the old column `source`. `changed` marks the declared
+ * columns that expressions would now read differently. */
+static bool is_unchanged(const struct ddl_alter *alter, const struct column_definition *column,
+                         uint32_t source, const uint8_t *changed) {
+    const struct column_definition *was = &alter->old->columns[source];
+    if (!keeps_values(alter, source, column->type)) return false;
+    if ((column->options & COLUMN_GENERATED) == 0) return true;
+    return (was->options & COLUMN_GENERATED) != 0 &&
+           slice_equal(was->default_text, column->default_text) &&
+           ddl_text_find_column(&alter->table, column->default_text, changed) < 0;
+}
+
+static bool reads_alike(const struct ddl_alter *alter, uint32_t place, const uint8_t *changed) {
+    const struct column_definition *column = &alter->table.columns[place];
+    const int32_t source = alter->sources[place];
+    if (source < 0) return false;
+    const struct column_definition *was = &alter->old->columns[source];
+    return slice_equal_nocase(was->name, column->name) &&
+           was->type.collation == column->type.collation &&
+           is_unchanged(alter, column, (uint32_t)source, changed);
+}
+
+/* Marks the declared columns that expressions would now read differently. Ordinary columns come
+ * first, because a generated column may read later ones. */
+static const uint8_t *changed_columns(const struct ddl_alter *alter) {
+    const struct ddl_table *table = &alter->table;
+    uint8_t *changed = arena_alloc_zeroed(table->arena, table->column_count);
+    for (int is_generated = 0; is_generated <= 1; is_generated++)
+        for (uint32_t i = 0; i < table->column_count; i++)
+            if (((table->columns[i].options & COLUMN_GENERATED) != 0) == is_generated)
+                changed[i] = !reads_alike(alter, i, changed);
+    return changed;
+}
+
+/* Returns the hidden column of `old` that has the same expression as `column`, or -1. */
+static int32_t hidden_source(const struct table_definition *old,
+                             const struct column_definition *column) {
+    /* A blob is the key list of a FULLTEXT or multi-valued index, which depends on the whole index.
+     */
+    if (column_kind_is_blob(column->type.kind)) return -1;
+    for (uint32_t i = table_visible_column_count(old); i < old->column_count; i++)
+        if (slice_equal(old->columns[i].default_text, column->default_text)) return (int32_t)i;
+    return -1;
+}
+
+const int32_t *alter_copied_sources(const struct ddl_alter *alter,
+                                    const struct table_definition *definition) {
+    int32_t *sources = arena_array(alter->table.arena, int32_t, definition->column_count);
+    const uint8_t *changed = changed_columns(alter);
+    for (uint32_t i = 0; i < definition->column_count; i++) {
+        const struct column_definition *column = &definition->columns[i];
+        const bool is_declared = i < alter->table.column_count;
+        if ((column->options & COLUMN_GENERATED) == 0) {
+            sources[i] = is_declared ? alter->sources[i] : table_row_id_column(alter->old);
+            continue;
+        }
+        const int32_t source = is_declared ? alter->sources[i] : hidden_source(alter->old, column);
+        bool is_copied = source >= 0 && !column_is_unstored(&alter->old->columns[source]) &&
+                         is_unchanged(alter, column, (uint32_t)source, changed);
+        sources[i] = is_copied ? source : -1; /* ALTER-VALUES-1 */
+    }
+    return sources;
+}
