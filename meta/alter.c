@@ -34,14 +34,6 @@ static bool fixed_width_is_kept(const struct column_type *from, const struct col
     return true;
 }
 
-/* Returns whether a column of `now` is part of an index or chooses the partition. */
-static bool column_is_keyed(const struct table_definition *now, uint32_t column) {
-    for (uint32_t i = 0; i < now->index_count; i++)
-        for (uint32_t p = 0; p < now->indexes[i].part_count; p++)
-            if (now->indexes[i].parts[p].column == column) return true;
-    return partitioning_has_column(now->partitioning, column);
-}
-
 /* Returns whether every string of the type `from` has the same bytes in the collation of `to`. */
 static bool text_is_kept(const struct column_type *from, const struct column_type *to) {
     if (!column_kind_is_text(from->kind) || from->kind != to->kind) return false;
@@ -55,7 +47,7 @@ static bool text_is_kept(const struct column_type *from, const struct column_typ
 static bool column_is_kept(const struct table_definition *now, uint32_t column,
                            const struct column_type *to) {
     struct column_type from = now->columns[column].type;
-    if (!column_is_keyed(now, column)) {
+    if (!table_column_is_keyed(now, column)) {
         if (column_type_is_nullable(to)) from.flags &= (uint8_t)~COLUMN_NOT_NULL;
         if (text_is_kept(&from, to)) from.collation = to->collation;
     }
@@ -77,7 +69,7 @@ static bool columns_are_kept(const struct table_definition *now,
         if (!is_readable) return false;
     }
     for (uint32_t i = 0; i < now->column_count; i++)
-        if (table_same_column(now, i, target) < 0 && column_is_keyed(now, i)) return false;
+        if (table_same_column(now, i, target) < 0 && table_column_is_keyed(now, i)) return false;
     struct table_definition expected = *target;
     return table_inherit_slots(&expected, now, sources, arena) == STATUS_OK &&
            table_same_slots(&expected, target);

@@ -3,7 +3,7 @@
  * An image has the declared columns. A column that was added after the row was written has the
  * value that the layout supplies. Two kinds of values are missing from a stored row, and are left
  * out as binlog_row_image = NOBLOB would do:
- *   - A VIRTUAL column that was added without rewriting the rows. A replica computes it.
+ *   - A VIRTUAL column that was added after the row was written. A replica computes it.
  *   - A long value of a stub (row/format/stub.h), which the transaction did not write.
  */
 #include "binlog/render/private.h"
@@ -30,16 +30,6 @@ static void leave_out(uint8_t *columns, uint32_t column) {
     columns[column / 8] &= (uint8_t) ~(1u << column % 8);
 }
 
-static struct slice stored_columns_of(const struct table_definition *definition, uint32_t count,
-                                      struct arena *arena) {
-    const size_t size = (count + 7) / 8;
-    uint8_t *columns = memset(arena_alloc(arena, size), 0xff, size);
-    for (uint32_t i = 0; i < count; i++) {
-        if (column_is_unstored(&definition->columns[i])) leave_out(columns, i);
-    }
-    return slice_of(columns, size);
-}
-
 static const bool *unique_columns_of(const struct table_definition *definition,
                                      struct arena *arena) {
     bool *is_unique = arena_array(arena, bool, definition->column_count);
@@ -58,7 +48,6 @@ struct render_table *render_table_open(const struct table_definition *definition
     table->layout = row_layout_of_table(definition, arena);
     table->map = binlog_table_of(definition, map_id_of(definition), arena);
     table->map_body = map_body_of(&table->map, arena);
-    table->stored_columns = stored_columns_of(definition, table->map.column_count, arena);
     table->is_unique = unique_columns_of(definition, arena);
     return table;
 }
@@ -76,14 +65,6 @@ static const struct value *values_of(const struct render_table *table, struct sl
 
 /* ---- the kind of a change ---- */
 
-static bool is_same_value(const struct value *a, const struct value *b) {
-    if (a->kind != b->kind) return false;
-    if (a->kind == VALUE_STRING || a->kind == VALUE_JSON)
-        return slice_equal(value_slice(a), value_slice(b));
-    if (a->kind == VALUE_DECIMAL) return value_compare_total(a, b, COLLATION_BINARY) == 0;
-    return a->kind == VALUE_NULL || a->u == b->u;
-}
-
 static enum change_kind kind_of_update(const struct render_change *change, struct arena *scratch) {
     const struct render_table *table = change->table;
     const struct value *before = values_of(table, change->before, scratch);
@@ -92,7 +73,8 @@ static enum change_kind kind_of_update(const struct render_change *change, struc
      */
     bool is_visible = row_is_stub(change->before) && !row_is_stub(change->after);
     for (uint32_t i = 0; i < table->layout->column_count; i++) {
-        if ((is_visible && !table->is_unique[i]) || is_same_value(&before[i], &after[i])) continue;
+        if ((is_visible && !table->is_unique[i]) || row_values_identical(&before[i], &after[i]))
+            continue;
         /* An insert needs every value. But only a pushed-down update leaves a stub's parts alone,
          * and it never assigns to a column of a unique key. */
         if (table->is_unique[i] && !row_is_stub(change->after)) return CHANGE_UNIQUE_UPDATE;
@@ -118,10 +100,24 @@ enum status change_classify(const struct render_change *change, struct arena *sc
 
 /* ---- images ---- */
 
-/* Returns the bitmap of the columns whose whole values a stub has. */
+/* Returns the image of a row, without the VIRTUAL columns for which it may record no value. */
+static struct image image_of(const struct render_table *table, struct slice row,
+                             struct arena *scratch) {
+    const struct value *values = values_of(table, row, scratch);
+    const size_t size = (table->map.column_count + 7) / 8;
+    uint8_t *columns = memset(arena_alloc(scratch, size), 0xff, size);
+    for (uint32_t i = 0; i < table->map.column_count; i++) {
+        const struct column_definition *column = &table->definition->columns[i];
+        if ((column->options & COLUMN_PARTLY_RECORDED) != 0 &&
+            row_values_identical(&values[i], &column->absent_value))
+            leave_out(columns, i);
+    }
+    return (struct image){slice_of(columns, size), values};
+}
+
+/* Returns the bitmap of those `stored` columns whose whole values a stub has. */
 static uint8_t *columns_of_stub(const struct render_table *table, struct slice row,
-                                struct arena *scratch) {
-    const struct slice stored = table->stored_columns;
+                                struct slice stored, struct arena *scratch) {
     uint8_t *columns = memcpy(arena_alloc(scratch, stored.size), stored.data, stored.size);
     const struct stub stub = stub_open(row);
     for (struct stub_part part = {0}; stub_next_part(&stub, &part);) {
@@ -133,8 +129,8 @@ static uint8_t *columns_of_stub(const struct render_table *table, struct slice r
 
 struct image image_after(const struct render_table *table, struct slice row,
                          struct arena *scratch) {
-    struct image image = {table->stored_columns, values_of(table, row, scratch)};
-    if (row_is_stub(row)) image.columns.data = columns_of_stub(table, row, scratch);
+    struct image image = image_of(table, row, scratch);
+    if (row_is_stub(row)) image.columns.data = columns_of_stub(table, row, image.columns, scratch);
     return image;
 }
 
@@ -147,11 +143,11 @@ static bool has_any_column(const struct render_table *table, const uint8_t *colu
 
 struct image image_before(const struct render_table *table, struct slice row,
                           struct arena *scratch) {
-    struct image image = {table->stored_columns, values_of(table, row, scratch)};
+    struct image image = image_of(table, row, scratch);
     if (!row_is_stub(row)) return image;
     /* A primary key may have a prefix of a long value, by which the consumer finds the row. The
      * stub has that prefix (STUB-1). */
-    uint8_t *columns = columns_of_stub(table, row, scratch);
+    uint8_t *columns = columns_of_stub(table, row, image.columns, scratch);
     for (uint32_t i = 0; i < table->map.key_part_count; i++) {
         const uint32_t column = table->map.key_parts[i].column;
         columns[column / 8] |= (uint8_t)(1u << column % 8);

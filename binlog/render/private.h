@@ -9,9 +9,8 @@ struct render_table {
     const struct table_definition *definition;
     const struct row_layout *layout;
     struct binlog_table map;
-    struct slice map_body;       /* the Table_map event without its header and checksum */
-    struct slice stored_columns; /* a bitmap of the columns whose values a whole row has */
-    const bool *is_unique;       /* for each column, also a hidden one: it is in a UNIQUE index */
+    struct slice map_body; /* the Table_map event without its header and checksum */
+    const bool *is_unique; /* for each column, also a hidden one: it is in a UNIQUE index */
 };
 
 /* What a change means to a consumer. */

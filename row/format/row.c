@@ -568,3 +568,11 @@ void row_print(const struct row_layout *layout, struct slice row, struct buffer 
     }
     buffer_append_byte(out, ')');
 }
+
+bool row_values_identical(const struct value *a, const struct value *b) {
+    if (a->kind != b->kind) return false;
+    if (a->kind == VALUE_STRING || a->kind == VALUE_JSON)
+        return slice_equal(value_slice(a), value_slice(b));
+    if (a->kind == VALUE_DECIMAL) return value_compare_total(a, b, COLLATION_BINARY) == 0;
+    return a->kind == VALUE_NULL || a->u == b->u;
+}

@@ -144,6 +144,8 @@ bool row_is_outdated(const struct row_layout *layout, struct slice row);
  * different row versions. It yields while it compares long values, unless `waiter` is NULL. */
 bool row_equal(const struct row_layout *layout, struct slice a, struct slice b,
                struct waiter *waiter, struct arena *arena);
+/* Returns whether two values that were read from the same column have the same stored bytes. */
+bool row_values_identical(const struct value *a, const struct value *b);
 /* Appends a row in a form such as "(1, 'a', NULL)", for traces. */
 void row_print(const struct row_layout *layout, struct slice row, struct buffer *out);
 

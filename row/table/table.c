@@ -56,8 +56,20 @@ int32_t table_auto_increment_column(const struct table_definition *table) {
     return find_option(table, COLUMN_AUTO_INCREMENT);
 }
 
-bool table_has_unstored(const struct table_definition *table) {
-    return find_option(table, COLUMN_UNSTORED) >= 0;
+bool table_has_virtual(const struct table_definition *table) {
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (column_is_virtual(&table->columns[i])) return true;
+    return false;
+}
+
+bool table_column_is_keyed(const struct table_definition *table, uint32_t column) {
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (index_has_column(&table->indexes[i], column)) return true;
+    return partitioning_has_column(table->partitioning, column);
+}
+
+bool table_column_is_unkeyed_virtual(const struct table_definition *table, uint32_t column) {
+    return column_is_virtual(&table->columns[column]) && !table_column_is_keyed(table, column);
 }
 
 int32_t table_row_id_column(const struct table_definition *table) {
@@ -512,7 +524,7 @@ static bool expiry_legal(const struct table_definition *table) {
     if ((table->options & TABLE_EXPIRES) == 0) return true;
     if (table->expiry_column >= table->column_count) return false;
     const struct column_definition *column = &table->columns[table->expiry_column];
-    return expiry_type_is_legal(&column->type) && !column_is_unstored(column);
+    return expiry_type_is_legal(&column->type) && !column_is_virtual(column);
 }
 
 enum status table_check(const struct table_definition *table) {

@@ -8,8 +8,8 @@
  * A table without a primary key gets a hidden one. Its last column is "$row_id", a BIGINT UNSIGNED
  * that is filled from the table's row id sequence. So indexes[0] is always the primary key.
  *
- * Generated columns, even VIRTUAL ones, are stored in the row, and the SQL daemon computes them
- * when it writes the row. COLUMN_UNSTORED marks the exception. An expression in an index is a
+ * The SQL daemon computes all generated columns when it writes a row, and the row holds their
+ * values. Readers compute a VIRTUAL column again (README.md). An expression in an index is a
  * hidden generated column. Columns are in this order:
  *
  *   | declared columns | hidden generated columns | $row_id |
@@ -52,10 +52,9 @@ enum column_option {
     COLUMN_GENERATED_STORED = 8, /* default_text holds the generating expression */
     COLUMN_GENERATED_VIRTUAL = 16,
     COLUMN_INVISIBLE = 32,
-    /* A VIRTUAL column that ALTER TABLE has added or redefined without rewriting the rows. Every
-     * row has its absent_value, and the SQL daemon computes the real value when it reads the row.
-     * No key and no partitioning may name such a column. */
-    COLUMN_UNSTORED = 128,
+    /* A VIRTUAL column that is newer than some rows. Those have its absent_value in place of a
+     * recorded value, which the binlog must not show. */
+    COLUMN_PARTLY_RECORDED = 128,
 };
 #define COLUMN_GENERATED (COLUMN_GENERATED_STORED | COLUMN_GENERATED_VIRTUAL)
 /* The attributes COLUMN_FORMAT and STORAGE, which tell NDB how to store a column. They are only
@@ -86,8 +85,10 @@ struct column_definition {
     struct slice comment;
 };
 
-static inline bool column_is_unstored(const struct column_definition *column) {
-    return (column->options & COLUMN_UNSTORED) != 0;
+/* Returns whether the user has declared the column as VIRTUAL. */
+static inline bool column_is_virtual(const struct column_definition *column) {
+    return (column->options & (COLUMN_GENERATED_VIRTUAL | COLUMN_HIDDEN)) ==
+           COLUMN_GENERATED_VIRTUAL;
 }
 /* An ALTER TABLE that builds an index on a new column first adds that column as a hidden one, whose
  * name has this prefix (ALTER-STEP-2). */
@@ -157,6 +158,11 @@ struct index_definition {
     struct slice comment;
 };
 
+static inline bool index_has_column(const struct index_definition *index, uint32_t column) {
+    for (uint32_t i = 0; i < index->part_count; i++)
+        if (index->parts[i].column == column) return true;
+    return false;
+}
 /* Returns whether the index has an index table, which is sharded by the index's columns. */
 static inline bool index_has_table(const struct index_definition *index) {
     return index->kind == INDEX_UNIQUE || index->is_global;
@@ -477,7 +483,11 @@ int32_t table_follow_column(const struct table_definition *before, struct slice 
                             const struct table_definition *after);
 /* Returns the position of the AUTO_INCREMENT column, or -1. */
 int32_t table_auto_increment_column(const struct table_definition *table);
-bool table_has_unstored(const struct table_definition *table);
+bool table_has_virtual(const struct table_definition *table);
+/* Returns whether the column is part of an index or chooses the partition. */
+bool table_column_is_keyed(const struct table_definition *table, uint32_t column);
+/* Returns whether the column is VIRTUAL, and no key depends on the value that a row records. */
+bool table_column_is_unkeyed_virtual(const struct table_definition *table, uint32_t column);
 /* Returns the position of the hidden $row_id column, or -1 if the table declares a primary key. */
 int32_t table_row_id_column(const struct table_definition *table);
 static inline const struct index_definition *table_primary(const struct table_definition *table) {

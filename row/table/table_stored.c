@@ -99,7 +99,7 @@ static struct slice stored_form(const struct table_definition *table, struct are
     for (uint32_t i = 0; i < form.column_count; i++) {
         const struct column_definition *from = &table->columns[i];
         columns[i] = (struct column_definition){.type = from->type,
-                                                .options = from->options & COLUMN_UNSTORED,
+                                                .options = from->options & COLUMN_PARTLY_RECORDED,
                                                 .absent_value = from->absent_value};
         if (from->options & COLUMN_GENERATED) columns[i].default_text = from->default_text;
     }

@@ -224,7 +224,7 @@ enum status bind_statement(const struct bind_input *input, const struct ast_stat
     binder_open(&binder, input);
     *bound_out = binder.statement;
     enum status status = bind_kind(&binder, statement);
-    if (status == STATUS_OK) status = bind_unstored(&binder);
+    if (status == STATUS_OK) status = bind_virtuals(&binder);
     return status == STATUS_OK ? bind_hint_comments(&binder) : status;
 }
 

@@ -69,7 +69,7 @@ struct bound_column {
     uint32_t column; /* position in the table definition, or in a derived table's select list */
     uint32_t slot;
     uint32_t reference_count; /* number of expression nodes that read the column */
-    uint8_t is_input;         /* The scan computes an unstored column from this one. */
+    uint8_t is_input;         /* The scan computes a VIRTUAL column from this one. */
     struct expr_name name;
     struct column_type type;
 };
@@ -109,9 +109,9 @@ struct bound_array {
     const struct bound_array *next;
 };
 
-/* The expressions of a table's unstored VIRTUAL columns (sql/bind/unstored.c). */
-struct bound_unstored {
-    struct expr **values; /* by position; NULL for a column that is stored or not needed */
+/* The expressions of a table's VIRTUAL columns (sql/bind/virtual_column.c). */
+struct bound_virtuals {
+    struct expr **values; /* by position; NULL for a column that the statement does not compute */
     /* The expressions read column c from slot row_slot + c. It is UINT32_MAX if they read none. */
     uint32_t row_slot;
 };
@@ -139,7 +139,9 @@ struct bound_table {
     struct hash_index *name_index;    /* hash index on column_names, or NULL for a linear search */
     const struct column_type *column_types; /* for BOUND_JSON */
     struct bound_column **columns; /* by position; NULL for a column that is not read (BOUND-1) */
-    const struct bound_unstored *unstored; /* NULL if the statement needs no unstored column */
+    /* For each column, whether readers compute it. NULL if the table has no VIRTUAL column. */
+    const uint8_t *is_computed;
+    const struct bound_virtuals *virtuals; /* NULL if the statement needs no VIRTUAL column */
     const struct bound_array *arrays;      /* the usable multi-valued indexes of a base table */
     enum lock_mode lock_mode; /* set by FOR UPDATE and FOR SHARE, and for a table that is changed */
     enum wait_policy wait_policy;

@@ -88,7 +88,7 @@ enum status bind_named_table(struct binder *binder, const struct ast_name *name,
     const struct table_definition *definition =
         base != NULL ? base->definition : virtual_table->definition;
     table->base = base;
-    bind_note_unstored(binder, table);
+    bind_note_virtuals(binder, table);
     table->virtual_table = virtual_table;
     table->schema = bind_copy(binder, schema);
     table->name = bind_copy(binder, name->object);

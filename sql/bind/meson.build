@@ -23,7 +23,7 @@ sources = files(
     'subquery.c',
     'target.c',
     'type.c',
-    'unstored.c',
+    'virtual_column.c',
     'view.c',
     'window.c',
 )

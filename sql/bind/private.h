@@ -170,8 +170,8 @@ struct binder {
     uint32_t block_count;
     struct bind_computed *computed;
     uint32_t computed_count;
-    struct bound_table **unstored_tables; /* the base tables that have unstored columns */
-    uint32_t unstored_table_count;
+    struct bound_table **virtual_owners; /* the base tables that have VIRTUAL columns */
+    uint32_t virtual_owner_count;
     uint8_t has_hints;        /* Some query block has a hint comment. */
     struct view_stars *stars; /* NULL unless a view is being created */
 };
@@ -507,10 +507,10 @@ MUST_USE enum status bind_subquery(struct binder *binder, const struct ast_expr 
  * gets only those that depend on a changed column, and they are marked in `changed` too. */
 MUST_USE enum status bind_generated(struct binder *binder, struct bound_table *table,
                                     uint8_t *changed, struct bound_generated *out);
-/* Records a table for bind_unstored, if it has unstored VIRTUAL columns. */
-void bind_note_unstored(struct binder *binder, struct bound_table *table);
-/* Binds the unstored columns that the finished statement needs (BIND-UNSTORED-1). */
-MUST_USE enum status bind_unstored(struct binder *binder);
+/* Records a table for bind_virtuals, if it has VIRTUAL columns. */
+void bind_note_virtuals(struct binder *binder, struct bound_table *table);
+/* Binds the VIRTUAL columns that the finished statement needs (VIRTUAL-COLUMN-1). */
+MUST_USE enum status bind_virtuals(struct binder *binder);
 /* Returns an indexed generated column that is defined by the same expression. Returns `expr` itself
  * if there is none, or if the current clause cannot use an index. */
 struct expr *bind_indexed(struct binder *binder, struct expr *expr);

@@ -137,8 +137,7 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
     if (bound->type.kind == COLUMN_TIMESTAMP && table->kind == BOUND_BASE) {
         expr->eval = expr_eval_timestamp;
     }
-    expr->is_unstored =
-        table->kind == BOUND_BASE && column_is_unstored(&table->base->definition->columns[column]);
+    expr->is_computed = table->is_computed != NULL && table->is_computed[column];
     return expr;
 }
 

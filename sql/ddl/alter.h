@@ -76,6 +76,8 @@ MUST_USE enum status alter_inherit_slots(struct ddl_alter *alter,
  * into it, or -1 if the rebuild computes them (ALTER-VALUES-1). */
 const int32_t *alter_copied_sources(const struct ddl_alter *alter,
                                     const struct table_definition *definition);
+/* Returns whether a rebuild leaves out the tests of ALTER-VALUES-2. */
+bool alter_trusts_rows(const struct ddl_alter *alter);
 
 /* ---- alter_confirm.c ---- */
 

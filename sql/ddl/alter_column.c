@@ -22,7 +22,7 @@ static enum status no_column(struct ddl_alter *alter, struct slice name) {
 static void fill_absent(struct ddl_alter *alter, struct column_definition *column) {
     struct session *session = alter->table.session;
     if (column->options & COLUMN_GENERATED_VIRTUAL) {
-        ddl_virtual_unstore(column);
+        ddl_virtual_mark_new(column);
         return;
     }
     switch ((enum default_kind)column->default_kind) {
@@ -114,7 +114,7 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
         return diagnostics_error(table->diagnostics, ER_UNSUPPORTED_ACTION_ON_GENERATED_COLUMN,
                                  "Changing the STORED status");
     made.absent_value = table->columns[place].absent_value;
-    if (column_is_unstored(&table->columns[place])) ddl_virtual_unstore(&made);
+    if (table->columns[place].options & COLUMN_PARTLY_RECORDED) ddl_virtual_mark_new(&made);
     if (!value_is_null(&made.absent_value) && !value_fits(&made.absent_value, &made.type)) {
         made.absent_value = value_null();
         alter->needs_copy = true;

@@ -174,7 +174,7 @@ enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses
     if (old == NULL) return STATUS_OLD_SCHEMA;
     ddl_run_length_choose(session, definition);
     struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
-    ddl_virtuals_store(columns, definition->column_count);
+    ddl_virtuals_mark_recorded(columns, definition->column_count);
     for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();
     if (clauses->algorithm_kind == ALTER_COPY || clauses->blocks_writers ||
         (!clauses->is_lock_none && is_copied_for_order(alter, old, definition)))
@@ -199,8 +199,8 @@ enum status alter_temporary(struct ddl_alter *alter, struct table_definition *de
     struct session *session = alter->table.session;
     struct slice database = alter->old->database, name = alter->old->name;
     definition->name = SLICE_LITERAL("#copy "); /* No client's table name ends with a space. */
-    ddl_virtuals_store((struct column_definition *)(uintptr_t)definition->columns,
-                       definition->column_count);
+    ddl_virtuals_mark_recorded((struct column_definition *)(uintptr_t)definition->columns,
+                               definition->column_count);
     const struct table *old = temporary_find(session, database, name);
     const struct table *copy;
     enum status status = temporary_create(session, definition, &copy);

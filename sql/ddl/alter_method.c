@@ -250,6 +250,7 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
     if (ddl_is_temporary(alter->old)) return by_temporary(alter, clauses, definition);
     const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
     const struct rule rule = rule_of(changes_of(alter, clauses, &pending));
+    alter->is_in_place_in_mysql = rule.in_mysql == MYSQL_IN_PLACE;
     status = rule.method == METHOD_REBUILD ? STATUS_UNSUPPORTED
                                            : without_rebuild(alter, clauses, &rule, &pending);
     if (status == STATUS_UNSUPPORTED && alter->table.diagnostics->error.number == 0)

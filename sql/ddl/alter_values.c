@@ -5,7 +5,10 @@
  * expression again could change a value that the statement does not mention.
  *
  *   (ALTER-VALUES-1) A rebuild copies the value of a generated column, unless the statement changes
- *       the column's expression, its type, or one of its inputs.
+ *       the column's expression, its type, or one of its inputs. A VIRTUAL column has a value to
+ *       keep only if a key has it.
+ *   (ALTER-VALUES-2) A change that MySQL makes in place does not test the rows against the existing
+ *       CHECK constraints, or against the types of VIRTUAL columns that no key has.
  */
 #include "sql/ddl/alter.h"
 
@@ -85,9 +88,18 @@ const int32_t *alter_copied_sources(const struct ddl_alter *alter,
             continue;
         }
         const int32_t source = is_declared ? alter->sources[i] : hidden_source(alter->old, column);
-        bool is_copied = source >= 0 && !column_is_unstored(&alter->old->columns[source]) &&
+        bool is_copied = source >= 0 &&
+                         !table_column_is_unkeyed_virtual(alter->old, (uint32_t)source) &&
                          is_unchanged(alter, column, (uint32_t)source, changed);
         sources[i] = is_copied ? source : -1; /* ALTER-VALUES-1 */
     }
     return sources;
+}
+
+bool alter_trusts_rows(const struct ddl_alter *alter) {
+    const struct ddl_table *table = &alter->table;
+    const uint8_t *changed = changed_columns(alter);
+    for (uint32_t i = 0; i < table->check_count; i++)
+        if (ddl_text_find_column(table, table->checks[i].text, changed) >= 0) return false;
+    return alter->is_in_place_in_mysql;
 }

@@ -199,6 +199,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .floor = session->transaction->floor,
                                .keeps_zero = table_auto_increment_column(alter->old) >= 0,
+                               .trusts_rows = alter_trusts_rows(alter),
                                .checked_keys = new_keys(alter, PARENT_OTHER),
                                .shown_table = alter->table.definition.name};
     session_stage_begin(session, STAGE_COPY, old->definition);

@@ -103,7 +103,8 @@ struct ddl_alter {
     bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
     bool is_forced;         /* The statement has FORCE or ENGINE, which ask for a rebuild. */
     bool repartitions;      /* The statement has PARTITION BY or REMOVE PARTITIONING. */
-    bool redefines_column;  /* A generated column gets a new expression or type. */
+    bool is_in_place_in_mysql; /* MySQL would not copy the table. */
+    bool redefines_column;     /* A generated column gets a new expression or type. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
      * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;
@@ -421,16 +422,16 @@ MUST_USE enum status grant_send_privileges(struct session *session, const struct
 struct slice grant_create_user_text(struct session *session, const struct account *account);
 MUST_USE enum status grant_show_create_user(struct session *session, const struct ast_show *show);
 
-/* ---- virtual.c: VIRTUAL columns that rows do not store ---- */
+/* ---- virtual.c: VIRTUAL columns ---- */
 
-/* Makes a VIRTUAL column that an ALTER adds or redefines an unstored one. */
-void ddl_virtual_unstore(struct column_definition *column);
-/* Finds the existing generated columns whose values change. It makes them unstored, or sets
+/* Notes that the existing rows record no value for a VIRTUAL column. */
+void ddl_virtual_mark_new(struct column_definition *column);
+/* Finds the existing generated columns whose values change. It replaces them by new ones, or sets
  * needs_copy if their values must be stored or checked (DDL-VIRTUAL-3). */
 void ddl_virtuals_redefine(struct ddl_alter *alter);
-/* Makes all VIRTUAL columns stored ones, for a table that starts without rows (DDL-VIRTUAL-2). */
-void ddl_virtuals_store(struct column_definition *columns, uint32_t count);
-/* Returns whether the new definition needs the stored values of an unstored column (DDL-VIRTUAL-1).
+/* Notes that all rows record the VIRTUAL columns, for a table that starts empty (DDL-VIRTUAL-2). */
+void ddl_virtuals_mark_recorded(struct column_definition *columns, uint32_t count);
+/* Returns whether the new definition begins to need recorded values (DDL-VIRTUAL-1).
  * `pending` is the result of ddl_with_pending_constraints. */
 bool ddl_virtuals_need_rebuild(const struct ddl_alter *alter,
                                const struct table_definition *pending);

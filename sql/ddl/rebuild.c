@@ -157,6 +157,7 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
         .cipher_key_bytes = settings->cipher_key_bytes,
         .keeps_zero = table_auto_increment_column(alter->old) >= 0 ||
                       (settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0,
+        .trusts_rows = alter_trusts_rows(alter),
         .locale = slice_of_text(settings->locale == NULL ? "" : locale_title(settings->locale))};
     conversion_set_zone(&conversion, session);
     struct table_successor *successor = arena_new(alter->table.arena, struct table_successor);

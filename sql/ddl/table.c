@@ -391,7 +391,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
         table->columns[i].absent_value = value_null();
     for (uint32_t i = 0; i < table->index_count; i++)
         table->indexes[i].id = 0, table->indexes[i].index_table_id = 0;
-    ddl_virtuals_store(table->columns, table->column_count);
+    ddl_virtuals_mark_recorded(table->columns, table->column_count);
     /* As in MySQL, LIKE does not copy foreign keys. */
     table->foreign_key_count = table->kept_foreign_key_count = 0;
     const struct check_definition **sorted = table_checks_by_name(&shown, table->arena);

@@ -1,52 +1,46 @@
-/* virtual.c: decides which VIRTUAL columns an ALTER TABLE can leave out of the stored rows.
+/* virtual.c: decides which changes of VIRTUAL columns need a rebuild of the table.
  *
- * CREATE TABLE stores VIRTUAL columns like STORED ones, so that the shards can filter and index
- * them. ALTER TABLE adds one as COLUMN_UNSTORED instead, which rewrites no row. Readers compute it
- * (sql/exec/unstored.c) until the table is rebuilt.
+ * Readers compute a VIRTUAL column (sql/bind/virtual_column.c), so ALTER TABLE can add or redefine
+ * one without rewriting a row.
  *
- *   (DDL-VIRTUAL-1) Keys, partitioning and the validation of a CHECK constraint work on stored
- *       values. A statement that needs them for an unstored column rebuilds the table.
- *   (DDL-VIRTUAL-2) A rebuild stores all VIRTUAL columns, and so checks that their values fit.
- *   (DDL-VIRTUAL-3) A stored VIRTUAL column whose values change is replaced by an unstored one, as
- *       if it were dropped and added. So are the VIRTUAL columns that read it.
+ *   (DDL-VIRTUAL-1) Keys, partitioning and the validation of a CHECK constraint work on the values
+ *       that rows record. Those may be missing or unchecked unless a key has the column, so a
+ *       statement that begins to need them rebuilds the table.
+ *   (DDL-VIRTUAL-2) A rebuild records the values of all VIRTUAL columns.
+ *   (DDL-VIRTUAL-3) A VIRTUAL column whose values change is dropped and added, which discards its
+ *       recorded values. So are the VIRTUAL columns that read it.
  */
 #include "row/type/convert.h"
 #include "sql/ddl/alter.h"
 
-void ddl_virtual_unstore(struct column_definition *column) {
-    column->options |= COLUMN_UNSTORED;
+void ddl_virtual_mark_new(struct column_definition *column) {
+    column->options |= COLUMN_PARTLY_RECORDED;
     column->absent_value =
         column_type_is_nullable(&column->type) ? value_null() : column_type_zero(&column->type);
 }
 
-void ddl_virtuals_store(struct column_definition *columns, uint32_t count) {
+void ddl_virtuals_mark_recorded(struct column_definition *columns, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
-        if (!column_is_unstored(&columns[i])) continue;
-        columns[i].options &= (uint8_t)~COLUMN_UNSTORED;
+        if (!column_is_virtual(&columns[i])) continue;
+        columns[i].options &= (uint8_t)~COLUMN_PARTLY_RECORDED;
         columns[i].absent_value = value_null();
     }
 }
 
-static bool is_in_key(const struct table_definition *definition, uint32_t column) {
-    for (uint32_t i = 0; i < definition->index_count; i++)
-        for (uint32_t p = 0; p < definition->indexes[i].part_count; p++)
-            if (definition->indexes[i].parts[p].column == column) return true;
-    return partitioning_has_column(definition->partitioning, column);
-}
-
 bool ddl_virtuals_need_rebuild(const struct ddl_alter *alter,
                                const struct table_definition *pending) {
-    if (!table_has_unstored(pending)) return false;
-    uint8_t *unstored = arena_alloc_zeroed(alter->table.arena, pending->column_count);
+    uint8_t *unkeyed = arena_alloc_zeroed(alter->table.arena, pending->column_count);
     for (uint32_t i = 0; i < pending->column_count; i++) {
-        unstored[i] = column_is_unstored(&pending->columns[i]);
-        if (!unstored[i]) continue;
-        if (is_in_key(pending, i) || alter->validates) return true;
+        if (!column_is_virtual(&pending->columns[i])) continue;
+        const int32_t source = alter->sources[i];
+        unkeyed[i] = source < 0 || !table_column_is_keyed(alter->old, (uint32_t)source);
+        if (unkeyed[i] && table_column_is_keyed(pending, i)) return true;
+        if (alter->validates && (pending->columns[i].options & COLUMN_PARTLY_RECORDED)) return true;
     }
     for (uint32_t i = 0; i < pending->check_count; i++) {
         const struct check_definition *check = &pending->checks[i];
         if (check->state == CONSTRAINT_UNVALIDATED &&
-            ddl_text_find_column(&alter->table, check->text, unstored) >= 0)
+            ddl_text_find_column(&alter->table, check->text, unkeyed) >= 0)
             return true;
     }
     return false;
@@ -77,9 +71,9 @@ static bool redefine(struct ddl_alter *alter, uint32_t place, const uint8_t *cha
     alter->redefines_column |= !is_alike || !keeps_text;
     if ((column->options & COLUMN_GENERATED_STORED) != 0 || is_indexed(&alter->table, place)) {
         alter->needs_copy = true;
-    } else if (!keeps_type || !column_is_unstored(was)) {
+    } else {
         alter->sources[place] = -1;
-        ddl_virtual_unstore(column);
+        ddl_virtual_mark_new(column);
     }
     return true;
 }

@@ -55,6 +55,7 @@ static enum status check_public(struct execution *execution, const struct bound_
 
 enum status dml_check_row(struct execution *execution, const struct table *table,
                           const struct bound_checks *checks, const struct value *values) {
+    if (dml_trusts_rows(execution)) return STATUS_OK;
     uint32_t count = dml_has_triggers(execution) ? checks->all_count : checks->count;
     for (uint32_t i = 0; i < count; i++) {
         const struct bound_check *check = &checks->items[i];

@@ -17,12 +17,18 @@ struct exec_copy {
     uint64_t *rows_done; /* The counter of the session's stage, which rises with row_count. */
     /* A 0 in the AUTO_INCREMENT column is kept, not replaced by a generated value. */
     uint8_t keeps_zero;
+    /* CHECK constraints and VIRTUAL columns without a key refuse no row (ALTER-VALUES-2). */
+    uint8_t trusts_rows;
     /* For each foreign key, whether the copied rows must be checked against it. NULL for none. */
     const uint8_t *checked_keys;
     struct slice shown_table; /* The name that the new table will have, for error messages. */
     /* The new table's generated columns, if the rows are written without a statement (image.h). */
     const struct bound_generated *generated;
 };
+
+static inline bool dml_trusts_rows(const struct execution *execution) {
+    return execution->context->copy != NULL && execution->context->copy->trusts_rows;
+}
 
 /* Writes and commits the batch. Errors such as ER_DUP_ENTRY (1062) go to the diagnostics. Earlier
  * batches stay committed after an error. */

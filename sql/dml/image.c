@@ -56,6 +56,7 @@ struct slice conversion_encode(const struct conversion *conversion, struct arena
     writer_u8(&writer, conversion->cipher_mode);
     writer_u8(&writer, conversion->cipher_key_bytes);
     writer_u8(&writer, conversion->keeps_zero);
+    writer_u8(&writer, conversion->trusts_rows);
     writer_slice(&writer, conversion->locale);
     writer_slice(&writer, conversion->zone_offset);
     writer_slice(&writer, conversion->zone_rules);
@@ -78,6 +79,7 @@ static enum status conversion_decode(struct image_maker *maker, struct arena *ar
     conversion->cipher_mode = reader_u8(&reader);
     conversion->cipher_key_bytes = reader_u8(&reader);
     conversion->keeps_zero = reader_u8(&reader);
+    conversion->trusts_rows = reader_u8(&reader);
     conversion->locale = reader_slice(&reader);
     conversion->zone_offset = reader_slice(&reader);
     conversion->zone_rules = reader_slice(&reader);
@@ -134,6 +136,7 @@ static enum status expressions_open(struct image_maker *maker,
     maker->eval.slots =
         arena_alloc_zeroed(options->arena, (maker->bound.slot_count + 1) * sizeof(struct value));
     maker->copy.shown_table = maker->old->definition->name;
+    maker->copy.trusts_rows = maker->conversion.trusts_rows;
     maker->copy.generated = &maker->bound.generated;
     maker->context = (struct exec_context){.copy = &maker->copy, .waiter = options->eval->waiter};
     maker->execution = (struct execution){.context = &maker->context,

@@ -21,7 +21,8 @@ struct conversion {
     uint64_t packet_bytes_max;
     uint32_t sql_mode, eval_mode, temporal_flags;
     uint8_t division_scale, week_format, cipher_mode, cipher_key_bytes;
-    uint8_t keeps_zero; /* A 0 in the AUTO_INCREMENT column stays. */
+    uint8_t keeps_zero;  /* A 0 in the AUTO_INCREMENT column stays. */
+    uint8_t trusts_rows; /* See struct exec_copy. */
     struct slice locale;
     /* The time zone is an offset such as "+05:30", or the contents of a TZif file, because a name
      * could mean different rules on different hosts. Both are empty for UTC. */

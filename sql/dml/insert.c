@@ -240,10 +240,8 @@ enum status insertion_encode(struct insertion *insertion, struct slice *row_out)
     if (insertion->plan->generated.count > 0)
         status = dml_arrays_complete(table, insertion->values, insertion->execution->eval->arena);
     if (status == STATUS_OK)
-        status = dml_encode_row(
-            insertion->execution, table,
-            dml_stored_values(insertion->execution, insertion->plan->table, insertion->values),
-            row_arena(insertion), row_out);
+        status = dml_encode_row(insertion->execution, table, insertion->values,
+                                row_arena(insertion), row_out);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 

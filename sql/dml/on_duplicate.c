@@ -162,9 +162,7 @@ static enum status replace_in_place(struct upsert_row *row, struct slice old_row
     if (status != STATUS_OK) return status;
     const struct row_write write = {
         .kind = ROW_UPDATE, .row = row->proposal.row, .old_row = old_row};
-    bool is_same =
-        row_equal(insertion->table->layout, old_row, write.row,
-                  insertion->execution->context->waiter, insertion->execution->eval->arena);
+    bool is_same = dml_rows_equal(insertion->execution, insertion->plan->table, old_row, write.row);
     if (!is_same) status = row_change(row, &write, row->extent);
     if (status != STATUS_OK) return status;
     insertion->batch.written++;

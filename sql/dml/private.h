@@ -50,13 +50,12 @@ MUST_USE enum status dml_generate(struct execution *execution,
                                   const struct table_definition *definition,
                                   const struct bound_generated *generated, enum dml_null on_null,
                                   struct value *values);
-/* Decodes a whole row of a target into `values`, and computes its unstored columns. */
+/* Decodes a whole row of a target into `values`, and computes its VIRTUAL columns. */
 MUST_USE enum status dml_decode(struct execution *execution, const struct bound_table *target,
                                 struct slice row, struct value *values);
-/* Returns the values that a row of the target stores. They are `values` itself, or a copy in which
- * the unstored columns have their absent_value. */
-const struct value *dml_stored_values(struct execution *execution, const struct bound_table *target,
-                                      const struct value *values);
+/* Returns whether two rows of a target are equal, apart from their VIRTUAL columns. */
+bool dml_rows_equal(struct execution *execution, const struct bound_table *target, struct slice a,
+                    struct slice b);
 /* Returns the statement's CURRENT_TIMESTAMP, truncated to the precision of a DATETIME or TIMESTAMP
  * column. */
 struct value dml_now(const struct execution *execution, const struct column_definition *column);

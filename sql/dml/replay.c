@@ -243,8 +243,7 @@ static enum status compute_row(struct replayer *replayer, const struct row_chang
     note_counter(replayer);
     if (plan->generated.count > 0) status = dml_arrays_complete(table, values, replayer->arena);
     if (status == STATUS_OK)
-        status = dml_encode_row(execution, table, dml_stored_values(execution, plan->table, values),
-                                replayer->arena, &write->row);
+        status = dml_encode_row(execution, table, values, replayer->arena, &write->row);
     if (status != STATUS_OK) return exec_report_failure(execution, status);
     return dml_check_partition(execution, plan->table, write->row);
 }

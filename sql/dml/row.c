@@ -15,7 +15,7 @@
 #include "row/json/json.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
-#include "sql/dml/private.h"
+#include "sql/dml/copy.h"
 #include "sql/expr/geometry/geometry.h"
 #include "sql/expr/node.h"
 #include "sql/expr/timezone.h"
@@ -496,31 +496,36 @@ enum status dml_generate(struct execution *execution, const struct table_definit
     if (is_read) memcpy(row, values, visible_count * sizeof *row);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t column = columns[i].column;
-        enum status status = dml_compute(execution, &definition->columns[column], on_null,
-                                         columns[i].value, &values[column]);
+        const struct column_definition *own = &definition->columns[column];
+        enum status status =
+            dml_trusts_rows(execution) && table_column_is_unkeyed_virtual(definition, column)
+                ? exec_virtual_unchecked(execution->eval, own, columns[i].value, &values[column])
+                : dml_compute(execution, own, on_null, columns[i].value, &values[column]);
         if (status != STATUS_OK) return status;
         if (is_read && column < visible_count) row[column] = values[column];
     }
     return STATUS_OK;
 }
 
-/* ---- unstored columns ---- */
+/* ---- VIRTUAL columns ---- */
 
 enum status dml_decode(struct execution *execution, const struct bound_table *target,
                        struct slice row, struct value *values) {
     row_values(target->base->layout, row, execution->eval->arena, values);
-    return target->unstored == NULL ? STATUS_OK : exec_unstored_values(execution, target, values);
+    return target->virtuals == NULL ? STATUS_OK : exec_virtuals_values(execution, target, values);
 }
 
-const struct value *dml_stored_values(struct execution *execution, const struct bound_table *target,
-                                      const struct value *values) {
-    if (target->unstored == NULL) return values;
-    const struct table_definition *definition = target->base->definition;
-    struct value *stored =
-        arena_array(execution->eval->arena, struct value, definition->column_count);
-    for (uint32_t i = 0; i < definition->column_count; i++) {
-        const struct column_definition *column = &definition->columns[i];
-        stored[i] = column_is_unstored(column) ? column->absent_value : values[i];
+bool dml_rows_equal(struct execution *execution, const struct bound_table *target, struct slice a,
+                    struct slice b) {
+    const struct table *table = target->base;
+    struct arena *arena = execution->eval->arena;
+    if (target->virtuals == NULL)
+        return row_equal(table->layout, a, b, execution->context->waiter, arena);
+    for (uint32_t i = 0; i < table->definition->column_count; i++) {
+        if (column_is_virtual(&table->definition->columns[i])) continue;
+        const struct value of_a = row_value(table->layout, a, i, arena);
+        const struct value of_b = row_value(table->layout, b, i, arena);
+        if (!row_values_identical(&of_a, &of_b)) return false;
     }
-    return stored;
+    return true;
 }

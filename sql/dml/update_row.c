@@ -56,9 +56,8 @@ static enum status encode(struct execution *execution, struct dml_update *update
     if (update->generated->all_count > 0)
         generated = dml_arrays_complete(table, update->values, execution->eval->arena);
     if (generated != STATUS_OK) return exec_report_failure(execution, generated);
-    enum status status = dml_encode_row(execution, table,
-                                        dml_stored_values(execution, update->table, update->values),
-                                        update->arena, &update->row);
+    enum status status =
+        dml_encode_row(execution, table, update->values, update->arena, &update->row);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 
@@ -107,8 +106,7 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     enum status status = fire_before(execution, update);
     if (status == STATUS_OK) status = encode(execution, update);
     if (status != STATUS_OK) return status;
-    update->is_changed = !row_equal(update->table->base->layout, update->row, update->old_row,
-                                    execution->context->waiter, execution->eval->arena);
+    update->is_changed = !dml_rows_equal(execution, update->table, update->row, update->old_row);
     if (!update->is_changed) return STATUS_OK;
     if (touch_times(execution, update)) status = encode(execution, update);
     if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);

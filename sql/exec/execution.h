@@ -210,12 +210,15 @@ MUST_USE enum status exec_index_seek(struct execution *execution, const struct i
 /* Unpacks a row that a scan returned into the slots, and evaluates the scan's filter on it. */
 MUST_USE enum status exec_load_row(struct execution *execution, const struct plan_scan *plan,
                                    struct slice row, bool *passes_out);
-/* These two compute the unstored VIRTUAL columns of a table whose `unstored` is not NULL. The first
- * fills the slots of those that the statement reads. The second fills all of them in `values`,
- * which is a whole row of a table that the statement writes (BIND-UNSTORED-2). */
-MUST_USE enum status exec_unstored_slots(struct execution *execution,
-                                         const struct bound_table *table);
-MUST_USE enum status exec_unstored_values(struct execution *execution,
+/* Computes the value that a SELECT would read from a VIRTUAL column, without its warnings. */
+MUST_USE enum status exec_virtual_unchecked(struct eval_context *eval,
+                                            const struct column_definition *column,
+                                            const struct expr *expr, struct value *out);
+/* These two compute the VIRTUAL columns of a table whose `virtuals` is not NULL. The first fills
+ * the slots of those that the statement reads. The second fills those without a key in `values`,
+ * which is a whole row of a table that the statement writes (VIRTUAL-COLUMN-2). */
+MUST_USE enum status exec_virtuals_slots(struct execution *execution, const struct plan_scan *scan);
+MUST_USE enum status exec_virtuals_values(struct execution *execution,
                                           const struct bound_table *table, struct value *values);
 
 void exec_free_temporaries_slow(struct execution *execution);

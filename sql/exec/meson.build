@@ -27,7 +27,7 @@ sources = files(
     'sort.c',
     'sorter.c',
     'spill.c',
-    'unstored.c',
+    'virtual_column.c',
     'window.c',
     'window_fold.c',
     'window_frame.c',

@@ -238,8 +238,8 @@ enum status exec_load_row(struct execution *execution, const struct plan_scan *p
         execution->slots[plan->row_slot] = value_of_string(row, COLLATION_BINARY);
     }
     *passes_out = false;
-    if (plan->bound->unstored != NULL) {
-        enum status status = exec_unstored_slots(execution, plan->bound);
+    if (plan->bound->virtuals != NULL) {
+        enum status status = exec_virtuals_slots(execution, plan);
         if (status != STATUS_OK) return status;
     }
     return exec_conditions(execution, plan->filter, plan->filter_count, passes_out);

@@ -161,7 +161,7 @@ struct expr {
         struct {
             uint32_t slot;
             uint8_t
-                is_unstored; /* The SQL daemon computes this COLUMN, so shards cannot read it. */
+                is_computed; /* The SQL daemon computes this COLUMN, so shards cannot read it. */
             const struct bound_table *table; /* for COLUMN, and NULL for other slots */
             uint32_t column;
             const struct expr_name *column_name;

@@ -69,7 +69,7 @@ static uint32_t parameters_of_list(const struct expr *expr, struct expr_program 
 
 static enum status emit_column(const struct expr *expr, struct expr_program *program,
                                program_operand *operand_out) {
-    if (expr->table != program->table || expr->is_unstored) return STATUS_UNSUPPORTED;
+    if (expr->table != program->table || expr->is_computed) return STATUS_UNSUPPORTED;
     /* Converting a TIMESTAMP to local time needs the session's time zone, which shards lack. */
     if (expr->eval == expr_eval_timestamp) return STATUS_UNSUPPORTED;
     *operand_out = operand_column(expr->column);

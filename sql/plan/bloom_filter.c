@@ -81,7 +81,7 @@ static bool pays(struct planner *planner, const struct plan_scan *scan, const st
 /* Returns whether both keys are integers of the same signedness and the outer one is a stored
  * column of a base table. The Bloom filter supports only such keys (BLOOM-FILTER-2). */
 static bool is_number(const struct expr *outer, const struct expr *inner) {
-    return outer->kind == EXPR_COLUMN && outer->table->kind == BOUND_BASE && !outer->is_unstored &&
+    return outer->kind == EXPR_COLUMN && outer->table->kind == BOUND_BASE && !outer->is_computed &&
            column_kind_is_integer(outer->type.kind) && column_kind_is_integer(inner->type.kind) &&
            column_type_value_kind(&outer->type) == column_type_value_kind(&inner->type);
 }

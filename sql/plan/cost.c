@@ -70,7 +70,7 @@ double distinct_values(const struct table *table, const struct table_statistics 
         if (statistics != NULL && statistics->distinct[i] > 0)
             return MIN(rows, (double)statistics->distinct[i]);
     }
-    if (statistics == NULL || column_is_unstored(&definition->columns[column]))
+    if (statistics == NULL || table_column_is_unkeyed_virtual(definition, column))
         return MAX(1.0, rows / 10);
     return MIN(most, distinct_in_sample(table, statistics, column, rows));
 }

@@ -359,12 +359,6 @@ struct plan_node *plan_leading_scan(struct plan_node *node);
 const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_node *node,
                                            const struct bound_query *query);
 
-static inline bool index_has_column(const struct index_definition *index, uint32_t column) {
-    for (uint32_t i = 0; i < index->part_count; i++)
-        if (index->parts[i].column == column) return true;
-    return false;
-}
-
 /* plan_buffer_insert and plan_buffer_update make a statement read all its source rows before it
  * writes any, if it could otherwise read its own changes (plan/source_buffer.c). */
 void plan_buffer_insert(struct planner *planner, const struct bound_insert *insert,

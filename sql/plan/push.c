@@ -5,7 +5,7 @@
  *     SORT .. LIMIT > SCAN   each request returns its first limit + offset rows, and SORT picks
  *                            the first of all these
  *
- *   (PUSH-1) The scan must take no locks and leave no condition or unstored column for the SQL
+ *   (PUSH-1) The scan must take no locks and leave no condition or VIRTUAL column for the SQL
  *       daemon to evaluate.
  *   (PUSH-2) Group keys must be plain columns. Aggregate arguments and sort keys must be plain
  *       columns or numeric expressions that the shards can evaluate.
@@ -25,7 +25,7 @@ static bool scan_may_push(const struct planner *planner, const struct plan_node 
     return planner->modify == NULL && scan->filter_count == 0 && scan->row_slot == UINT32_MAX &&
            scan->limit == NULL && scan->bound->lock_mode == LOCK_NONE && !scan->is_grouped &&
            !scan->is_top && !scan->is_gathered && scan->trial == NULL &&
-           scan->bound->unstored == NULL;
+           scan->bound->virtuals == NULL;
 }
 
 /* Returns whether the expression is a column of the scan that the shards can group and sort by

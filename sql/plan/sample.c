@@ -37,7 +37,7 @@ static bool is_light(const struct expr *expr) {
     case EXPR_DEFAULT:
     case EXPR_VALUES:
     case EXPR_ROUTINE: return false;
-    case EXPR_COLUMN: return !expr->is_unstored;
+    case EXPR_COLUMN: return !expr->is_computed;
     default: break;
     }
     if (expr->arg_count > LIST_MAX) return false;

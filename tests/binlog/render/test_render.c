@@ -174,6 +174,18 @@ Test(render, a_long_value_appears_only_where_it_was_written) {
     scene_close(&s);
 }
 
+Test(render, a_virtual_column_is_missing_only_from_rows_that_do_not_record_it) {
+    struct scene s;
+    scene_open(&s);
+    s.columns[1].options = COLUMN_GENERATED_VIRTUAL | COLUMN_PARTLY_RECORDED;
+    s.columns[1].absent_value = value_of_int(0);
+    s.definition.index_count = 1;
+    s.table = render_table_open(&s.definition, &s.arena);
+    const struct render_change change = {s.table, row_of(&s, 1, 0, 1, 0), row_of(&s, 1, 10, 2, 0)};
+    cr_assert_str_eq(rendered(&s, &change, 1), "U(1,-,1)(1,10,2)");
+    scene_close(&s);
+}
+
 Test(render, a_large_transaction_comes_in_bounded_steps) {
     enum { COUNT = 6000 };
     struct scene s;
