@@ -127,9 +127,10 @@ struct bound_row {
     struct bound_checks checks;
 };
 /* Binds the table's default expressions, generated columns and CHECK constraints as INSERT would.
- * input->catalog is not used. */
+ * input->catalog is not used. `changed` is NULL, or marks the columns that an update sets. The
+ * generated columns that depend on those are then marked too. */
 MUST_USE enum status bind_row_of_table(const struct bind_input *input, const struct table *base,
-                                       struct bound_row *row_out);
+                                       uint8_t *changed, struct bound_row *row_out);
 /* Removes a column from those that a write computes, because the writer supplies its value. */
 void bind_generated_omit(struct bound_generated *generated, uint32_t column);
 /* Resolves the element type of CAST(.. AS type ARRAY). Raises ER_NOT_SUPPORTED_YET (1235) for a

@@ -1,6 +1,7 @@
 /* row.c: binds all stored expressions of a table for rows that no statement names as its target.
  *
  * An online rebuild computes such rows for the hidden successor of a table (sql/dml/image.h).
+ * A referential action computes them for a child table (sql/dml/foreign_key_virtual.c).
  */
 #include "sql/bind/private.h"
 
@@ -23,7 +24,7 @@ static enum status bind_row_defaults(struct binder *binder, struct bound_table *
 }
 
 enum status bind_row_of_table(const struct bind_input *input, const struct table *base,
-                              struct bound_row *row_out) {
+                              uint8_t *changed, struct bound_row *row_out) {
     /* A stored expression can name no table, variable or stored function. */
     static const struct bind_catalog no_catalog;
     const struct table_definition *definition = base->definition;
@@ -39,7 +40,7 @@ enum status bind_row_of_table(const struct bind_input *input, const struct table
     own.catalog = &no_catalog;
     binder_open(&binder, &own);
     enum status status = bind_row_defaults(&binder, table, row_out);
-    if (status == STATUS_OK) status = bind_generated(&binder, table, NULL, &row_out->generated);
+    if (status == STATUS_OK) status = bind_generated(&binder, table, changed, &row_out->generated);
     if (status == STATUS_OK) status = bind_checks(&binder, table, &row_out->checks);
     row_out->slot_count = binder.statement->slot_count;
     return status;

@@ -303,8 +303,29 @@ static bool note_changes(const struct ddl_table *table, uint8_t *is_changed,
     return is_any;
 }
 
-/* Refuses a CHECK constraint or generated column that reads a column which a referential action can
- * update, because actions do not evaluate these expressions. */
+static const char *updating_clause(const struct foreign_key_definition *key) {
+    if (key->on_update == FOREIGN_KEY_SET_NULL) return "ON UPDATE SET NULL";
+    return key->on_delete == FOREIGN_KEY_SET_NULL ? "ON DELETE SET NULL" : "ON UPDATE CASCADE";
+}
+
+/* Refuses a STORED column that an action would change, directly or through its inputs. */
+static enum status check_stored(const struct ddl_table *table, uint8_t *is_changed,
+                                const struct foreign_key_definition **changed_by) {
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const struct column_definition *column = &table->columns[i];
+        if ((column->options & COLUMN_GENERATED) == 0) continue;
+        if (is_changed[i])
+            return diagnostics_error(table->diagnostics, ER_WRONG_FK_OPTION_FOR_GENERATED_COLUMN,
+                                     updating_clause(changed_by[i]));
+        is_changed[i] = ddl_text_find_column(table, column->default_text, is_changed) >= 0;
+        if (is_changed[i] && !column_is_virtual(column))
+            return diagnostics_error(table->diagnostics, ER_CANNOT_ADD_FOREIGN);
+    }
+    return STATUS_OK;
+}
+
+/* Refuses a CHECK constraint or STORED column that reads a column which a referential action can
+ * update, as MySQL does. */
 static enum status check_conditions(struct ddl_table *table) {
     uint8_t *is_changed = arena_alloc_zeroed(table->arena, table->column_count);
     const struct foreign_key_definition **changed_by =
@@ -318,9 +339,7 @@ static enum status check_conditions(struct ddl_table *table) {
                 ddl_text(table, table->columns[column].name),
                 ddl_text(table, table->checks[i].name), ddl_text(table, changed_by[column]->name));
     }
-    if (!ddl_expressions_read(table, is_changed)) return STATUS_OK;
-    return diagnostics_unsupported(table->diagnostics,
-                                   "a referential action on a base column of a generated column");
+    return check_stored(table, is_changed, changed_by);
 }
 
 /* ---- the foreign keys that reference the table ---- */

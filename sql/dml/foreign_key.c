@@ -67,6 +67,7 @@ static void open_children(struct dml_foreign_keys *foreign_keys) {
     foreign_keys->children =
         arena_array(arena, struct resolved_foreign_key, table->child_key_count);
     foreign_keys->batches = arena_array(arena, struct dml_batch *, table->child_key_count);
+    foreign_keys->virtuals = arena_array(arena, struct child_virtuals *, table->child_key_count);
     for (uint32_t i = 0; i < table->child_key_count; i++) {
         const struct table_child_key *child_key = &table->child_keys[i];
         const struct table *child = schema_table_by_id(schema, child_key->table_id);

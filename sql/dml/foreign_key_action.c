@@ -147,10 +147,10 @@ static bool cascaded_value(const struct resolved_foreign_key *constraint, uint16
 
 /* Makes `write` an update that sets the child's foreign key columns to the parent's new key, or to
  * NULL if `parent` is NULL. As in InnoDB, CASCADE acts as RESTRICT if the new key does not fit. */
-static enum status child_update(struct dml_foreign_keys *foreign_keys,
-                                const struct resolved_foreign_key *constraint,
+static enum status child_update(struct dml_foreign_keys *foreign_keys, uint32_t place,
                                 const struct row_write *parent, struct arena *arena,
                                 struct row_write *write) {
+    const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
     const struct row_layout *layout = constraint->child->layout;
     struct value *values = arena_array(arena, struct value, layout->column_count);
     row_values(layout, write->old_row, arena, values);
@@ -161,7 +161,8 @@ static enum status child_update(struct dml_foreign_keys *foreign_keys,
             return dml_report_violation(foreign_keys->execution, ER_ROW_IS_REFERENCED_2,
                                         constraint);
     }
-    enum status status = dml_arrays_complete(constraint->child, values, arena);
+    enum status status = dml_child_generate(foreign_keys, place, arena, values);
+    if (status == STATUS_OK) status = dml_arrays_complete(constraint->child, values, arena);
     if (status != STATUS_OK) return status;
     write->kind = ROW_UPDATE;
     return dml_encode_row(foreign_keys->execution, constraint->child, values, arena, &write->row);
@@ -182,9 +183,9 @@ static enum status child_add(struct dml_foreign_keys *foreign_keys, uint32_t pla
                               .old_row = yielding_arena_copy(context->waiter, batch->arena, row)};
     enum status status = STATUS_OK;
     if (is_live && action == FOREIGN_KEY_SET_NULL)
-        status = child_update(foreign_keys, constraint, NULL, batch->arena, &write);
+        status = child_update(foreign_keys, place, NULL, batch->arena, &write);
     else if (is_live && parent->kind == ROW_UPDATE)
-        status = child_update(foreign_keys, constraint, parent, batch->arena, &write);
+        status = child_update(foreign_keys, place, parent, batch->arena, &write);
     if (status != STATUS_OK) return status;
     dml_batch_add(batch, &write);
     return dml_batch_is_full(batch) ? dml_batch_flush(batch, WRITE_PART) : STATUS_OK;

@@ -1,4 +1,4 @@
-/* foreign_key_private.h: the interface between the three files that enforce foreign keys. */
+/* foreign_key_private.h: the interface between the files that enforce foreign keys. */
 #ifndef SQL_DML_FOREIGN_KEY_PRIVATE_H
 #define SQL_DML_FOREIGN_KEY_PRIVATE_H
 
@@ -19,7 +19,8 @@ struct dml_foreign_keys {
     /* For each entry of `children`, the batch of writes that its CASCADE or SET NULL makes to the
      * child table. Created on first use. */
     struct dml_batch **batches;
-    struct arena *arena; /* Holds the keys that are being looked up. */
+    struct child_virtuals **virtuals; /* The same for the expressions of the child table. */
+    struct arena *arena;              /* Holds the keys that are being looked up. */
 };
 
 /* Returns whether foreign key checks may wait for locks. They may not between txn_begin_attempt and
@@ -91,6 +92,13 @@ MUST_USE enum status dml_report_violation(struct execution *execution, enum mysq
 void dml_drop_refused(struct dml_foreign_keys *foreign_keys,
                       const struct resolved_foreign_key *constraint, enum mysql_error error,
                       const uint8_t *is_refused, struct write_spec *spec);
+
+/* ---- foreign_key_virtual.c ---- */
+
+/* Completes the `values` of a row whose columns the action of children[place] has set. It computes
+ * the VIRTUAL columns in `arena`, and evaluates the CHECK constraints on those that change. */
+MUST_USE enum status dml_child_generate(struct dml_foreign_keys *foreign_keys, uint32_t place,
+                                        struct arena *arena, struct value *values);
 
 /* ---- foreign_key_action.c ---- */
 

@@ -129,7 +129,7 @@ static enum status expressions_open(struct image_maker *maker,
         .connection_collation = COLLATION_DEFAULT,
         .quotient_places_more = (int8_t)(maker->conversion.division_scale - DECIMAL_DIV_INCREMENT),
         .waiter = options->eval->waiter};
-    enum status status = bind_row_of_table(&input, maker->successor.base, &maker->bound);
+    enum status status = bind_row_of_table(&input, maker->successor.base, NULL, &maker->bound);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < maker->conversion.source_count; i++)
         if (maker->conversion.sources[i] >= 0) bind_generated_omit(&maker->bound.generated, i);

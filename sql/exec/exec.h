@@ -79,6 +79,7 @@ struct exec_context {
     uint64_t row_limit;          /* the variable sql_select_limit */
     uint64_t cte_rounds_max;     /* the variable cte_max_recursion_depth */
     uint64_t safe_updates;       /* the variable sql_safe_updates */
+    uint32_t sql_mode;           /* the variable sql_mode */
     uint8_t checks_foreign_keys; /* the variable foreign_key_checks */
     uint8_t explains_shards;     /* the variable tessera_explain_shards */
     /* Returns whether the account has any privilege on the table. Error messages reveal details of

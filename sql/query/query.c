@@ -107,6 +107,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .row_limit = query->is_own ? UINT64_MAX : settings->select_limit,
         .cte_rounds_max = settings->cte_rounds_max,
         .safe_updates = settings->safe_updates,
+        .sql_mode = (uint32_t)settings->sql_mode,
         .checks_foreign_keys = settings->checks_foreign_keys,
         .explains_shards = settings->explains_shards,
         .may_see = may_see,
