@@ -379,10 +379,21 @@ static bool passes_as_text(const struct column_type *from, const struct column_t
     return column_kind_is_real(from->kind) && column_kind_is_string(to->kind);
 }
 
+/* Returns whether an ENUM or SET value has the same name under its number in the new type. A lookup
+ * by name would miss the invalid value 0, and could find another member in a new collation. */
+static bool keeps_number(const struct value *value, const struct column_type *from,
+                         const struct column_type *to, struct arena *arena) {
+    if (from->member_count == 0 || from->kind != to->kind || !value_fits(value, to)) return false;
+    const struct value was = value_named(value, from, arena), is = value_named(value, to, arena);
+    return slice_equal(column_text_to_utf8(from->collation, value_slice(&was), arena),
+                       column_text_to_utf8(to->collation, value_slice(&is), arena));
+}
+
 static struct value value_for_alter(const struct value *value, const struct column_type *from,
                                     const struct column_type *to, struct arena *arena) {
     static const struct column_type integer = {.kind = COLUMN_BIGINT, .flags = COLUMN_UNSIGNED};
     struct value number;
+    if (keeps_number(value, from, to, arena)) return *value;
     /* MySQL copies the bytes of a BIT value into a TEXT, BLOB or JSON column. */
     bool takes_bits =
         to->kind == COLUMN_BIT || to->kind == COLUMN_JSON || column_kind_is_blob(to->kind);
