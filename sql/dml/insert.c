@@ -134,8 +134,9 @@ static enum status fill_given(struct insertion *insertion, uint32_t place,
                               const struct value *given) {
     uint32_t column = insertion->plan->columns[place];
     const struct column_definition *definition = &insertion->table->definition->columns[column];
-    /* The binder allows only DEFAULT for a generated column (BIND-CHANGE-4). */
-    if (definition->options & COLUMN_GENERATED) return STATUS_OK;
+    /* VALUES cannot set a generated column (BIND-CHANGE-4), but the query of a restore can. */
+    if ((definition->options & COLUMN_GENERATED) != 0 && insertion->plan->query == NULL)
+        return STATUS_OK;
     if ((int32_t)column == insertion->counter_column) {
         insertion->counter_given = *given;
         if (value_is_null(given)) {

@@ -224,6 +224,25 @@ static void note_counter(struct replayer *replayer) {
         replayer->counter_max = MAX(replayer->counter_max, used);
 }
 
+/* Computes the generated columns whose values the image lacks. The others depend on the settings of
+ * the source's session, which the event does not have. */
+static enum status generate_missing(struct replayer *replayer, const struct row_change *change) {
+    const struct table_definition *table = replayer->table->definition;
+    struct bound_generated missing = replayer->plan->generated;
+    if (missing.all_count == 0) return STATUS_OK;
+    missing.columns = arena_array(replayer->arena, struct bound_assignment, missing.all_count);
+    missing.count = 0;
+    for (uint32_t i = 0; i < missing.all_count; i++) {
+        const uint32_t column = missing.all[i].column;
+        bool is_given = column < change->column_count &&
+                        change->images.after[column].kind != BINLOG_CELL_ABSENT &&
+                        !table_column_is_unkeyed_virtual(table, column) &&
+                        value_fits(&replayer->values[column], &table->columns[column].type);
+        if (!is_given) missing.columns[missing.count++] = missing.all[i];
+    }
+    return dml_generate(replayer->execution, table, &missing, DML_NULL_ZERO, replayer->values);
+}
+
 static enum status compute_row(struct replayer *replayer, const struct row_change *change,
                                struct row_write *write) {
     struct execution *execution = replayer->execution;
@@ -236,9 +255,7 @@ static enum status compute_row(struct replayer *replayer, const struct row_chang
     else
         row_values(table->layout, write->old_row, replayer->arena, values);
     if (status == STATUS_OK) status = take_after_image(replayer, change);
-    if (status == STATUS_OK)
-        status =
-            dml_generate(execution, table->definition, &plan->generated, DML_NULL_ZERO, values);
+    if (status == STATUS_OK) status = generate_missing(replayer, change);
     if (status != STATUS_OK) return status;
     note_counter(replayer);
     if (plan->generated.count > 0) status = dml_arrays_complete(table, values, replayer->arena);

@@ -41,7 +41,7 @@ MUST_USE enum status backup_list(struct session *session, const struct kept_name
 
 /* ---- backup_rows.c ---- */
 
-/* The form of a table's rows in a backup. It has the declared columns that are not generated, in
+/* The form of a table's rows in a backup. It has the declared columns that are not VIRTUAL, in
  * the row format of a new table with only those. It thus follows from CREATE TABLE alone. */
 struct backup_form {
     const uint16_t *columns; /* The positions in the table. */

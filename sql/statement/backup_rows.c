@@ -23,7 +23,7 @@ struct backup_form backup_form_of(const struct table_definition *definition,
     uint16_t *columns = arena_array(arena, uint16_t, definition->column_count);
     uint32_t count = 0;
     for (uint16_t i = 0; i < definition->column_count; i++)
-        if ((definition->columns[i].options & (COLUMN_HIDDEN | COLUMN_GENERATED)) == 0)
+        if ((definition->columns[i].options & (COLUMN_HIDDEN | COLUMN_GENERATED_VIRTUAL)) == 0)
             columns[count++] = i;
     return (struct backup_form){columns, row_layout_project(layout, columns, count, arena)};
 }

@@ -3,7 +3,7 @@
  *     client --packets--> rows in the backup's form --values--> virtual table --> INSERT .. SELECT
  *
  * The client sends the stream of backup_rows.c as it would send the file of LOAD DATA LOCAL. The
- * INSERT computes generated columns, hidden keys and row ids, and checks privileges, locks and
+ * INSERT computes VIRTUAL columns, hidden keys and row ids, and checks privileges, locks and
  * constraints as for any other rows.
  *
  *   (RESTORE-ROWS-1) The bytes are untrusted. Each row is verified against the form that follows
@@ -197,7 +197,10 @@ static const struct ast_statement *insert_of(const struct restore *restore, stru
         ast_make_push(&columns, ast_make_column(arena, source->columns[i].name));
         ast_make_push(&values, ast_make_column(arena, source->columns[i].name));
     }
-    return ast_make_insert(arena, &to, &columns, ast_make_select(arena, &values, &from, NULL));
+    const struct ast_statement *statement =
+        ast_make_insert(arena, &to, &columns, ast_make_select(arena, &values, &from, NULL));
+    statement->insert->copies_generated = true;
+    return statement;
 }
 
 static enum status restore_chunks(struct restore *restore) {

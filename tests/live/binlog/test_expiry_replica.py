@@ -63,6 +63,14 @@ def test_a_replica_without_expiry_gets_every_deletion(sessions):
     assert run(replica, "SELECT id, code FROM d.e ORDER BY id") == ((3, 4), (5, 7), (8, 9))
 
 
+def test_a_replica_keeps_a_generated_time_of_expiry(sessions):
+    source, replica = sessions
+    run_all(source, f"CREATE TABLE g (made TIMESTAMP, t DATETIME AS (made) STORED) {TTL}\n"
+                    "SET time_zone = '+09:00'\nINSERT INTO g (made) VALUES ('2037-01-01 12:00:00')")
+    catch_up(source, replica)
+    assert value(replica, "SELECT HOUR(t) FROM d.g") == 12
+
+
 def test_a_read_only_replica_hides_rows_but_purges_only_after_its_promotion(sessions):
     source, replica = sessions
     run(replica, "SET GLOBAL tessera_expiry_allowance_ms = 0")

@@ -20,13 +20,14 @@ CREATE DATABASE shop CHARACTER SET latin1; USE shop; SET NAMES utf8mb4, sql_mode
 CREATE TABLE kinds (id INT AUTO_INCREMENT PRIMARY KEY, u BIGINT UNSIGNED, d DECIMAL(40, 5), f FLOAT, g DOUBLE, b BIT(9),
     y YEAR, dt DATE, t TIME(3), w DATETIME(6), s TIMESTAMP(2) NULL DEFAULT '2001-02-03 04:05:06', e ENUM('', '2', '1'),
     m SET('a', 'b'), c CHAR(5), x BINARY(3) DEFAULT 0x00ff27, v VARCHAR(20) CHARACTER SET utf16, l LONGBLOB, j JSON, p POINT,
-    h INT INVISIBLE, twice BIGINT AS (h * 2) STORED, words TEXT, FULLTEXT (words), KEY ((d + 1)));
+    h INT INVISIBLE, twice BIGINT AS (h * 2) STORED, hour INT AS (HOUR(s)) STORED,
+    words TEXT, FULLTEXT (words), KEY ((d + 1)));
 INSERT INTO kinds (id, u, d, f, g, b, y, dt, t, w, s, e, m, c, v, l, j, p, h, words) VALUES
     (0, ~0, -1e30, 1.1, -0e0, 511, 0, '2001-02-31', '-838:59:59', 0, 0, 0, 3, 'é ', '😀', REPEAT(0x00ff, 150000),
      JSON_ARRAY(1.50, 1e0, NOW(), CAST(1 AS UNSIGNED), x'00', JSON_OBJECT('k', NULL)), POINT(1, 2), 7, 'quick brown fox'),
     (5, 0, 0, 0, 0, 0, 2155, 0, 0, '9999-12-31', '2038-01-19', 1, 0, '', '', '', 'null', NULL, NULL, NULL),
     (6, 0, 0, 0, 0, 0, 1901, 0, 0, 0, NULL, 2, 2, '', '', '', '"a"', NULL, NULL, '');
-INSERT INTO kinds (id) VALUES (7), (900); DELETE FROM kinds WHERE id = 900;
+SET time_zone = '+09:00'; INSERT INTO kinds (id) VALUES (7), (900); SET time_zone = DEFAULT; DELETE FROM kinds WHERE id = 900;
 CREATE TABLE parent (id INT PRIMARY KEY, gone INT, name VARCHAR(9) UNIQUE); INSERT INTO parent VALUES (1, 1, 'a'), (2, 2, 'b');
 ALTER TABLE parent DROP gone, ADD late INT NOT NULL DEFAULT 4 FIRST;
 CREATE TABLE `a child.` (n INT, CONSTRAINT positive CHECK (n > 0), CONSTRAINT up FOREIGN KEY (n) REFERENCES parent (id));
