@@ -78,6 +78,8 @@ const int32_t *alter_copied_sources(const struct ddl_alter *alter,
                                     const struct table_definition *definition);
 /* Returns whether a rebuild leaves out the tests of ALTER-VALUES-2. */
 bool alter_trusts_rows(const struct ddl_alter *alter);
+/* Returns whether a 0 stays in the AUTO_INCREMENT column, instead of getting a generated value. */
+bool alter_keeps_zero(const struct ddl_alter *alter);
 
 /* ---- alter_confirm.c ---- */
 

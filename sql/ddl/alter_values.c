@@ -10,6 +10,7 @@
  *   (ALTER-VALUES-2) A change that MySQL makes in place does not test the rows against the existing
  *       CHECK constraints, or against the types of VIRTUAL columns that no key has.
  */
+#include "sql/common/sql_mode.h"
 #include "sql/ddl/alter.h"
 
 /* Returns whether the type `to` holds each value of the old column unchanged, apart from its
@@ -102,4 +103,14 @@ bool alter_trusts_rows(const struct ddl_alter *alter) {
     for (uint32_t i = 0; i < table->check_count; i++)
         if (ddl_text_find_column(table, table->checks[i].text, changed) >= 0) return false;
     return alter->is_in_place_in_mysql;
+}
+
+bool alter_keeps_zero(const struct ddl_alter *alter) {
+    const struct ddl_table *table = &alter->table;
+    const int32_t old_counter = table_auto_increment_column(alter->old);
+    for (uint32_t i = 0; old_counter >= 0 && i < table->column_count; i++)
+        if ((table->columns[i].options & COLUMN_AUTO_INCREMENT) != 0 &&
+            alter->sources[i] == old_counter)
+            return true;
+    return (table->session->settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0;
 }

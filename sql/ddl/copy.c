@@ -145,11 +145,9 @@ static struct slice arbitrary_rows_of(const struct ddl_alter *alter) {
         if (table->columns[i].options & COLUMN_AUTO_INCREMENT) numbered = alter->sources[i];
     }
     if (numbered < 0 || numbered == table_auto_increment_column(alter->old)) return SLICE_EMPTY;
-    bool keeps_zero = table_auto_increment_column(alter->old) >= 0 ||
-                      (table->session->settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0;
     struct buffer out = buffer_of(table->arena);
     quote_name(&out, alter->old->columns[numbered].name);
-    buffer_printf(&out, keeps_zero ? " IS NULL" : " IS NOT TRUE");
+    buffer_printf(&out, alter_keeps_zero(alter) ? " IS NULL" : " IS NOT TRUE");
     return buffer_slice(&out);
 }
 
@@ -198,7 +196,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                        "ALTER TABLE that replaces all columns of a table");
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .floor = session->transaction->floor,
-                               .keeps_zero = table_auto_increment_column(alter->old) >= 0,
+                               .keeps_zero = alter_keeps_zero(alter),
                                .trusts_rows = alter_trusts_rows(alter),
                                .checked_keys = new_keys(alter, PARENT_OTHER),
                                .shown_table = alter->table.definition.name};

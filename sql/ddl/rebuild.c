@@ -16,7 +16,6 @@
  */
 #include "sql/ddl/rebuild.h"
 
-#include "sql/common/sql_mode.h"
 #include "sql/ddl/alter.h"
 #include "sql/expr/locale.h"
 #include "sql/function/function.h"
@@ -155,8 +154,7 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
         .week_format = settings->week_format,
         .cipher_mode = settings->cipher_mode,
         .cipher_key_bytes = settings->cipher_key_bytes,
-        .keeps_zero = table_auto_increment_column(alter->old) >= 0 ||
-                      (settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0,
+        .keeps_zero = alter_keeps_zero(alter),
         .trusts_rows = alter_trusts_rows(alter),
         .locale = slice_of_text(settings->locale == NULL ? "" : locale_title(settings->locale))};
     conversion_set_zone(&conversion, session);
