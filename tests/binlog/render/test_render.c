@@ -83,7 +83,9 @@ static enum status render_all(struct scene *s, const struct render_change *chang
 /* Prints an image as "(id,u,size of body)", with "-" for a column that it lacks. */
 static void print_image(const struct binlog_cell *cells, struct buffer *text) {
     if (cells == NULL) return;
-    buffer_printf(text, "(%d,%d,", (int)cells[0].value.i, (int)cells[1].value.i);
+    buffer_printf(text, "(%d,", (int)cells[0].value.i);
+    if (cells[1].kind == BINLOG_CELL_ABSENT) buffer_printf(text, "-,");
+    if (cells[1].kind != BINLOG_CELL_ABSENT) buffer_printf(text, "%d,", (int)cells[1].value.i);
     if (cells[2].kind == BINLOG_CELL_ABSENT) buffer_printf(text, "-)");
     if (cells[2].kind != BINLOG_CELL_ABSENT) buffer_printf(text, "%u)", cells[2].value.size);
 }
