@@ -482,6 +482,7 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
     if (!redo_is_unsynced(redo)) redo->unsynced_us = redo->now_us;
     redo->write_us = redo->now_us;
     redo->header_synced_lsn = redo->synced_lsn;
+    redo->last_batch_lsn = lsn;
     redo->append_lsn = redo->writing_lsn = segment->end = batch_end(&batch);
     if (fill->record_count > 0) redo->record_lsn = redo->append_lsn;
     uint64_t offset = lsn - segment->number * redo->map.segment_bytes;

@@ -93,6 +93,7 @@ struct redo {
     uint32_t epoch;
     uint64_t now_us;
     uint64_t append_lsn;        /* where the next batch begins, if its segment has room */
+    uint64_t last_batch_lsn;    /* start of the newest batch, or of the opening batch to come */
     uint64_t writing_lsn;       /* end of the batch that is being written */
     uint64_t written_lsn;       /* everything below was handed to the operating system */
     uint64_t synced_lsn;        /* everything below is durable */
@@ -151,7 +152,8 @@ uint64_t redo_space_spare_bytes(struct redo *redo, uint64_t lsn);
 /* Trims the log to `lsn`, and removes the files that were kept for recycling. */
 void redo_space_release(struct redo *redo, uint64_t lsn, struct effects *out);
 void redo_space_remove(struct redo *redo, uint64_t file_number, struct effects *out);
-/* Sets start_lsn in every slot for a checkpoint that begins now, and returns the lowest. */
+/* Sets start_lsn in every slot for a checkpoint that begins now, and returns the LSN at which its
+ * replay must begin. */
 uint64_t redo_choose_start(struct redo *redo);
 /* Returns the LSN below which segments may go, if no checkpoint needs the log below `lsn`. */
 uint64_t redo_trim_limit(struct redo *redo, uint64_t lsn);

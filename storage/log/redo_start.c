@@ -203,7 +203,7 @@ void redo_start(struct redo *redo, uint64_t lsn, uint32_t epoch, struct effects 
     CHECK(redo->writer.state == REDO_RECOVERING);
     CHECK(lsn >= redo->map.segment_bytes && lsn % BATCH_SECTOR_BYTES == 0 && epoch > 0);
     redo->epoch = epoch;
-    redo->append_lsn = redo->writing_lsn = redo->written_lsn = lsn;
+    redo->append_lsn = redo->last_batch_lsn = redo->writing_lsn = redo->written_lsn = lsn;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         struct redo_slot *slot = &redo->slots[i];
         CHECK(MAX(slot->applied, slot->reach) <= slot->appended);

@@ -11,6 +11,8 @@
  *       checkpoint, because the log is trimmed to there when the new one is published.
  *   (REDO-TRIM-2) The log is trimmed only up to an entry of the sparse index. Readers could not
  *       find the records between the start of the log and its first entry.
+ *   (REDO-TRIM-3) A replay includes at least one batch, even if no shard needs it. Otherwise an old
+ *       copy of the log would look like a log to which nothing was written after the checkpoint.
  */
 #include "storage/log/redo_private.h"
 
@@ -64,7 +66,7 @@ static uint64_t slot_choose_start(const struct redo *redo, const struct redo_slo
 }
 
 uint64_t redo_choose_start(struct redo *redo) {
-    uint64_t lsn = redo->append_lsn;
+    uint64_t lsn = redo->last_batch_lsn; /* REDO-TRIM-3 */
     CHECK(redo->writer.state != REDO_RECOVERING);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         redo->slots[i].start_lsn = slot_choose_start(redo, &redo->slots[i]);

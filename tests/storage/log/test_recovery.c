@@ -207,6 +207,25 @@ Test(recovery, a_truncated_log_file_in_the_middle_is_damage) {
     world_close(world);
 }
 
+/* The checkpoint is written while the log is idle, so it needs none of the log's records. */
+Test(recovery, a_log_that_is_older_than_the_checkpoint_is_damage) {
+    struct log_world *world = world_open(5, SEGMENT);
+    recover_whole(world, 5);
+    world_settle(world);
+    const uint64_t old_bytes = redo_appended_lsn(world->redo) % SEGMENT;
+    redo_want_probe(world->redo);
+    world_flush(world);
+    world_settle(world);
+    world_checkpoint(world);
+    world_append(world, 0, 100);
+    world_settle(world);
+    world_kill(world);
+    struct fake_file *file = fake_disk_file(world->disk, DISK_LOG, 1);
+    memset(file->now + old_bytes, 0, file->now_bytes - old_bytes);
+    cr_assert_eq(world_recover(world), RECOVERY_CORRUPT);
+    world_close(world);
+}
+
 /* A crash loses an unsynced batch but keeps the batches after it. The first batch after the restart
  * fits exactly into the gap, and recovery must still ignore the stale ones (REDO-BATCH-1). */
 Test(recovery, stale_batches_of_an_earlier_epoch_are_never_replayed) {
