@@ -21,7 +21,6 @@
 #define ALONE_US  2500000
 #define REFUSE_US 1000000
 #define REST_US   300000 /* By then all replicas have logged which records are confirmed. */
-#define FORM_US   200000
 
 struct mix_up {
     struct sim_cluster *sim_cluster;
@@ -83,18 +82,21 @@ static void start_stale_first(struct mix_up *mix_up, struct mix_up_counts *count
     sim_disk_copy(mix_up->disk, mix_up->right, SIM_ALL_FILES);
 }
 
-/* Forms a second cluster, and copies the directory of its node with the same number. */
-static void copy_from_other_cluster(struct mix_up *mix_up) {
+/* Forms a second cluster, and copies the directory of its node with the same number. Returns false
+ * if that cluster has not formed. */
+static bool copy_from_other_cluster(struct mix_up *mix_up) {
     struct sim_cluster_options options = *sim_cluster_options(mix_up->sim_cluster);
     options.seed = ~options.seed;
     options.sql_node_count = 0;
     options.faults = *sim_faults(mix_up->sim);
     struct sim_cluster *other = sim_cluster_open(&options);
     sim_cluster_start(other);
-    outage_wait(other, FORM_US);
+    /* A directory belongs to no cluster until its node has been admitted. */
+    const bool is_formed = outage_await_in_sync(other);
     sim_disk_copy(mix_up->wrong, sim_disk_of(sim_cluster_sim(other), mix_up->process),
                   SIM_ALL_FILES);
     sim_cluster_close(other);
+    return is_formed;
 }
 
 /* Restarts a node with a foreign directory, and then with its own (MIX-UP-2). */
@@ -105,8 +107,8 @@ static void start_foreign(struct mix_up *mix_up, struct mix_up_counts *counts) {
         sim_cluster_process_of_store(sim_cluster, (mix_up->store + 1) % store_count);
     if (store_count > 1 && random_chance(&mix_up->random, 0.5))
         sim_disk_copy(mix_up->wrong, sim_disk_of(mix_up->sim, neighbour), SIM_ALL_FILES);
-    else
-        copy_from_other_cluster(mix_up);
+    else if (!copy_from_other_cluster(mix_up))
+        return;
     sim_kill(mix_up->sim, mix_up->process);
     sim_disk_copy(mix_up->right, mix_up->disk, SIM_ALL_FILES);
     sim_disk_copy(mix_up->disk, mix_up->wrong, SIM_ALL_FILES);

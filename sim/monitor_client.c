@@ -66,7 +66,9 @@ static struct seen_wait wait_seen(struct sql_client *client) {
     return seen;
 }
 
-static void check_lock_time(struct sql_client *client, const struct seen_wait *seen) {
+/* `term_sum` is from before the wait. A wait at a primary that fails counts as part of the failover. */
+static void check_lock_time(struct sql_client *client, const struct seen_wait *seen,
+                            uint64_t term_sum) {
     if (seen->waited_us <= 0) return;
     sql_client_sleep(client, PAUSE_US_MAX / 4);
     /* Clocks drift, so half of the time must do. */
@@ -77,7 +79,7 @@ static void check_lock_time(struct sql_client *client, const struct seen_wait *s
                      "AND lock_time DIV 1000000 < %lld AND timer_wait DIV 1000000 < %d",
                      (long long)seen->thread, (long long)seen->event,
                      (long long)seen->waited_us / 2, UNTROUBLED_US_MAX);
-    if (number_seen(client, query) > 0)
+    if (number_seen(client, query) > 0 && client->options.common.history->term_sum == term_sum)
         history_violation(client->options.common.history, FOUND_REPORT,
                           "monitor: a statement's LOCK_TIME lacks its wait of %lld us",
                           (long long)seen->waited_us);
@@ -85,6 +87,7 @@ static void check_lock_time(struct sql_client *client, const struct seen_wait *s
 
 static void check_own_locks(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
+    const uint64_t term_sum = client->options.common.history->term_sum;
     const int64_t held = sql_run(&answer, "BEGIN") ? locks_take(client) : 0;
     if (held == 0) {
         sql_roll_back(&answer);
@@ -106,7 +109,7 @@ static void check_own_locks(struct sql_client *client) {
         history_violation(client->options.common.history, FOUND_REPORT,
                           "monitor: of %lld locks, %lld were listed and %lld counted",
                           (long long)held, (long long)listed, (long long)counted);
-    check_lock_time(client, &seen);
+    check_lock_time(client, &seen, term_sum);
 }
 
 static void check_others(struct sql_client *client) {

@@ -10,7 +10,7 @@
  *   (MONITOR-CLIENT-3) The digests of statements that only one client runs count each run once.
  *   (MONITOR-CLIENT-4) The sizes of a table count each of its rows once, or there is a warning.
  *   (MONITOR-CLIENT-5) If a shard has listed a statement's wait for a lock, and the statement then
- *       succeeds too soon for a failover, its LOCK_TIME includes that wait.
+ *       succeeds with that primary's reply, its LOCK_TIME includes that wait.
  */
 #ifndef SIM_MONITOR_CLIENT_H
 #define SIM_MONITOR_CLIENT_H

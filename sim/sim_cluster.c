@@ -78,6 +78,9 @@ static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *
         sim_cluster->live_stores = live;
         sim_cluster->configuration = configuration;
         sim_cluster->revision = configuration->revision;
+        sim_cluster->history.term_sum = 0;
+        for (uint32_t k = 0; k < configuration->shard_count; k++)
+            sim_cluster->history.term_sum += configuration->shards[k].term;
         level_checker_on_configuration(&sim_cluster->levels, configuration);
         if (sim_cluster->options.bucket_mode != BUCKETS_STAY)
             bucket_checker_on_configuration(&sim_cluster->bucket_checker, configuration);
