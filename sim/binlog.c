@@ -25,21 +25,7 @@
 #define LONE_US_MAX     100000
 #define FAILOVER_US_MAX 1000000
 
-enum scenario binlogs_choose(uint64_t seed, enum bucket_mode *mode_out) {
-    static const enum scenario scenarios[] = {
-        SCENARIO_NARROW,     SCENARIO_XA,      SCENARIO_COLUMNS, SCENARIO_NARROW,
-        SCENARIO_MIGRATIONS, SCENARIO_REBUILD, SCENARIO_XA,      SCENARIO_POWER,
-        SCENARIO_NARROW,     SCENARIO_ELASTIC, SCENARIO_MEMBERS, SCENARIO_REPLICATED,
-        SCENARIO_WIDE};
-    const enum scenario scenario = scenarios[seed % ARRAY_COUNT(scenarios)];
-    if (seed % 3 != 0 && scenario != SCENARIO_MEMBERS)
-        *mode_out = seed % 3 == 1 ? BUCKETS_FAULTS : BUCKETS_CRASHES;
-    return scenario;
-}
-
 void binlogs_draw(struct sim_cluster_options *options) {
-    struct random random;
-    random_open(&random, options->seed ^ 0xb1b1);
     if (options->founder_count == 0 && options->replica_count > 1) {
         options->host_count = MIN(MAX(options->host_count, 2), options->store_count);
         options->shards_per_group = MAX(options->shards_per_group, 2);
@@ -48,8 +34,8 @@ void binlogs_draw(struct sim_cluster_options *options) {
     options->bulk_client_count = MIN(options->bulk_client_count, 1);
     options->crowd_rows = MIN(options->crowd_rows, 256u);
     options->stream_count = MIN(options->host_count, SIM_CLUSTER_STREAMS_MAX);
-    options->stream_window_bytes = (uint64_t)256 << random_below(&random, 12);
-    options->stream_checkpoint_us = (uint64_t)10000 << random_below(&random, 7);
+    options->stream_window_bytes = seed_doubled(options->seed, "stream window", 256, 11);
+    options->stream_checkpoint_us = seed_doubled(options->seed, "stream checkpoints", 10000, 6);
 }
 
 static struct sim *sim_of(const struct binlogs *binlogs) { return binlogs->sim_cluster->sim; }
@@ -218,27 +204,18 @@ static void reader_on_located(struct binlogs *binlogs, uint16_t node,
     }
 }
 
-static void note_retirements(struct binlogs *binlogs, uint16_t node) {
-    const struct cluster_configuration *configuration = binlogs->sim_cluster->configuration;
-    const struct configuration_node *member = configuration_node_find(configuration, node);
-    if (member != NULL && member->is_live) return;
-    for (uint32_t i = 0; i < configuration->shard_count; i++)
-        if (configuration->shards[i].is_retiring)
-            binlogs->readers[node - NODE_STREAM_FIRST].has_missed_retirement = true;
-}
-
 /* Checks BINLOG-2 after a step of a stream node. */
-static void check_losses(struct binlogs *binlogs, uint16_t node, const struct effects *effects) {
+static void check_losses(struct binlogs *binlogs, uint16_t node, const struct message *message,
+                         const struct effects *effects) {
     const struct stream_node_state state = stream_node_state(sim_machine_of(sim_of(binlogs), node));
     struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
     const bool has_lost = state.loss_count > reader->loss_count;
     reader->loss_count = state.loss_count;
     binlogs->counts.losses += has_lost;
-    /* A node that has not heard that the binlog is off may find the logs gone. */
-    const bool is_excused = binlogs->sim_cluster->checker.copies > 0 ||
-                            sim_counts(sim_of(binlogs))->full_disks > 0 ||
-                            reader->has_missed_retirement || binlogs->ended_generation != 0;
-    if (!has_lost || (state.defect_count == 0 && is_excused)) return;
+    if (!has_lost) return;
+    if (state.defect_count == 0 &&
+        log_gaps_explain(&binlogs->gaps, binlogs->sim_cluster, node, message))
+        return;
     struct slice reason = SLICE_EMPTY;
     for (uint32_t i = 0; i < effects->count; i++)
         if (effects->list[i].kind == EFFECT_LOG) reason = effects->list[i].log.text;
@@ -248,7 +225,6 @@ static void check_losses(struct binlogs *binlogs, uint16_t node, const struct ef
 
 static void on_stream_step(struct binlogs *binlogs, uint16_t node, const struct effects *effects) {
     const struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
-    check_losses(binlogs, node, effects);
     for (uint32_t i = 0; i < effects->count; i++) {
         if (effects->list[i].kind == EFFECT_STOP)
             binlogs->dismissed |= BIT(node - NODE_STREAM_FIRST);
@@ -313,7 +289,6 @@ static void binlogs_observe(void *context, uint16_t node, const struct message *
     struct binlogs *binlogs = context;
     const struct binlog_state *state = state_of(binlogs);
     const uint32_t generation = state->stage == BINLOG_RUNNING ? state->generation : 0;
-    (void)message;
     if (generation != binlogs->generation) {
         const bool is_excused = binlogs->generation == binlogs->ended_generation ||
                                 binlogs->counts.losses + binlogs->counts.wipes > 0 ||
@@ -323,8 +298,8 @@ static void binlogs_observe(void *context, uint16_t node, const struct message *
                               binlogs->generation);
         stream_switch(binlogs, generation);
     }
-    for (uint32_t i = 0; i < state->member_count; i++)
-        note_retirements(binlogs, state->members[i].node);
+    log_gaps_observe(&binlogs->gaps, binlogs->sim_cluster, node, message, effects);
+    if (node_is_stream(node)) check_losses(binlogs, node, message, effects);
     if (node_is_stream(node)) on_stream_step(binlogs, node, effects);
     if (!node_is_stream(node) && sim_now(sim_of(binlogs)) < binlogs->poll_us) return;
     if (!node_is_stream(node)) binlogs->poll_us = sim_now(sim_of(binlogs)) + POLL_US;
@@ -339,7 +314,7 @@ void binlogs_open(struct binlogs *binlogs, struct sim_cluster *sim_cluster) {
     if (sim_cluster->options.stream_count == 0) return;
     binlogs->sim_cluster = sim_cluster;
     struct random *random = &binlogs->random;
-    random_open(random, sim_cluster->options.seed ^ 0xb1b2);
+    *random = seed_stream(sim_cluster->options.seed, "binlog actions");
     binlogs->on_us = random_chance(random, 0.3) ? 0 : random_below(random, ON_US_MAX);
     if (random_chance(random, 0.1)) binlogs->off_us = random_range(random, 1, PLAN_US_MAX);
     if (random_chance(random, 0.3)) binlogs->wipe_us = random_range(random, 1, PLAN_US_MAX);

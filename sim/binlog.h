@@ -1,6 +1,6 @@
 /* sim/binlog.h: the world `binlog`, in which stream nodes follow the cluster (S1 to S7).
  *
- * Each seed borrows the clients and the faults of another world, and adds those of
+ * The stream nodes follow all workloads that a seed has drawn, and also the clients of
  * sim/shop_client.h. Every host runs a stream node, which the faults strike like any process. An
  * operator turns the binlog on under load, and in some seeds turns it off and on again, or replaces
  * the disk of a stream node. A reader follows each stream node through wire/binlog.h, and asks
@@ -18,7 +18,7 @@
 #ifndef SIM_BINLOG_H
 #define SIM_BINLOG_H
 
-#include "sim/seed_options.h"
+#include "sim/log_gaps.h"
 
 #define BINLOG_FILES_MAX 4096
 
@@ -37,7 +37,6 @@ struct binlog_reader {
     uint32_t sample; /* It has located all samples before this one. */
     uint64_t read_id, read_us, locate_id, locate_us; /* The requests, and when to repeat them. */
     uint32_t loss_count;
-    bool has_missed_retirement; /* The node was dead while a shard was retiring. */
 };
 
 struct binlogs {
@@ -51,6 +50,7 @@ struct binlogs {
     /* For each sample, 0 if it has no place in this stream, or 1 + the transactions before it. */
     uint64_t *places;
     struct binlog_reader readers[SIM_CLUSTER_STREAMS_MAX];
+    struct log_gaps gaps;
     uint64_t dismissed; /* The stream nodes that have exited because they were no members. */
     uint64_t request_id, poll_us;
     /* The operator's plans. A time of 0 stands for never. */
@@ -61,8 +61,6 @@ struct binlogs {
     struct binlog_counts counts;
 };
 
-/* Chooses the world from which a seed borrows, and whether buckets move in it. */
-enum scenario binlogs_choose(uint64_t seed, enum bucket_mode *mode_out);
 /* Adds the stream nodes and the clients to the drawn options. */
 void binlogs_draw(struct sim_cluster_options *options);
 

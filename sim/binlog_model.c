@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "binlog/format/rows.h"
+#include "sim/variant_client.h"
 
 #define TABLE_MAPS_MAX 64 /* in one transaction of the workloads */
 
@@ -37,7 +38,8 @@ static uint64_t decimal_hash(const struct value *value) {
 }
 
 uint64_t binlog_model_cell_hash(struct slice column_name, const struct value *value) {
-    uint64_t hash = value->kind; /* The workloads have no values of other kinds. */
+    if (variant_column_is_virtual(column_name)) return 0;
+    uint64_t hash = value->kind; /* Values of other kinds are not compared. */
     if (value->kind == VALUE_DECIMAL) hash = decimal_hash(value);
     if (value->kind == VALUE_INT || value->kind == VALUE_UINT) hash = hash_u64(value->u);
     if (value->kind == VALUE_STRING) hash = hash_bytes(value_slice(value));
@@ -220,6 +222,7 @@ static struct model_row *row_of_image(struct binlog_model *model, const struct b
         const struct binlog_cell *given = &image[row->cell_count];
         struct model_cell *cell = &row->cells[row->cell_count];
         cell->name = hash_bytes(name);
+        if (variant_column_is_virtual(name)) continue; /* A replica computes it. */
         if (given->kind == BINLOG_CELL_VALUE) {
             cell->hash = binlog_model_cell_hash(name, &given->value);
             if (slice_equal(name, SLICE_LITERAL("owner")) && !value_is_null(&given->value) &&

@@ -17,29 +17,10 @@
 
 /* ---- Drawing ---- */
 
-enum scenario buckets_choose(uint64_t seed, enum bucket_mode *mode_out) {
-    /* The clients of the first worlds are the ones that run without errors if nothing fails. */
-    enum { CALM_COUNT = 7 };
-    static const enum scenario scenarios[] = {
-        SCENARIO_NARROW,  SCENARIO_NARROW,     SCENARIO_XA,        SCENARIO_LOOKUPS,
-        SCENARIO_ROUTING, SCENARIO_COLUMNS,    SCENARIO_REBUILD,   SCENARIO_NARROW,
-        SCENARIO_WIDE,    SCENARIO_MIGRATIONS, SCENARIO_RESTARTS,  SCENARIO_CONTROLLERS,
-        SCENARIO_POWER,   SCENARIO_LOCK_ORDER, SCENARIO_REPLICATED};
-    static const enum bucket_mode modes[] = {BUCKETS_CALM, BUCKETS_FAULTS, BUCKETS_CRASHES};
-    struct random random;
-    random_open(&random, seed ^ 0xb0c4);
-    *mode_out = modes[seed % ARRAY_COUNT(modes)];
-    return scenarios[random_below(&random,
-                                  *mode_out == BUCKETS_CALM ? CALM_COUNT : ARRAY_COUNT(scenarios))];
-}
-
 /* Removes all random faults from a seed, and the limits that would delay clients on purpose. */
 static void buckets_draw_calm(struct sim_cluster_options *options) {
-    options->has_link_cuts = false;
     options->dictionary_part_bytes = 0;
     options->log_held_bytes = 0;
-    options->standby_count = 0;
-    options->has_external_store = false;
     options->faults =
         (struct sim_faults){.delay_us_min = 20,
                             .delay_us_max = 300,
@@ -48,22 +29,14 @@ static void buckets_draw_calm(struct sim_cluster_options *options) {
                             .disk_us_max = 400};
 }
 
-void buckets_draw(struct sim_cluster_options *options, enum bucket_mode mode) {
-    struct random random;
-    random_open(&random, options->seed ^ 0xb0c5);
-    options->bucket_mode = mode;
-    if (!options->is_elastic) options->shards_per_group = MAX(options->shards_per_group, 2);
+void buckets_draw(struct sim_cluster_options *options) {
+    if (!options->has[FEATURE_ELASTIC])
+        options->shards_per_group = MAX(options->shards_per_group, 2);
     /* A smaller memory has no free page for an import, because each size class keeps one. */
     options->memory_bytes = MAX(options->memory_bytes, (size_t)4 * MIB);
     if (options->bulk_client_count > 0 && options->part_bytes != 0)
         options->part_bytes = MAX(options->part_bytes, (uint32_t)(options->memory_bytes / 1024));
-    if (mode == BUCKETS_CALM) buckets_draw_calm(options);
-    /* These clients need their tables, so they bear neither a full memory nor lost commits. */
-    options->has_bucket_clients =
-        options->bulk_client_count == 0 && !options->loses_power && random_chance(&random, 0.6);
-    options->has_nearest_clients |= options->has_bucket_clients && random_chance(&random, 0.2);
-    if (options->has_bucket_clients && options->step_rows == 0)
-        options->step_rows = 8u << random_below(&random, 3);
+    if (options->has[FEATURE_CALM]) buckets_draw_calm(options);
 }
 
 /* ---- Orders ---- */
@@ -226,14 +199,14 @@ static void buckets_observe(void *context, uint16_t node, const struct message *
 void buckets_open(struct buckets *buckets, struct sim_cluster *sim_cluster) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     *buckets = (struct buckets){.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
-    random_open(&buckets->random, options->seed ^ 0xb0c6);
-    if (options->bucket_mode != BUCKETS_STAY)
+    buckets->random = seed_stream(options->seed, "buckets actions");
+    if (options->has[FEATURE_BUCKETS])
         sim_cluster_observe_too(sim_cluster, buckets_observe, buckets);
 }
 
 void buckets_begin(struct buckets *buckets) {
     const struct sim_cluster_options *options = sim_cluster_options(buckets->sim_cluster);
-    if (options->bucket_mode == BUCKETS_STAY || options->is_elastic) return;
+    if (!options->has[FEATURE_BUCKETS] || options->has[FEATURE_ELASTIC]) return;
     buckets->gives_orders = true;
     buckets->nonce = 1;
     /* The bulk clients will soon leave no target any room. */
@@ -280,8 +253,9 @@ void buckets_calm_begin(struct buckets *buckets) {
     outage_wait(buckets->sim_cluster, CALM_BEGIN_US);
     history->interruptions = 0;
     /* The schema changes of these clients delay the probes' own on purpose. */
-    history->probes.is_on = !options->has_ddl_clients && !options->has_migration_clients &&
-                            !options->has_rebuild_clients && !options->has_backup_clients;
+    history->probes.is_on = !options->has[FEATURE_DDL] && !options->has[FEATURE_MIGRATIONS] &&
+                            !options->has[FEATURE_REBUILD] && !options->has[FEATURE_BACKUPS] &&
+                            !options->has[FEATURE_VARIANTS];
     history->probes.hold_until_us =
         sim_now(buckets->sim) + random_below(&buckets->random, CALM_BEGIN_US);
 }
@@ -329,7 +303,7 @@ void buckets_order_until(struct buckets *buckets, uint64_t end_us) {
 void buckets_finish(struct buckets *buckets) {
     const struct bucket_history *clients = sim_cluster_bucket_history(buckets->sim_cluster);
     const uint64_t end_us = sim_now(buckets->sim) + SETTLE_US;
-    if (sim_cluster_options(buckets->sim_cluster)->bucket_mode == BUCKETS_STAY) return;
+    if (!sim_cluster_options(buckets->sim_cluster)->has[FEATURE_BUCKETS]) return;
     const bool may_fill = sim_cluster_options(buckets->sim_cluster)->bulk_client_count > 0;
     buckets->gives_orders = buckets->is_target_full = false;
     char buffer[128];

@@ -13,7 +13,7 @@
 #ifndef SIM_BUCKETS_H
 #define SIM_BUCKETS_H
 
-#include "sim/seed_options.h"
+#include "sim/sim_cluster.h"
 
 /* The steps of a move, each of which begins with a message (wire/bucket_transfer.h). */
 enum move_step {
@@ -62,10 +62,8 @@ struct buckets {
     struct buckets_counts counts;
 };
 
-/* Returns the world whose clients and faults a seed of SCENARIO_BUCKETS uses, and its mode. */
-enum scenario buckets_choose(uint64_t seed, enum bucket_mode *mode_out);
-/* Gives a seed at least two shards, and what its mode needs. It must be the last of the draws. */
-void buckets_draw(struct sim_cluster_options *options, enum bucket_mode mode);
+/* Gives a seed at least two shards, and the memory that moves need. */
+void buckets_draw(struct sim_cluster_options *options);
 
 /* Begins to watch the moves. It does nothing in a seed without a bucket mode. */
 void buckets_open(struct buckets *buckets, struct sim_cluster *sim_cluster);

@@ -170,8 +170,8 @@ void disaster_run(struct sim_cluster *sim_cluster, uint64_t seed, struct disaste
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct disaster disaster = {
         .sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster), .missing = NO_STORE};
-    random_open(&disaster.random, seed ^ 0xd15a);
-    if (!random_chance(&disaster.random, 0.15) || !outage_await_in_sync(sim_cluster)) return;
+    disaster.random = seed_stream(seed, "disaster actions");
+    if (!outage_await_in_sync(sim_cluster)) return;
     if (options->replica_count > 1 && random_chance(&disaster.random, 0.4))
         disaster.missing = (uint32_t)random_below(&disaster.random, options->store_count);
     /* With its placement, a cluster needs help only if it must wait for every replica (R5). */

@@ -9,7 +9,7 @@ struct disaster_counts {
     uint64_t without;   /* Those among them that had to do without a storage node. */
 };
 
-/* Causes one disaster in some seeds. Call it after the random faults have stopped. All processes
+/* Causes one disaster. Call it after the random faults have stopped. All processes
  * are running again when it returns. */
 void disaster_run(struct sim_cluster *sim_cluster, uint64_t seed, struct disaster_counts *counts);
 

@@ -394,6 +394,8 @@ void sim_disk_crash(struct sim_disk *disk) {
     }
 }
 
+enum sim_room sim_disk_room(const struct sim_disk *disk) { return disk->room; }
+
 void sim_disk_set_room(struct sim_disk *disk, enum sim_room room) {
     disk->room = room;
     disk->free_bytes = room == SIM_ROOM ? AMPLE_BYTES : 0;

@@ -53,11 +53,10 @@ static void report(struct trouble *trouble, const char *text) {
 
 /* Schema changes and named locks are never refused, so their clients can use up any reserve. */
 static bool has_only_row_clients(const struct trouble *trouble) {
-    const struct sim_cluster_options *options = sim_cluster_options(trouble->sim_cluster);
-    return options->oltp_client_count == 0 && options->bulk_client_count == 0 &&
-           !options->has_ddl_clients && !options->has_migration_clients &&
-           !options->has_column_clients && !options->has_rebuild_clients &&
-           !options->has_lock_clients && !options->has_backup_clients;
+    const bool *has = sim_cluster_options(trouble->sim_cluster)->has;
+    return !has[FEATURE_OLTP] && !has[FEATURE_BULK] && !has[FEATURE_DDL] &&
+           !has[FEATURE_MIGRATIONS] && !has[FEATURE_COLUMNS] && !has[FEATURE_REBUILD] &&
+           !has[FEATURE_NAMED_LOCKS] && !has[FEATURE_BACKUPS] && !has[FEATURE_VARIANTS];
 }
 
 /* Returns the number of acknowledged inserts of the key-value workload. */
@@ -130,13 +129,12 @@ static void slow_all(struct trouble *trouble) {
         report(trouble, "a replica was to be given up although all disks were slow alike");
 }
 
-void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed, enum scenario scenario) {
+void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct trouble trouble = {.sim_cluster = sim_cluster,
                               .sim = sim_cluster_sim(sim_cluster),
                               .store_count = options->store_count};
-    random_open(&trouble.random, seed ^ 0xd15c);
-    if (scenario != SCENARIO_DISKS && !random_chance(&trouble.random, 0.12)) return;
+    trouble.random = seed_stream(seed, "disk trouble actions");
     if (!outage_await_in_sync(sim_cluster)) return;
     run_for(&trouble, 6 * POLL_US); /* Proposals from the time of the faults end meanwhile. */
     if (!outage_await_in_sync(sim_cluster)) return;

@@ -2,10 +2,10 @@
 #ifndef SIM_DISK_TROUBLE_H
 #define SIM_DISK_TROUBLE_H
 
-#include "sim/seed_options.h"
+#include "sim/sim_cluster.h"
 
-/* Runs one check in some seeds, and in every seed of SCENARIO_DISKS. Call it after the random
+/* Runs one of the checks. Call it after the random
  * faults have stopped. All disks work again when it returns. */
-void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed, enum scenario scenario);
+void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed);
 
 #endif

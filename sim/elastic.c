@@ -22,39 +22,21 @@
 
 /* ---- Drawing ---- */
 
-enum scenario elastic_choose(uint64_t seed, enum scenario scenario, enum bucket_mode *mode_out) {
-    static const enum scenario scenarios[] = {
-        SCENARIO_NARROW,  SCENARIO_NARROW,  SCENARIO_XA,      SCENARIO_LOOKUPS,
-        SCENARIO_ROUTING, SCENARIO_REBUILD, SCENARIO_COLUMNS, SCENARIO_MIGRATIONS};
-    static const enum bucket_mode modes[] = {BUCKETS_CALM, BUCKETS_FAULTS, BUCKETS_CRASHES};
-    struct random random;
-    random_open(&random, seed ^ 0xe1a5);
-    *mode_out = modes[seed % ARRAY_COUNT(modes)];
-    if (scenario == SCENARIO_LARGE) {
-        *mode_out = seed % 2 == 0 ? BUCKETS_CALM : BUCKETS_CRASHES;
-        return SCENARIO_LARGE;
-    }
-    /* The clients of the last world get errors even if nothing fails. */
-    return scenarios[random_below(&random, ARRAY_COUNT(scenarios) - (*mode_out == BUCKETS_CALM))];
-}
-
-void elastic_draw(struct sim_cluster_options *options, enum scenario scenario) {
+void elastic_draw(struct sim_cluster_options *options) {
     static const uint16_t replicas[] = {1, 2, 2, 2, 3};
-    struct random random;
-    random_open(&random, options->seed ^ 0xe1a6);
-    options->is_elastic = true;
-    options->replica_count = replicas[random_below(&random, ARRAY_COUNT(replicas))];
-    if (scenario == SCENARIO_LARGE) options->replica_count = 2;
-    const uint64_t groups = random_range(&random, 2, 6u / options->replica_count);
-    options->store_count = (uint16_t)(groups * options->replica_count + random_below(&random, 2));
-    if (scenario == SCENARIO_LARGE) options->store_count = LARGE_STORES;
+    options->replica_count =
+        replicas[seed_range(options->seed, "founders", 0, ARRAY_COUNT(replicas) - 1)];
+    if (options->has[FEATURE_LARGE]) options->replica_count = 2;
+    const uint64_t groups = seed_range(options->seed, "groups", 2, 6u / options->replica_count);
+    options->store_count = (uint16_t)(groups * options->replica_count +
+                                      seed_range(options->seed, "spare nodes", 0, 1));
+    if (options->has[FEATURE_LARGE]) options->store_count = LARGE_STORES;
     options->shards_per_group = 1;
     options->founder_count = options->replica_count;
     options->host_count = options->store_count;
     for (uint32_t i = 0; i < options->store_count; i++) options->store_hosts[i] = (uint8_t)i;
     options->client_count = MIN(options->client_count, 2);
     options->oltp_client_count = MIN(options->oltp_client_count, 1);
-    if (scenario == SCENARIO_LARGE) options->has_link_cuts = false;
 }
 
 /* ---- Commands ---- */
@@ -162,13 +144,13 @@ static void sql_nodes_restart(struct elastic *elastic) {
 void elastic_open(struct elastic *elastic, struct sim_cluster *sim_cluster) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     *elastic = (struct elastic){.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
-    if (!options->is_elastic) return;
-    random_open(&elastic->random, options->seed ^ 0xe1a7);
+    if (!options->has[FEATURE_ELASTIC]) return;
+    elastic->random = seed_stream(options->seed, "elastic actions");
     for (uint32_t i = 0; i < options->store_count; i++) {
         elastic->nodes[i].is_wanted = i < options->founder_count;
         if (!elastic->nodes[i].is_wanted) sim_keep_down(elastic->sim, process_of(elastic, i));
     }
-    if (options->bucket_mode != BUCKETS_CALM && options->store_count < LARGE_STORES)
+    if (!options->has[FEATURE_CALM] && options->store_count < LARGE_STORES)
         sim_cluster_observe_too(sim_cluster, elastic_observe, elastic);
 }
 
@@ -228,7 +210,9 @@ static uint64_t resize_us_max(const struct elastic *elastic) {
 /* The sizes are all nodes, then few, and in some seeds two more at random. */
 static uint32_t size_count(const struct elastic *elastic) {
     const struct sim_cluster_options *options = options_of(elastic);
-    return options->store_count < LARGE_STORES && options->seed % 4 == 0 ? 4 : 2;
+    return options->store_count < LARGE_STORES && seed_chance(options->seed, "second growth", 0.25)
+               ? 4
+               : 2;
 }
 
 static void size_next(struct elastic *elastic) {
@@ -246,7 +230,7 @@ static void size_next(struct elastic *elastic) {
 }
 
 bool elastic_step(struct elastic *elastic) {
-    if (!options_of(elastic)->is_elastic) return false;
+    if (!options_of(elastic)->has[FEATURE_ELASTIC]) return false;
     const bool is_due = sim_now(elastic->sim) >= elastic->resize_us || size_flaw(elastic) == NULL;
     if (is_due && elastic->counts.sizes == size_count(elastic)) return false;
     if (is_due) size_next(elastic);

@@ -15,7 +15,7 @@
 #ifndef SIM_ELASTIC_H
 #define SIM_ELASTIC_H
 
-#include "sim/seed_options.h"
+#include "sim/sim_cluster.h"
 
 struct elastic_counts {
     uint64_t sizes, created, retired, late_outcomes;
@@ -37,10 +37,8 @@ struct elastic {
     struct elastic_counts counts;
 };
 
-/* Returns the world whose clients a seed of an elastic world uses, and its mode. */
-enum scenario elastic_choose(uint64_t seed, enum scenario scenario, enum bucket_mode *mode_out);
 /* Gives a seed one shard, and storage nodes that can join later. */
-void elastic_draw(struct sim_cluster_options *options, enum scenario scenario);
+void elastic_draw(struct sim_cluster_options *options);
 /* Keeps the later storage nodes from starting. Call it before the cluster starts. */
 void elastic_open(struct elastic *elastic, struct sim_cluster *sim_cluster);
 /* Repeats the operator's commands, and goes on to the next size when it is time. Returns false

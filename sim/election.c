@@ -19,17 +19,10 @@
 
 enum { CONTROLLER_COUNT = 3, MOVE_CRASHES_MAX = 4 };
 
-void elections_draw(struct sim_cluster_options *options, enum scenario scenario) {
-    struct random random;
-    random_open(&random, options->seed ^ 0xe1ec7);
-    bool is_chosen =
-        random_chance(&random, scenario == SCENARIO_MEMBERS || options->has_upgrades ? 0.5 : 0.2) &&
-        (options->has_upgrades || scenario == SCENARIO_NARROW || scenario == SCENARIO_MIGRATIONS ||
-         scenario == SCENARIO_MEMBERS);
-    if (!is_chosen && scenario != SCENARIO_CONTROLLERS) return;
+void elections_draw(struct sim_cluster_options *options) {
     options->standby_count = CONTROLLER_COUNT - 1;
-    options->has_external_store = random_chance(&random, 0.25);
-    if (scenario == SCENARIO_CONTROLLERS && options->replica_count > 1) options->host_count = 3;
+    options->has_external_store = seed_chance(options->seed, "external store", 0.25);
+    if (options->host_count > 1) options->host_count = 3;
 }
 
 static bool is_active(const struct elections *elections) {
@@ -47,7 +40,7 @@ static void run_for(struct elections *elections, uint64_t us) {
 void elections_open(struct elections *elections, struct sim_cluster *sim_cluster) {
     *elections =
         (struct elections){.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
-    random_open(&elections->random, sim_cluster_options(sim_cluster)->seed ^ 0xe1ec8);
+    elections->random = seed_stream(sim_cluster_options(sim_cluster)->seed, "election actions");
     if (sim_cluster_options(sim_cluster)->has_external_store)
         sim_config_store_make_external(store_of(elections));
     else

@@ -20,7 +20,7 @@
 #ifndef SIM_ELECTION_H
 #define SIM_ELECTION_H
 
-#include "sim/seed_options.h"
+#include "sim/sim_cluster.h"
 
 struct election_counts {
     uint64_t changes, move_crashes, store_outages, hosts_lost;
@@ -34,8 +34,8 @@ struct elections {
     struct sim_config_store *old_store; /* The own store before the move, or NULL. */
 };
 
-/* Gives some seeds three controllers. It draws from a generator of its own. */
-void elections_draw(struct sim_cluster_options *options, enum scenario scenario);
+/* Gives a seed three controllers. */
+void elections_draw(struct sim_cluster_options *options);
 /* The remaining functions do nothing in a cluster with one controller. */
 void elections_open(struct elections *elections, struct sim_cluster *sim_cluster);
 void elections_close(struct elections *elections);

@@ -37,7 +37,7 @@ void hosts_open(struct hosts *hosts, struct sim_cluster *sim_cluster) {
     if (!options->has_host_records) return;
     *hosts = (struct hosts){.has_faults = true,
                             .unused_store_count = options->store_count - options->founder_count};
-    random_open(&hosts->random, options->seed ^ 0x4057);
+    hosts->random = seed_stream(options->seed, "hosts actions");
     host_model_open(&hosts->model, sim_cluster);
 }
 
@@ -234,7 +234,7 @@ static void joins_repeat(struct hosts *hosts) {
 
 void hosts_step(struct hosts *hosts) {
     struct sim_cluster *sim_cluster = cluster_of(hosts);
-    if (sim_cluster == NULL || sim_cluster_options(sim_cluster)->has_zones) return;
+    if (sim_cluster == NULL || sim_cluster_options(sim_cluster)->has[FEATURE_ZONES]) return;
     /* The clients work in short bursts, because the changes of hosts take many seconds. */
     for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->sql_node_count; i++)
         sim_cluster_work(sim_cluster, i);

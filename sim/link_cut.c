@@ -12,7 +12,7 @@
 
 void link_cuts_open(struct link_cuts *cuts, struct sim_cluster *sim_cluster) {
     *cuts = (struct link_cuts){.sim_cluster = sim_cluster};
-    random_open(&cuts->random, sim_cluster_options(sim_cluster)->seed ^ 0x11c07);
+    cuts->random = seed_stream(sim_cluster_options(sim_cluster)->seed, "link cut actions");
 }
 
 static void link_cut(struct link_cuts *cuts, uint32_t a, uint32_t b, uint64_t us) {
@@ -119,17 +119,20 @@ static void declare_dead_unnoticed(struct link_cuts *cuts) {
 
 void link_cuts_begin(struct link_cuts *cuts) {
     const struct sim_cluster_options *options = sim_cluster_options(cuts->sim_cluster);
-    if (!options->has_link_cuts || !(options->has_xa_clients || options->has_lock_clients)) return;
+    if (!options->has[FEATURE_LINK_CUTS] ||
+        !(options->has[FEATURE_XA] || options->has[FEATURE_NAMED_LOCKS]))
+        return;
     run_for(cuts, WARM_UP_US);
-    if (options->has_xa_clients) depose_unnoticed(cuts);
-    if (options->has_lock_clients && random_chance(&cuts->random, 0.5))
+    if (options->has[FEATURE_XA]) depose_unnoticed(cuts);
+    if (options->has[FEATURE_NAMED_LOCKS] && random_chance(&cuts->random, 0.5))
         declare_dead_unnoticed(cuts);
 }
 
 void link_cuts_step(struct link_cuts *cuts) {
     struct random *random = &cuts->random;
     heal_until(cuts, sim_now(sim_cluster_sim(cuts->sim_cluster)));
-    if (!sim_cluster_options(cuts->sim_cluster)->has_link_cuts || !random_chance(random, 0.4))
+    if (!sim_cluster_options(cuts->sim_cluster)->has[FEATURE_LINK_CUTS] ||
+        !random_chance(random, 0.4))
         return;
     uint32_t a = (uint32_t)random_below(random, sim_cluster_process_count(cuts->sim_cluster));
     uint32_t b = (uint32_t)random_below(random, sim_cluster_process_count(cuts->sim_cluster));

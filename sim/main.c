@@ -20,149 +20,167 @@
 #include "sim/census.h"
 #include "sim/run.h"
 
+#define PINS_BYTES_MAX 2048
+
 /* The planted faults, which are deliberate bugs that test the checkers. A fault counts as found
  * only if the checker named here reports it. Another checker may notice its consequences, but its
  * report would not point to the cause. */
 static const struct {
     const char *name;
     enum found found;
-    /* The family of configurations that is used with this deliberate bug, unless --world selects
-     * one. */
-    enum scenario scenario;
+    /* The features that expose the bug. Its seeds draw no further operators, workloads or scripts,
+     * so that they are short and many of them find it. */
+    const char *pins;
 } faults[FAULT_COUNT] = {
-    [FAULT_NONE] = {"none", FOUND_NOTHING, SCENARIO_NARROW},
-    [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_SKIP_TERM_CHECK] = {"skip-term-check", FOUND_TERM, SCENARIO_NARROW},
-    [FAULT_ANSWER_EARLY] = {"answer-early", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_SERVE_UNCONFIRMED] = {"serve-unconfirmed", FOUND_STALE, SCENARIO_NARROW},
-    [FAULT_FORGET_OUTCOME] = {"forget-outcome", FOUND_GHOST, SCENARIO_NARROW},
-    [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE, SCENARIO_NARROW},
-    [FAULT_KEEP_PLAN] = {"keep-plan", FOUND_CONSTRAINT, SCENARIO_NARROW},
-    [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, SCENARIO_NARROW},
-    [FAULT_OMIT_ROW_WAITS] = {"omit-row-waits", FOUND_PROGRESS, SCENARIO_NARROW},
-    [FAULT_SPLIT_STATEMENT] = {"split-statement", FOUND_ATOMICITY, SCENARIO_NARROW},
-    [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, SCENARIO_NARROW},
-    [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST, SCENARIO_NARROW},
-    [FAULT_FALSE_LEADER_CHECK] = {"false-leader-check", FOUND_STALE, SCENARIO_NARROW},
-    [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE, SCENARIO_NARROW},
-    [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT, SCENARIO_NARROW},
-    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE, SCENARIO_NARROW},
-    [FAULT_REUSE_SNAPSHOT] = {"reuse-snapshot", FOUND_STALE, SCENARIO_NARROW},
-    [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, SCENARIO_NARROW},
-    [FAULT_UNCONFIRMED_PROMISE] = {"unconfirmed-promise", FOUND_SNAPSHOT, SCENARIO_XA},
-    [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, SCENARIO_XA},
-    [FAULT_FORGET_ENTRY_OWNERS] = {"forget-entry-owners", FOUND_OWNER, SCENARIO_XA},
-    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, SCENARIO_NAMED_LOCKS},
-    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, SCENARIO_NAMED_LOCKS},
-    [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, SCENARIO_LOCK_ORDER},
-    [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, SCENARIO_LOCK_ORDER},
-    [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, SCENARIO_LOCK_ORDER},
-    [FAULT_SHOW_HIDDEN] = {"show-hidden", FOUND_ROUTING, SCENARIO_BUCKETS},
-    [FAULT_SERVE_CEDED] = {"serve-ceded", FOUND_STALE, SCENARIO_BUCKETS},
-    [FAULT_CEDE_LOCKED] = {"cede-locked", FOUND_TWICE, SCENARIO_BUCKETS},
-    [FAULT_SKIP_FOLLOWED] = {"skip-followed", FOUND_LOST, SCENARIO_BUCKETS},
-    [FAULT_CUT_OVER_EARLY] = {"cut-over-early", FOUND_SNAPSHOT, SCENARIO_BUCKETS},
-    [FAULT_KEEP_CEDED_ROWS] = {"keep-ceded-rows", FOUND_GHOST, SCENARIO_BUCKETS},
-    [FAULT_SKIP_COUNTER] = {"skip-counter", FOUND_FUTURE, SCENARIO_BUCKETS},
-    [FAULT_FORGET_READY] = {"forget-ready", FOUND_BUCKETS, SCENARIO_BUCKETS},
-    [FAULT_DROP_RANGES] = {"drop-ranges", FOUND_TWICE, SCENARIO_BUCKETS},
-    [FAULT_SKIP_LAST_RUN] = {"skip-last-run", FOUND_ROUTING, SCENARIO_ROUTING},
-    [FAULT_PRUNE_LAST_KEY] = {"prune-last-key", FOUND_ROUTING, SCENARIO_BUCKETS},
-    [FAULT_FORGET_BUCKETS] = {"forget-buckets", FOUND_ROUTING, SCENARIO_BUCKETS},
-    [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY, SCENARIO_NARROW},
-    [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
-    [FAULT_HIDE_KEPT] = {"hide-kept", FOUND_LOST, SCENARIO_BACKUPS},
-    [FAULT_TRUST_OWN_DICTIONARY] = {"trust-own-dictionary", FOUND_SNAPSHOT, SCENARIO_BACKUPS},
-    [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, SCENARIO_REBUILD},
-    [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, SCENARIO_REBUILD},
-    [FAULT_ABANDON_JOB] = {"abandon-job", FOUND_JOB, SCENARIO_MIGRATIONS},
-    [FAULT_CACHE_UNDONE] = {"cache-undone", FOUND_GHOST, SCENARIO_CACHED},
-    [FAULT_CACHE_OVER_SNAPSHOT] = {"cache-over-snapshot", FOUND_SNAPSHOT, SCENARIO_CACHED},
-    [FAULT_DEFER_ENTRIES] = {"defer-entries", FOUND_TWICE, SCENARIO_CACHED},
-    [FAULT_FORGET_REPORT_CURSOR] = {"forget-report-cursor", FOUND_REPORT, SCENARIO_MONITOR},
-    [FAULT_OMIT_WAITS] = {"omit-waits", FOUND_REPORT, SCENARIO_MONITOR},
-    [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, SCENARIO_MIGRATIONS},
-    [FAULT_OMIT_OWN_SHARDS] = {"omit-own-shards", FOUND_INDEX, SCENARIO_LOOKUPS},
-    [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, SCENARIO_LOOKUPS},
-    [FAULT_FOLLOW_CLOCK] = {"follow-clock", FOUND_SNAPSHOT, SCENARIO_EXPIRY},
-    [FAULT_PURGE_EARLY] = {"purge-early", FOUND_LOST, SCENARIO_EXPIRY},
-    [FAULT_KEEP_EXPIRED_KEYS] = {"keep-expired-keys", FOUND_GHOST, SCENARIO_EXPIRY},
-    [FAULT_SPLIT_KEY_READS] = {"split-key-reads", FOUND_SNAPSHOT, SCENARIO_KEYS},
-    [FAULT_SPLIT_READ_GROUP] = {"split-read-group", FOUND_SNAPSHOT, SCENARIO_KEYS},
-    [FAULT_DROP_STATEMENT_PAGES] = {"drop-statement-pages", FOUND_REPORT, SCENARIO_MONITOR},
-    [FAULT_IGNORE_SILENT_SHARD] = {"ignore-silent-shard", FOUND_REPORT, SCENARIO_MONITOR},
-    [FAULT_UNLOCKED_REDIS] = {"unlocked-redis", FOUND_LOST, SCENARIO_KEYS},
-    [FAULT_EARLY_REDIS_REPLY] = {"early-redis-reply", FOUND_LOST, SCENARIO_KEYS},
-    [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
-    [FAULT_FORGET_CHANGES] = {"forget-changes", FOUND_SNAPSHOT, SCENARIO_REPLICATED},
-    [FAULT_PROGRESS_APART] = {"progress-apart", FOUND_APPLIER, SCENARIO_APPLIER},
-    [FAULT_TRUST_OLD_ENTRY] = {"trust-old-entry", FOUND_INDEX, SCENARIO_LOOKUPS},
-    [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
-    [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, SCENARIO_COLUMNS},
-    [FAULT_IGNORE_UNREACHED] = {"ignore-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
-    [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION, SCENARIO_PARTITIONS},
-    [FAULT_TRUST_DIRECTORY] = {"trust-directory", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_IGNORE_FLOORS] = {"ignore-floors", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_OVERWRITE_AHEAD] = {"overwrite-ahead", FOUND_IDENTITY, SCENARIO_NARROW},
-    [FAULT_ADMIT_FOREIGN] = {"admit-foreign", FOUND_IDENTITY, SCENARIO_NARROW},
-    [FAULT_TRUST_PLACEMENT] = {"trust-placement", FOUND_IDENTITY, SCENARIO_NARROW},
-    [FAULT_RECOVER_FIRST] = {"recover-first", FOUND_LOST, SCENARIO_NARROW},
-    [FAULT_REUSE_NUMBERS] = {"reuse-numbers", FOUND_IDENTITY, SCENARIO_NARROW},
-    [FAULT_IGNORE_FULL_BACKUP] = {"ignore-full-backup", FOUND_DISK, SCENARIO_DISKS},
-    [FAULT_KEEP_STALLED] = {"keep-stalled", FOUND_DISK, SCENARIO_DISKS},
-    [FAULT_SKIP_PROBES] = {"skip-probes", FOUND_DISK, SCENARIO_DISKS},
-    [FAULT_OBEY_OLD_EPOCH] = {"obey-old-epoch", FOUND_EPOCH, SCENARIO_CONTROLLERS},
-    [FAULT_SKIP_POLL] = {"skip-poll", FOUND_ELECTION, SCENARIO_CONTROLLERS},
-    [FAULT_SKIP_TAKEOVER] = {"skip-takeover", FOUND_ELECTION, SCENARIO_CONTROLLERS},
-    [FAULT_BLIND_TAKEOVER] = {"blind-takeover", FOUND_ELECTION, SCENARIO_CONTROLLERS},
-    [FAULT_IGNORE_MOVE] = {"ignore-move", FOUND_MOVE, SCENARIO_CONTROLLERS},
-    [FAULT_SKIP_MARK] = {"skip-mark", FOUND_MOVE, SCENARIO_CONTROLLERS},
-    [FAULT_TRUST_UNSYNCED] = {"trust-unsynced", FOUND_SNAPSHOT, SCENARIO_POWER},
-    [FAULT_KEEP_LOST_TAIL] = {"keep-lost-tail", FOUND_ENDED, SCENARIO_POWER},
-    [FAULT_RESTART_FIRST] = {"restart-first", FOUND_LOST, SCENARIO_POWER},
-    [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, SCENARIO_NARROW},
-    [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, SCENARIO_RESTARTS},
-    [FAULT_IGNORE_SNAPSHOTS] = {"ignore-snapshots", FOUND_HAND_OVER, SCENARIO_PLANNED},
-    [FAULT_SKIP_APPROVAL] = {"skip-approval", FOUND_DELAY, SCENARIO_PLANNED},
-    [FAULT_SKIP_NOMINATION] = {"skip-nomination", FOUND_DELAY, SCENARIO_PLANNED},
-    [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, SCENARIO_MEMBERS},
-    [FAULT_SKIP_SWITCH] = {"skip-switch", FOUND_COPIES, SCENARIO_MEMBERS},
-    [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, SCENARIO_MEMBERS},
-    [FAULT_FORGET_KEYS] = {"forget-keys", FOUND_ADMISSION, SCENARIO_HOSTS},
-    [FAULT_SHARE_NUMBERS] = {"share-numbers", FOUND_ADMISSION, SCENARIO_HOSTS},
-    [FAULT_KEEP_VACANCY] = {"keep-vacancy", FOUND_MEMBERS, SCENARIO_HOSTS},
-    [FAULT_KEEP_TOKENS] = {"keep-tokens", FOUND_ADMISSION, SCENARIO_HOSTS},
-    [FAULT_OBEY_REMOVED] = {"obey-removed", FOUND_ADMISSION, SCENARIO_HOSTS},
-    [FAULT_IGNORE_REMOVAL] = {"ignore-removal", FOUND_ADMISSION, SCENARIO_HOSTS},
-    [FAULT_LOCK_OUT_EARLY] = {"lock-out-early", FOUND_MEMBERS, SCENARIO_HOSTS},
-    [FAULT_IGNORE_QUORUM] = {"ignore-quorum", FOUND_QUORUM, SCENARIO_HOSTS},
-    [FAULT_RAISE_WHILE_DOWN] = {"raise-while-down", FOUND_LEVEL, SCENARIO_UPGRADES},
-    [FAULT_ADMIT_OLD_PROGRAM] = {"admit-old-program", FOUND_LEVEL, SCENARIO_UPGRADES},
-    [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT, SCENARIO_RESTARTS},
-    [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, SCENARIO_RESTARTS},
-    [FAULT_RESTORE_VOIDED] = {"restore-voided", FOUND_HAND_OVER, SCENARIO_RESTARTS},
-    [FAULT_ERASE_UNSERVED] = {"erase-unserved", FOUND_COPIES, SCENARIO_MEMBERS},
-    [FAULT_TRUST_ERASE] = {"trust-erase", FOUND_COPIES, SCENARIO_MEMBERS},
-    [FAULT_SKIP_LOADING] = {"skip-loading", FOUND_BUCKETS, SCENARIO_ELASTIC},
-    [FAULT_RETIRE_EARLY] = {"retire-early", FOUND_RETIRED, SCENARIO_ELASTIC},
-    [FAULT_RETIRE_UNASKED] = {"retire-unasked", FOUND_RETIRED, SCENARIO_ELASTIC},
-    [FAULT_COVER_AT_ONCE] = {"cover-at-once", FOUND_SNAPSHOT, SCENARIO_ZONES},
-    [FAULT_IGNORE_OWN_COMMIT] = {"ignore-own-commit", FOUND_STALE, SCENARIO_ZONES},
-    [FAULT_HIDE_NEAREST] = {"hide-nearest", FOUND_REFUSAL, SCENARIO_ZONES},
-    [FAULT_KEEP_NEAREST] = {"keep-nearest", FOUND_STALE, SCENARIO_ZONES},
-    [FAULT_IGNORE_ZONES] = {"ignore-zones", FOUND_ZONE, SCENARIO_ZONES},
-    [FAULT_KEEP_VOTERS] = {"keep-voters", FOUND_ZONE, SCENARIO_ZONES},
-    [FAULT_KEEP_REMOVED] = {"keep-removed", FOUND_MEMBERS, SCENARIO_HOSTS},
-    [FAULT_COVER_UNCHECKED] = {"cover-unchecked", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_OMIT_BEFORE_IMAGE] = {"omit-before-image", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_TRIM_UNRELEASED] = {"trim-unreleased", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_FEED_UNSYNCED] = {"feed-unsynced", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_EQUAL_FLOORS] = {"equal-floors", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_CLOSE_PAST_PREPARE] = {"close-past-a-prepare", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_UNSYNCED_BINLOG] = {"unsynced-binlog", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_SKIP_DEFINITIONS] = {"skip-definitions", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_EARLY_STATEMENT] = {"early-statement", FOUND_BINLOG, SCENARIO_BINLOG},
-    [FAULT_TIES_BY_ID] = {"ties-by-id", FOUND_BINLOG, SCENARIO_BINLOG},
+    [FAULT_NONE] = {"none", FOUND_NOTHING, ""},
+    [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST, "sync host-crashes -several-hosts"},
+    [FAULT_SKIP_TERM_CHECK] =
+        {"skip-term-check", FOUND_TERM,
+         "minorities replicas two-daemons flaky pauses crashes short-cuts -faults"},
+    [FAULT_ANSWER_EARLY] = {"answer-early", FOUND_LOST,
+                            "replicas crashes flaky minorities -faults"},
+    [FAULT_SERVE_UNCONFIRMED] = {"serve-unconfirmed", FOUND_STALE,
+                                 "minorities -faults replicas two-daemons"},
+    [FAULT_FORGET_OUTCOME] = {"forget-outcome", FOUND_GHOST,
+                              "several-shards commit-crashes flaky two-groups -faults"},
+    [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE, ""},
+    [FAULT_KEEP_PLAN] = {"keep-plan", FOUND_CONSTRAINT, "daemon-pause -faults"},
+    [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, "ddl"},
+    [FAULT_OMIT_ROW_WAITS] = {"omit-row-waits", FOUND_PROGRESS, "cycles -faults"},
+    [FAULT_SPLIT_STATEMENT] = {"split-statement", FOUND_ATOMICITY, "ddl"},
+    [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, "oltp -faults"},
+    [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST, "outage several-hosts two-groups -faults"},
+    [FAULT_FALSE_LEADER_CHECK] = {"false-leader-check", FOUND_STALE,
+                                  "minorities -faults replicas two-daemons -published-terms"},
+    [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE,
+                              "replicas published-terms flaky two-daemons -faults"},
+    [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT,
+                             "replicas several-shards published-terms flaky -faults"},
+    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE,
+                                   "minorities -faults replicas two-daemons published-terms"},
+    [FAULT_REUSE_SNAPSHOT] = {"reuse-snapshot", FOUND_STALE, ""},
+    [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, ""},
+    [FAULT_UNCONFIRMED_PROMISE] = {"unconfirmed-promise", FOUND_SNAPSHOT,
+                                   "xa link-cuts replicas two-groups several-shards"},
+    [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, "xa"},
+    [FAULT_FORGET_ENTRY_OWNERS] = {"forget-entry-owners", FOUND_OWNER, "xa"},
+    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE,
+                                  "named-locks link-cuts replicas"},
+    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE,
+                               "named-locks link-cuts replicas -faults"},
+    [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, "lock-order"},
+    [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, "lock-order"},
+    [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, "lock-order replicas"},
+    [FAULT_SHOW_HIDDEN] = {"show-hidden", FOUND_ROUTING, "bucket-clients"},
+    [FAULT_SERVE_CEDED] = {"serve-ceded", FOUND_STALE, "bucket-clients"},
+    [FAULT_CEDE_LOCKED] = {"cede-locked", FOUND_TWICE, "bucket-clients"},
+    [FAULT_SKIP_FOLLOWED] = {"skip-followed", FOUND_LOST, "bucket-clients"},
+    [FAULT_CUT_OVER_EARLY] = {"cut-over-early", FOUND_SNAPSHOT, "bucket-clients calm"},
+    [FAULT_KEEP_CEDED_ROWS] = {"keep-ceded-rows", FOUND_GHOST, "bucket-clients"},
+    [FAULT_SKIP_COUNTER] = {"skip-counter", FOUND_FUTURE, "bucket-clients"},
+    [FAULT_FORGET_READY] = {"forget-ready", FOUND_BUCKETS, "move-crashes replicas"},
+    [FAULT_DROP_RANGES] = {"drop-ranges", FOUND_TWICE, "bucket-clients"},
+    [FAULT_SKIP_LAST_RUN] = {"skip-last-run", FOUND_ROUTING, "short-runs"},
+    [FAULT_PRUNE_LAST_KEY] = {"prune-last-key", FOUND_ROUTING, "bucket-clients"},
+    [FAULT_FORGET_BUCKETS] = {"forget-buckets", FOUND_ROUTING, "bucket-clients"},
+    [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY,
+                                   "last-blackout -faults"},
+    [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, "migrations flaky -faults"},
+    [FAULT_HIDE_KEPT] = {"hide-kept", FOUND_LOST, "backups"},
+    [FAULT_TRUST_OWN_DICTIONARY] = {"trust-own-dictionary", FOUND_SNAPSHOT, "backups"},
+    [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, "rebuild"},
+    [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, "rebuild"},
+    [FAULT_ABANDON_JOB] = {"abandon-job", FOUND_JOB, "migrations job-outage"},
+    [FAULT_CACHE_UNDONE] = {"cache-undone", FOUND_GHOST, "cached"},
+    [FAULT_CACHE_OVER_SNAPSHOT] = {"cache-over-snapshot", FOUND_SNAPSHOT, "cached"},
+    [FAULT_DEFER_ENTRIES] = {"defer-entries", FOUND_TWICE,
+                             "cached several-shards two-groups -faults"},
+    [FAULT_FORGET_REPORT_CURSOR] = {"forget-report-cursor", FOUND_REPORT, "monitor"},
+    [FAULT_OMIT_WAITS] = {"omit-waits", FOUND_REPORT, "monitor"},
+    [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, "migrations"},
+    [FAULT_OMIT_OWN_SHARDS] = {"omit-own-shards", FOUND_INDEX, "lookups"},
+    [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, "lookups"},
+    [FAULT_FOLLOW_CLOCK] = {"follow-clock", FOUND_SNAPSHOT, "expiry"},
+    [FAULT_PURGE_EARLY] = {"purge-early", FOUND_LOST, "expiry"},
+    [FAULT_KEEP_EXPIRED_KEYS] = {"keep-expired-keys", FOUND_GHOST, "expiry"},
+    [FAULT_SPLIT_KEY_READS] = {"split-key-reads", FOUND_SNAPSHOT, "keys"},
+    [FAULT_SPLIT_READ_GROUP] = {"split-read-group", FOUND_SNAPSHOT, "keys"},
+    [FAULT_DROP_STATEMENT_PAGES] = {"drop-statement-pages", FOUND_REPORT, "monitor -faults"},
+    [FAULT_IGNORE_SILENT_SHARD] = {"ignore-silent-shard", FOUND_REPORT, "monitor"},
+    [FAULT_UNLOCKED_REDIS] = {"unlocked-redis", FOUND_LOST, "keys"},
+    [FAULT_EARLY_REDIS_REPLY] = {"early-redis-reply", FOUND_LOST, "keys"},
+    [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, "replicated"},
+    [FAULT_FORGET_CHANGES] = {"forget-changes", FOUND_SNAPSHOT, "replicated"},
+    [FAULT_PROGRESS_APART] = {"progress-apart", FOUND_APPLIER, "applier"},
+    [FAULT_TRUST_OLD_ENTRY] = {"trust-old-entry", FOUND_INDEX, "lookups"},
+    [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, "ddl"},
+    [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, "columns replicas -faults"},
+    [FAULT_IGNORE_UNREACHED] = {"ignore-unreached", FOUND_PARTITION, "partitions -faults"},
+    [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION, "partitions -faults"},
+    [FAULT_TRUST_DIRECTORY] = {"trust-directory", FOUND_LOST, "old-copy sync -faults"},
+    [FAULT_IGNORE_FLOORS] = {"ignore-floors", FOUND_LOST, "old-copy sync -faults"},
+    [FAULT_OVERWRITE_AHEAD] = {"overwrite-ahead", FOUND_IDENTITY, "recent-copy sync -faults"},
+    [FAULT_ADMIT_FOREIGN] = {"admit-foreign", FOUND_IDENTITY, "foreign-copy -faults"},
+    [FAULT_TRUST_PLACEMENT] = {"trust-placement", FOUND_IDENTITY, "disaster -faults"},
+    [FAULT_RECOVER_FIRST] = {"recover-first", FOUND_LOST, "disaster replicas -faults"},
+    [FAULT_REUSE_NUMBERS] = {"reuse-numbers", FOUND_IDENTITY, "disaster -faults"},
+    [FAULT_IGNORE_FULL_BACKUP] = {"ignore-full-backup", FOUND_DISK,
+                                  "disk-trouble replicas -several-shards -two-groups -faults"},
+    [FAULT_KEEP_STALLED] = {"keep-stalled", FOUND_DISK, "disk-trouble replicas -faults"},
+    [FAULT_SKIP_PROBES] = {"skip-probes", FOUND_DISK,
+                           "disk-trouble replicas -several-shards -faults"},
+    [FAULT_OBEY_OLD_EPOCH] = {"obey-old-epoch", FOUND_EPOCH, "controllers several-hosts"},
+    [FAULT_SKIP_POLL] = {"skip-poll", FOUND_ELECTION, "controllers several-hosts"},
+    [FAULT_SKIP_TAKEOVER] = {"skip-takeover", FOUND_ELECTION, "controllers several-hosts"},
+    [FAULT_BLIND_TAKEOVER] = {"blind-takeover", FOUND_ELECTION, "controllers several-hosts"},
+    [FAULT_IGNORE_MOVE] = {"ignore-move", FOUND_MOVE, "controllers several-hosts -faults"},
+    [FAULT_SKIP_MARK] = {"skip-mark", FOUND_MOVE, "controllers several-hosts"},
+    [FAULT_TRUST_UNSYNCED] = {"trust-unsynced", FOUND_SNAPSHOT, "power"},
+    [FAULT_KEEP_LOST_TAIL] = {"keep-lost-tail", FOUND_ENDED, "power"},
+    [FAULT_RESTART_FIRST] = {"restart-first", FOUND_LOST, "power crashes -faults"},
+    [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, "replicas"},
+    [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, "restarts -faults"},
+    [FAULT_IGNORE_SNAPSHOTS] = {"ignore-snapshots", FOUND_HAND_OVER, "planned"},
+    [FAULT_SKIP_APPROVAL] = {"skip-approval", FOUND_DELAY, "planned"},
+    [FAULT_SKIP_NOMINATION] = {"skip-nomination", FOUND_DELAY, "planned"},
+    [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, "members"},
+    [FAULT_SKIP_SWITCH] = {"skip-switch", FOUND_COPIES, "members"},
+    [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, "members"},
+    [FAULT_FORGET_KEYS] = {"forget-keys", FOUND_ADMISSION, "hosts"},
+    [FAULT_SHARE_NUMBERS] = {"share-numbers", FOUND_ADMISSION, "hosts"},
+    [FAULT_KEEP_VACANCY] = {"keep-vacancy", FOUND_MEMBERS, "hosts"},
+    [FAULT_KEEP_TOKENS] = {"keep-tokens", FOUND_ADMISSION, "hosts"},
+    [FAULT_OBEY_REMOVED] = {"obey-removed", FOUND_ADMISSION, "hosts"},
+    [FAULT_IGNORE_REMOVAL] = {"ignore-removal", FOUND_ADMISSION, "hosts"},
+    [FAULT_LOCK_OUT_EARLY] = {"lock-out-early", FOUND_MEMBERS, "hosts"},
+    [FAULT_IGNORE_QUORUM] = {"ignore-quorum", FOUND_QUORUM, "hosts"},
+    [FAULT_RAISE_WHILE_DOWN] = {"raise-while-down", FOUND_LEVEL, "upgrades"},
+    [FAULT_ADMIT_OLD_PROGRAM] = {"admit-old-program", FOUND_LEVEL, "upgrades"},
+    [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT, "restarts -faults"},
+    [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, "restarts -faults"},
+    [FAULT_RESTORE_VOIDED] = {"restore-voided", FOUND_HAND_OVER, "restarts -faults"},
+    [FAULT_ERASE_UNSERVED] = {"erase-unserved", FOUND_COPIES, "members"},
+    [FAULT_TRUST_ERASE] = {"trust-erase", FOUND_COPIES, "members"},
+    [FAULT_SKIP_LOADING] = {"skip-loading", FOUND_BUCKETS, "elastic"},
+    [FAULT_RETIRE_EARLY] = {"retire-early", FOUND_RETIRED, "elastic move-crashes"},
+    [FAULT_RETIRE_UNASKED] = {"retire-unasked", FOUND_RETIRED, "elastic move-crashes"},
+    [FAULT_COVER_AT_ONCE] = {"cover-at-once", FOUND_SNAPSHOT, "zones"},
+    [FAULT_IGNORE_OWN_COMMIT] = {"ignore-own-commit", FOUND_STALE, "zones"},
+    [FAULT_HIDE_NEAREST] = {"hide-nearest", FOUND_REFUSAL, "zones"},
+    [FAULT_KEEP_NEAREST] = {"keep-nearest", FOUND_STALE, "zones"},
+    [FAULT_IGNORE_ZONES] = {"ignore-zones", FOUND_ZONE, "zones"},
+    [FAULT_KEEP_VOTERS] = {"keep-voters", FOUND_ZONE, "zones"},
+    [FAULT_KEEP_REMOVED] = {"keep-removed", FOUND_MEMBERS, "hosts"},
+    [FAULT_COVER_UNCHECKED] = {"cover-unchecked", FOUND_BINLOG, "binlog replicas -faults"},
+    [FAULT_OMIT_BEFORE_IMAGE] = {"omit-before-image", FOUND_BINLOG, "binlog"},
+    [FAULT_TRIM_UNRELEASED] = {"trim-unreleased", FOUND_BINLOG, "binlog crashes replicas -faults"},
+    [FAULT_FEED_UNSYNCED] = {"feed-unsynced", FOUND_BINLOG, "binlog power"},
+    [FAULT_EQUAL_FLOORS] = {"equal-floors", FOUND_BINLOG, "binlog"},
+    [FAULT_CLOSE_PAST_PREPARE] = {"close-past-a-prepare", FOUND_BINLOG, "binlog several-shards"},
+    [FAULT_UNSYNCED_BINLOG] = {"unsynced-binlog", FOUND_BINLOG, "binlog"},
+    [FAULT_SKIP_DEFINITIONS] = {"skip-definitions", FOUND_BINLOG, "binlog"},
+    [FAULT_EARLY_STATEMENT] = {"early-statement", FOUND_BINLOG, "binlog migrations"},
+    [FAULT_TIES_BY_ID] = {"ties-by-id", FOUND_BINLOG, "binlog"},
 };
 
 struct totals {
@@ -189,6 +207,7 @@ struct totals {
     T(errors, "SQL errors")                                                                        \
     T(changes, "schema changes")                                                                   \
     T(dropped_columns, "columns dropped")                                                          \
+    T(variants, "table variants")                                                                  \
     T(migration_checks, "tables checked between migrations")                                       \
     T(resolved_changes, "schema changes in doubt resolved")                                        \
     T(job_crashes.concurrent_count, "crashes during concurrent jobs")                              \
@@ -423,8 +442,18 @@ static int run_many(uint64_t from, uint64_t count, const struct run_options *opt
 
 /* ---- One seed ---- */
 
+static void features_print(const struct run_options *options) {
+    const struct sim_cluster_options drawn = seed_options_draw(options->seed, options->pins);
+    printf("features:");
+    for (int i = 0; i < FEATURE_COUNT; i++)
+        if (drawn.has[i]) printf(" %s", feature_name((enum feature)i));
+    printf("\n");
+    fflush(stdout);
+}
+
 static int run_one(struct run_options options) {
     struct seed_result first, second;
+    features_print(&options);
     run_seed(&options, &first);
     options.prints_events = false;
     run_seed(&options, &second);
@@ -465,39 +494,26 @@ static enum found found_of(const char *name) {
     return (enum found)no_such("checker", name);
 }
 
-static enum scenario world_of(const char *name) {
-    if (strcmp(name, "wide") == 0) return SCENARIO_WIDE;
-    if (strcmp(name, "xa") == 0) return SCENARIO_XA;
-    if (strcmp(name, "named-locks") == 0) return SCENARIO_NAMED_LOCKS;
-    if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
-    if (strcmp(name, "routing") == 0) return SCENARIO_ROUTING;
-    if (strcmp(name, "columns") == 0) return SCENARIO_COLUMNS;
-    if (strcmp(name, "backups") == 0) return SCENARIO_BACKUPS;
-    if (strcmp(name, "lookups") == 0) return SCENARIO_LOOKUPS;
-    if (strcmp(name, "cached") == 0) return SCENARIO_CACHED;
-    if (strcmp(name, "monitor") == 0) return SCENARIO_MONITOR;
-    if (strcmp(name, "replicated") == 0) return SCENARIO_REPLICATED;
-    if (strcmp(name, "expiry") == 0) return SCENARIO_EXPIRY;
-    if (strcmp(name, "keys") == 0) return SCENARIO_KEYS;
-    if (strcmp(name, "applier") == 0) return SCENARIO_APPLIER;
-    if (strcmp(name, "migrations") == 0) return SCENARIO_MIGRATIONS;
-    if (strcmp(name, "partitions") == 0) return SCENARIO_PARTITIONS;
-    if (strcmp(name, "rebuild") == 0) return SCENARIO_REBUILD;
-    if (strcmp(name, "restarts") == 0) return SCENARIO_RESTARTS;
-    if (strcmp(name, "disks") == 0) return SCENARIO_DISKS;
-    if (strcmp(name, "controllers") == 0) return SCENARIO_CONTROLLERS;
-    if (strcmp(name, "members") == 0) return SCENARIO_MEMBERS;
-    if (strcmp(name, "zones") == 0) return SCENARIO_ZONES;
-    if (strcmp(name, "hosts") == 0) return SCENARIO_HOSTS;
-    if (strcmp(name, "upgrades") == 0) return SCENARIO_UPGRADES;
-    if (strcmp(name, "buckets") == 0) return SCENARIO_BUCKETS;
-    if (strcmp(name, "elastic") == 0) return SCENARIO_ELASTIC;
-    if (strcmp(name, "large") == 0) return SCENARIO_LARGE;
-    if (strcmp(name, "planned") == 0) return SCENARIO_PLANNED;
-    if (strcmp(name, "power") == 0) return SCENARIO_POWER;
-    if (strcmp(name, "binlog") == 0) return SCENARIO_BINLOG;
-    if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
-    return (enum scenario)no_such("world", name);
+static const char *world_pins(const char *name) {
+    const struct sim_world *world = sim_worlds;
+    while (world->name != NULL && strcmp(world->name, name) != 0) world++;
+    if (world->name == NULL) no_such("world", name);
+    return world->pins;
+}
+
+/* Appends to the pins of the run, and exits if no seed can satisfy them. */
+static void pins_add(char pins[PINS_BYTES_MAX], const char *more) {
+    const size_t size = strlen(pins), room = PINS_BYTES_MAX - size;
+    bool has[FEATURE_COUNT];
+    if ((size_t)snprintf(pins + size, room, " %s", more) < room && features_draw(0, pins, has))
+        return;
+    fprintf(stderr, "tessera-sim: these features are unknown or exclude each other:%s\n", pins);
+    exit(2);
+}
+
+static void print_worlds(void) {
+    for (const struct sim_world *world = sim_worlds; world->name != NULL; world++)
+        puts(world->name);
 }
 
 static const char usage[] =
@@ -513,32 +529,11 @@ static const char usage[] =
     "  --from SEED     Start with this seed. Default: 1.\n"
     "  --seed SEED     Run one seed twice, and check that both runs have the same trace.\n"
     "  --trace         With --seed, print every event to stderr.\n"
-    "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
-    "                  limits. xa, named-locks, lock-order, columns, migrations, rebuild: that\n"
-    "                  workload in every seed. partitions: silent hosts and links in most seeds.\n"
-    "                  routing: like lock-order, on a table with short runs of ids.\n"
-    "                  power: all replicas lose power with `replicated` durability.\n"
-    "                  backups: clients read kept snapshots while tables change and go.\n"
-    "                  lookups: keys move between shards while clients look them up.\n"
-    "                  cached: transactions read and write rows that they have locked.\n"
-    "                  monitor: clients read the tables of statements and locks.\n"
-    "                  replicated: clients read the copies of a fully replicated table.\n"
-    "                  expiry: rows expire and are purged while the daemons' clocks differ.\n"
-    "                  keys: clients run key batches, and reads that overlap.\n"
-    "                  applier: the cluster follows a modelled MySQL.\n"
-    "                  upgrades: nodes change between two releases, and the format level rises.\n"
-    "                  restarts: planned moves of primaries in every seed.\n"
-    "                  planned: no faults, but restarts and changes that no client may notice.\n"
-    "                  disks: a full or stalled disk in every seed.\n"
-    "                  controllers: three controllers in every seed.\n"
-    "                  members: hosts join and leave, and the number of replicas changes.\n"
-    "                  zones: three zones with a delay, nearest reads, and the loss of a zone.\n"
-    "                  hosts: hosts join with tokens, and those that vote are replaced.\n"
-    "                  buckets: buckets move among the shards, in one of the other worlds.\n"
-    "                  elastic: a cluster grows from one shard, and shrinks again.\n"
-    "                  binlog: stream nodes write the binlog of one of the other worlds.\n"
-    "                  large: like elastic, up to 144 storage nodes. A seed takes a minute.\n"
-    "  --move-buckets  Keep moving buckets among the shards, whatever the world is.\n"
+    "  --with FEATURES Give every seed these features, and none of those with a \"-\" in front.\n"
+    "                  It draws the others, unless their kind is excluded by -operators,\n"
+    "                  -workloads, -faults or -scripts. Example: --with \"binlog xa -scripts\".\n"
+    "  --world NAME    Like --with, for the features of this world.\n"
+    "  --worlds        Print the names of all worlds and exit.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
     "  --only CHECKER  Count only the violations that this checker finds.\n"
     "  --census NODES  Count the messages of 8 and of so many storage nodes, each with as many\n"
@@ -547,24 +542,36 @@ static const char usage[] =
     "  -h, --help      Print this help and exit.\n";
 
 static void print_help(void) {
-    printf("%s\nFaults, each with its checker:\n", usage);
+    printf("%s\nFeatures:\n", usage);
+    for (int i = 0; i < FEATURE_COUNT; i++) printf("  %s\n", feature_name((enum feature)i));
+    printf("\nWorlds, each with its features:\n");
+    for (const struct sim_world *world = sim_worlds; world->name != NULL; world++)
+        printf("  %-22s %s\n", world->name, world->pins);
+    printf("\nFaults, each with its checker and its features:\n");
     for (int i = FAULT_NONE + 1; i < FAULT_COUNT; i++)
-        printf("  %-22s %s\n", faults[i].name, found_name(faults[i].found));
+        printf("  %-22s %-13s %s\n", faults[i].name, found_name(faults[i].found), faults[i].pins);
     printf("\nCheckers:\n");
     for (int i = FOUND_NOTHING + 1; i < FOUND_KINDS; i++)
         printf("  %s\n", found_name((enum found)i));
 }
 
 int main(int argc, char **argv) {
-    static const struct option names[] = {
-        {"seeds", required_argument, NULL, 'n'},  {"from", required_argument, NULL, 'f'},
-        {"seed", required_argument, NULL, 's'},   {"fault", required_argument, NULL, 'p'},
-        {"only", required_argument, NULL, 'o'},   {"world", required_argument, NULL, 'w'},
-        {"trace", no_argument, NULL, 't'},        {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'v'},      {"move-buckets", no_argument, NULL, 'm'},
-        {"census", required_argument, NULL, 'c'}, {NULL, 0, NULL, 0}};
+    static const struct option names[] = {{"seeds", required_argument, NULL, 'n'},
+                                          {"from", required_argument, NULL, 'f'},
+                                          {"seed", required_argument, NULL, 's'},
+                                          {"fault", required_argument, NULL, 'p'},
+                                          {"only", required_argument, NULL, 'o'},
+                                          {"world", required_argument, NULL, 'w'},
+                                          {"trace", no_argument, NULL, 't'},
+                                          {"help", no_argument, NULL, 'h'},
+                                          {"version", no_argument, NULL, 'v'},
+                                          {"with", required_argument, NULL, 'i'},
+                                          {"worlds", no_argument, NULL, 'l'},
+                                          {"census", required_argument, NULL, 'c'},
+                                          {NULL, 0, NULL, 0}};
     uint64_t count = 100, from = 1;
-    struct run_options options = {0};
+    char pins[PINS_BYTES_MAX] = "";
+    struct run_options options = {.pins = pins};
     bool is_one = false;
     for (int name; (name = getopt_long(argc, argv, "h", names, NULL)) != -1;) {
         switch (name) {
@@ -577,12 +584,13 @@ int main(int argc, char **argv) {
         case 'p':
             options.fault = fault_of(optarg);
             options.only = faults[options.fault].found;
-            if (options.scenario == SCENARIO_NARROW)
-                options.scenario = faults[options.fault].scenario;
+            pins_add(pins, "-operators -workloads -scripts");
+            pins_add(pins, faults[options.fault].pins);
             break;
         case 'o': options.only = found_of(optarg); break;
-        case 'w': options.scenario = world_of(optarg); break;
-        case 'm': options.moves_buckets = true; break;
+        case 'w': pins_add(pins, world_pins(optarg)); break;
+        case 'i': pins_add(pins, optarg); break;
+        case 'l': print_worlds(); return 0;
         case 't': options.prints_events = true; break;
         case 'c': return run_census(strtoull(optarg, NULL, 10));
         case 'h': print_help(); return 0;

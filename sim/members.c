@@ -33,8 +33,8 @@ static uint32_t host_of(const struct members *members, uint32_t store) {
 void members_open(struct members *members, struct sim_cluster *sim_cluster) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     *members = (struct members){.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
-    random_open(&members->random, options->seed ^ 0xe1e1);
-    if (options->is_elastic) return;
+    members->random = seed_stream(options->seed, "members actions");
+    if (options->has[FEATURE_ELASTIC]) return;
     for (uint32_t i = options->founder_count; i > 0 && i < options->store_count; i++) {
         members->unjoined |= BIT(host_of(members, i));
         sim_keep_down(members->sim, process_of(members, i));
@@ -109,7 +109,8 @@ static void host_kill(struct members *members, uint32_t host) {
 
 void members_step(struct members *members) {
     const struct sim_cluster_options *options = options_of(members);
-    if (options->founder_count == 0 || options->has_host_records || options->is_elastic) return;
+    if (options->founder_count == 0 || options->has_host_records || options->has[FEATURE_ELASTIC])
+        return;
     uint32_t host = (uint32_t)random_range(&members->random, 1, options->host_count - 1u);
     uint64_t action = random_below(&members->random, 10);
     if ((members->unjoined & BIT(host)) != 0) {

@@ -45,7 +45,8 @@ static bool read_features(struct check *check) {
                               "(constraint_type = 'FOREIGN KEY') * 8"},
         {"columns", "(column_name = 'seven') * 16 + (column_name = 'eight') * 32 + "
                     "(data_type = 'bigint') * 64"}};
-    static_assert(FEATURE_WIDE_TYPE == 6 && FEATURE_COUNT == 8, "the queries have these bits");
+    static_assert(MIGRATION_FEATURE_WIDE_TYPE == 6 && MIGRATION_FEATURE_COUNT == 8,
+                  "the queries have these bits");
     for (size_t i = 0; i < ARRAY_COUNT(queries); i++) {
         if (!sql_run(&check->answer,
                      "SELECT BIT_OR(%s) FROM information_schema.%s "
@@ -54,9 +55,9 @@ static bool read_features(struct check *check) {
             return false;
         check->features |= (uint32_t)check->answer.numbers[0];
     }
-    if (has(check, FEATURE_FOREIGN_KEY) != has(check, FEATURE_COUNT))
+    if (has(check, MIGRATION_FEATURE_FOREIGN_KEY) != has(check, MIGRATION_FEATURE_COUNT))
         find(check, FOUND_ATOMICITY, "has only one of the foreign key and its index");
-    check->features &= (uint32_t)BIT(FEATURE_COUNT) - 1;
+    check->features &= (uint32_t)BIT(MIGRATION_FEATURE_COUNT) - 1;
     return true;
 }
 
@@ -67,7 +68,7 @@ static void compare_features(struct check *check) {
     for (size_t i = 0; i < ARRAY_COUNT(history->changes); i++) {
         const struct migration_change *change = &history->changes[i];
         if (change->table != check->table || change->features == 0 ||
-            change->features == BIT(FEATURE_TRUNCATE))
+            change->features == BIT(MIGRATION_FEATURE_TRUNCATE))
             continue;
         uint32_t done = changed & change->features;
         if (done != 0 && done != change->features)
@@ -93,11 +94,12 @@ static void see_row(struct sql_client *sql_client, const int64_t *numbers) {
 static bool read_rows(struct check *check) {
     memset(check->client->seen, 0, sizeof check->client->seen);
     check->answer.visit = see_row;
-    bool is_read = sql_run(&check->answer,
-                           "SELECT id, value, serial = value AND twin = value AND kind = 1 %s %s "
-                           "FROM %s WHERE id >= 0",
-                           has(check, FEATURE_LAST_COLUMN) ? "AND seven = 7" : "",
-                           has(check, FEATURE_INNER_COLUMN) ? "AND eight = 8" : "", check->name);
+    bool is_read =
+        sql_run(&check->answer,
+                "SELECT id, value, serial = value AND twin = value AND kind = 1 %s %s "
+                "FROM %s WHERE id >= 0",
+                has(check, MIGRATION_FEATURE_LAST_COLUMN) ? "AND seven = 7" : "",
+                has(check, MIGRATION_FEATURE_INNER_COLUMN) ? "AND eight = 8" : "", check->name);
     check->answer.visit = NULL;
     return is_read;
 }
@@ -122,7 +124,7 @@ static void compare_rows(struct check *check) {
              removed_count);
     for (size_t i = 0; i < ARRAY_COUNT(history->changes); i++)
         if (history->changes[i].table == check->table &&
-            history->changes[i].features == BIT(FEATURE_TRUNCATE))
+            history->changes[i].features == BIT(MIGRATION_FEATURE_TRUNCATE))
             check->outcomes[i] = removed_count > 0 ? HISTORY_COMMITTED : HISTORY_ABSENT;
 }
 
@@ -136,10 +138,10 @@ static bool check_constraints(struct check *check) {
                  check->name))
         return false;
     for (uint32_t i = 0; i < 3; i++)
-        if (has(check, FEATURE_UNIQUE + i) && numbers[i] > 0)
+        if (has(check, MIGRATION_FEATURE_UNIQUE + i) && numbers[i] > 0)
             find(check, FOUND_CONSTRAINT, "has %ld rows that violate its %s", (long)numbers[i],
                  (const char *[]){"unique index", "CHECK constraint", "foreign key"}[i]);
-    if (!has(check, FEATURE_FOREIGN_KEY)) return true;
+    if (!has(check, MIGRATION_FEATURE_FOREIGN_KEY)) return true;
     if (!sql_run(&check->answer,
                  "SELECT COUNT(*) FROM information_schema.key_column_usage "
                  "WHERE table_schema = 'migrations' AND table_name = '%s' AND "
@@ -170,9 +172,9 @@ static bool check_index(struct check *check, const char *index, const char *colu
 /* Locks the table under whichever of its two names it has. */
 static bool lock(struct check *check) {
     uint32_t features = check->client->history->tables[check->table].features;
-    for (uint32_t i = 0; i < 2; i++, features ^= (uint32_t)BIT(FEATURE_RENAMED)) {
+    for (uint32_t i = 0; i < 2; i++, features ^= (uint32_t)BIT(MIGRATION_FEATURE_RENAMED)) {
         check->name = migration_table_name(check->client, check->table, features);
-        check->features = features & (uint32_t)BIT(FEATURE_RENAMED);
+        check->features = features & (uint32_t)BIT(MIGRATION_FEATURE_RENAMED);
         if (sql_run(&check->answer, "LOCK TABLES %s READ, %s AS whole READ, kinds READ",
                     check->name, check->name))
             return true;
@@ -181,11 +183,12 @@ static bool lock(struct check *check) {
 }
 
 static bool check_locked(struct check *check) {
-    bool is_read = read_features(check) && check_constraints(check) &&
-                   (!has(check, FEATURE_INDEX) || check_index(check, "by_value", "value")) &&
-                   (!has(check, FEATURE_UNIQUE) || check_index(check, "once", "serial")) &&
-                   (!has(check, FEATURE_FOREIGN_KEY) || check_index(check, "by_kind", "kind")) &&
-                   read_rows(check);
+    bool is_read =
+        read_features(check) && check_constraints(check) &&
+        (!has(check, MIGRATION_FEATURE_INDEX) || check_index(check, "by_value", "value")) &&
+        (!has(check, MIGRATION_FEATURE_UNIQUE) || check_index(check, "once", "serial")) &&
+        (!has(check, MIGRATION_FEATURE_FOREIGN_KEY) || check_index(check, "by_kind", "kind")) &&
+        read_rows(check);
     if (!is_read) return false;
     compare_features(check);
     compare_rows(check);

@@ -14,7 +14,7 @@ static uint32_t below(struct migration_client *client, uint32_t end) {
 
 const char *migration_table_name(struct migration_client *client, uint32_t table,
                                  uint32_t features) {
-    bool is_renamed = (features & BIT(FEATURE_RENAMED)) != 0;
+    bool is_renamed = (features & BIT(MIGRATION_FEATURE_RENAMED)) != 0;
     return arena_printf(&client->sql_client.arena, "%s%u", is_renamed ? "moved" : "items", table);
 }
 
@@ -40,17 +40,21 @@ static uint32_t open_features(const struct migration_history *history, uint32_t 
 
 /* The clauses that add and remove each feature. `#` stands for the number of the table, and `@` for
  * the parent's key column. */
-static const char *const clauses[FEATURE_COUNT][2] = {
-    [FEATURE_INDEX] = {"ADD INDEX by_value (value)", "DROP INDEX by_value"},
-    [FEATURE_UNIQUE] = {"ADD UNIQUE INDEX once (serial)", "DROP INDEX once"},
-    [FEATURE_CHECK] = {"ADD CONSTRAINT positive# CHECK (value > 0)", "DROP CHECK positive#"},
-    [FEATURE_FOREIGN_KEY] = {"ADD INDEX by_kind (kind), "
-                             "ADD CONSTRAINT known# FOREIGN KEY (kind) REFERENCES kinds (@)",
-                             "DROP FOREIGN KEY known#, DROP INDEX by_kind"},
-    [FEATURE_LAST_COLUMN] = {"ADD COLUMN seven INT NOT NULL DEFAULT 7", "DROP COLUMN seven"},
-    [FEATURE_INNER_COLUMN] = {"ADD COLUMN eight INT DEFAULT 8 AFTER id", "DROP COLUMN eight"},
-    [FEATURE_WIDE_TYPE] = {"MODIFY twin BIGINT", "MODIFY twin INT"},
-    [FEATURE_RENAMED] = {"RENAME TO moved#", "RENAME TO items#"},
+static const char *const clauses[MIGRATION_FEATURE_COUNT][2] = {
+    [MIGRATION_FEATURE_INDEX] = {"ADD INDEX by_value (value)", "DROP INDEX by_value"},
+    [MIGRATION_FEATURE_UNIQUE] = {"ADD UNIQUE INDEX once (serial)", "DROP INDEX once"},
+    [MIGRATION_FEATURE_CHECK] = {"ADD CONSTRAINT positive# CHECK (value > 0)",
+                                 "DROP CHECK positive#"},
+    [MIGRATION_FEATURE_FOREIGN_KEY] =
+        {"ADD INDEX by_kind (kind), "
+         "ADD CONSTRAINT known# FOREIGN KEY (kind) REFERENCES kinds (@)",
+         "DROP FOREIGN KEY known#, DROP INDEX by_kind"},
+    [MIGRATION_FEATURE_LAST_COLUMN] = {"ADD COLUMN seven INT NOT NULL DEFAULT 7",
+                                       "DROP COLUMN seven"},
+    [MIGRATION_FEATURE_INNER_COLUMN] = {"ADD COLUMN eight INT DEFAULT 8 AFTER id",
+                                        "DROP COLUMN eight"},
+    [MIGRATION_FEATURE_WIDE_TYPE] = {"MODIFY twin BIGINT", "MODIFY twin INT"},
+    [MIGRATION_FEATURE_RENAMED] = {"RENAME TO moved#", "RENAME TO items#"},
 };
 
 static struct slice statement_of(struct migration_client *client,
@@ -58,9 +62,9 @@ static struct slice statement_of(struct migration_client *client,
     uint32_t present = client->history->tables[change->table].features;
     struct buffer text = buffer_of(&client->sql_client.arena);
     const char *name = name_of(client, change->table), *separator = " ";
-    bool truncates = change->features == BIT(FEATURE_TRUNCATE);
+    bool truncates = change->features == BIT(MIGRATION_FEATURE_TRUNCATE);
     buffer_printf(&text, "%s TABLE %s", truncates ? "TRUNCATE" : "ALTER", name);
-    for (uint32_t feature = 0; feature < FEATURE_COUNT; feature++) {
+    for (uint32_t feature = 0; feature < MIGRATION_FEATURE_COUNT; feature++) {
         if ((change->features & BIT(feature)) == 0) continue;
         buffer_append(&text, slice_of_text(separator));
         for (const char *at = clauses[feature][present >> feature & 1]; *at != 0; at++) {
@@ -87,7 +91,7 @@ static void doom_rows(struct migration_table *table) {
 void migration_change_end(struct migration_history *history, struct migration_change *change,
                           enum history_outcome outcome) {
     struct migration_table *table = &history->tables[change->table];
-    bool truncates = change->features == BIT(FEATURE_TRUNCATE);
+    bool truncates = change->features == BIT(MIGRATION_FEATURE_TRUNCATE);
     if (outcome == HISTORY_COMMITTED && !truncates) table->features ^= change->features;
     for (uint32_t id = 0; truncates && id < table->row_count; id++) {
         struct migration_row *row = &table->rows[id];
@@ -101,10 +105,10 @@ void migration_change_end(struct migration_history *history, struct migration_ch
 /* Draws the features for one statement. Constraints are drawn most often, because their jobs have
  * the most steps. */
 static uint32_t draw_features(struct migration_client *client) {
-    if (chance(client, 0.06)) return BIT(FEATURE_TRUNCATE);
-    if (chance(client, 0.2)) return BIT(FEATURE_FOREIGN_KEY);
-    uint32_t features = (uint32_t)BIT(below(client, FEATURE_COUNT));
-    while (chance(client, 0.3)) features |= (uint32_t)BIT(below(client, FEATURE_COUNT));
+    if (chance(client, 0.06)) return BIT(MIGRATION_FEATURE_TRUNCATE);
+    if (chance(client, 0.2)) return BIT(MIGRATION_FEATURE_FOREIGN_KEY);
+    uint32_t features = (uint32_t)BIT(below(client, MIGRATION_FEATURE_COUNT));
+    while (chance(client, 0.3)) features |= (uint32_t)BIT(below(client, MIGRATION_FEATURE_COUNT));
     return features;
 }
 
@@ -119,7 +123,7 @@ static void change_table(struct migration_client *client, struct migration_chang
     uint32_t features = draw_features(client) & ~open_features(history, table);
     if (features == 0) return;
     *change = (struct migration_change){table, features, 0, (uint64_t)answer.numbers[0]};
-    if (features == BIT(FEATURE_TRUNCATE)) doom_rows(&history->tables[table]);
+    if (features == BIT(MIGRATION_FEATURE_TRUNCATE)) doom_rows(&history->tables[table]);
     client->sql_client.options.common.history->changes +=
         sql_run_text(&answer, statement_of(client, change));
     if (outcome_of(&answer) == HISTORY_IN_DOUBT)
@@ -159,7 +163,8 @@ static struct migration_row *draw_row(struct migration_client *client, uint32_t 
         &table->rows[below(client, table->row_count + 1) % MIGRATION_ROWS_MAX];
     bool is_free = row < &table->rows[table->row_count] && row->fate == ROW_KEPT &&
                    row->value == row->next_value;
-    bool is_truncated = (open_features(client->history, number) & BIT(FEATURE_TRUNCATE)) != 0;
+    bool is_truncated =
+        (open_features(client->history, number) & BIT(MIGRATION_FEATURE_TRUNCATE)) != 0;
     if (is_free && !is_truncated && chance(client, 0.7)) return row;
     if (table->row_count == MIGRATION_ROWS_MAX) return NULL;
     row = &table->rows[table->row_count++];

@@ -126,19 +126,22 @@ static void start_foreign(struct mix_up *mix_up, struct mix_up_counts *counts) {
 
 void mix_up_run(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts) {
     struct mix_up mix_up = {.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
-    random_open(&mix_up.random, seed ^ 0x1de7);
-    if (!random_chance(&mix_up.random, 0.2) || !outage_await_in_sync(sim_cluster)) return;
+    mix_up.random = seed_stream(seed, "mix up actions");
+    const bool *has = sim_cluster_options(sim_cluster)->has;
     mix_up.store =
         (uint32_t)random_below(&mix_up.random, sim_cluster_options(sim_cluster)->store_count);
     mix_up.process = sim_cluster_process_of_store(sim_cluster, mix_up.store);
     mix_up.disk = sim_disk_of(mix_up.sim, mix_up.process);
     mix_up.wrong = sim_disk_open(mix_up.sim);
     mix_up.right = sim_disk_open(mix_up.sim);
-    if (random_chance(&mix_up.random, 0.7))
+    if (has[FEATURE_OLD_COPY] && outage_await_in_sync(sim_cluster)) {
         start_stale_first(&mix_up, counts);
-    else
+        outage_start_all(sim_cluster);
+    }
+    if (has[FEATURE_FOREIGN_COPY] && outage_await_in_sync(sim_cluster)) {
         start_foreign(&mix_up, counts);
-    outage_start_all(sim_cluster);
+        outage_start_all(sim_cluster);
+    }
     sim_disk_close(mix_up.wrong);
     sim_disk_close(mix_up.right);
 }
@@ -187,10 +190,7 @@ static void start_unrecognized_first(struct mix_up *mix_up) {
 void mix_up_run_last(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct mix_up mix_up = {.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
-    random_open(&mix_up.random, seed ^ 0x1de8);
-    bool is_one_group = options->store_count > 1 && options->store_count == options->replica_count;
-    /* A seed with DDL clients has a last phase of its own, which needs the true directories. */
-    if (!is_one_group || options->has_ddl_clients || !random_chance(&mix_up.random, 0.25)) return;
+    mix_up.random = seed_stream(seed, "recent copy actions");
     if (!outage_is_in_sync(sim_cluster) || sim_state(mix_up.sim, 0) != SIM_UP) return;
     mix_up.store = (uint32_t)random_below(&mix_up.random, options->store_count);
     mix_up.process = sim_cluster_process_of_store(sim_cluster, mix_up.store);

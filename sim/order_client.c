@@ -239,7 +239,7 @@ static void scan_in_branch(struct order_client *client) {
     uint32_t low = (uint32_t)random_below(random, KEY_END / 2);
     struct shared_scan scan = {.span = {low, low + (uint32_t)random_below(random, KEY_END / 2)},
                                .is_by_primary_key = random_chance(random, 0.6)};
-    uint32_t branch = ++client->history->branch_count;
+    uint32_t branch = ORDER_BRANCH_FIRST + client->history->branch_count++;
     if (!sql_run(&answer, "XA START '%u', '', %u", branch, branch)) return;
     client->history->watched_branches[client->sql_node] = branch;
     bool is_whole = sum_span(&answer, &scan, "FOR SHARE", &scan.sums);
@@ -256,6 +256,7 @@ static void scan_in_branch(struct order_client *client) {
 
 static void note_returned_branch(struct sql_client *sql_client, const int64_t *numbers) {
     struct order_client *client = order_client_of(sql_client);
+    if (numbers[0] < ORDER_BRANCH_FIRST) return;
     for (uint32_t sql_node = 0; sql_node < ORDER_SQL_NODES_MAX; sql_node++)
         if (client->history->watched_branches[sql_node] == numbers[0]) return;
     client->abandoned_branch = (uint32_t)numbers[0];

@@ -22,6 +22,7 @@
 /* The number of these clients in each SQL daemon. The first one runs scans with shared locks, and
  * the others lock rows in key order. */
 #define ORDER_CLIENT_COUNT  3
+#define ORDER_BRANCH_FIRST  1000000 /* Lower numbers name the XA branches of sim/xa_client.h. */
 #define ORDER_SQL_NODES_MAX 2
 /* A SQL daemon has fewer requests than this in flight, and the low bits of their ids differ
  * (RPC-1). The ids can therefore index an array. */

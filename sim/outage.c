@@ -189,9 +189,8 @@ static enum outage outage_choose(const struct sim_cluster_options *options, stru
 }
 
 void outage_run(struct sim_cluster *sim_cluster, uint64_t seed, struct outage_counts *counts) {
-    struct random random;
     uint32_t undecided;
-    random_open(&random, seed ^ 0x7219);
+    struct random random = seed_stream(seed, "outage actions");
     enum outage outage = outage_choose(sim_cluster_options(sim_cluster), &random);
     if (outage == OUTAGE_NONE || !outage_await_in_sync(sim_cluster)) return;
     outage_wait(sim_cluster, LOAD_US);

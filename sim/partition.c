@@ -106,8 +106,7 @@ static void cycle_power(struct sim_cluster *sim_cluster, uint32_t host, struct r
 
 void partition_run(struct sim_cluster *sim_cluster, struct partition_counts *counts) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
-    struct random random;
-    random_open(&random, options->seed ^ 0x9a27);
+    struct random random = seed_stream(options->seed, "partition actions");
     if (options->host_count == 1) return;
     run_for(sim_cluster_sim(sim_cluster), CALM_US);
     if (!outage_await_in_sync(sim_cluster)) return;

@@ -30,22 +30,19 @@ struct planned {
 };
 
 void planned_draw(struct sim_cluster_options *options) {
-    struct random random;
-    random_open(&random, options->seed ^ 0x91a7);
-    uint32_t groups = random_chance(&random, 0.3) ? 2 : 1;
+    uint32_t groups = options->has[FEATURE_TWO_GROUPS] ? 2 : 1;
     options->replica_count = 2;
     options->host_count = HOST_COUNT;
     options->founder_count = (uint16_t)(2 * groups);
     options->store_count = (uint16_t)(HOST_COUNT * groups);
     for (uint32_t i = 0; i < options->store_count; i++)
         options->store_hosts[i] = (uint8_t)(i / groups);
-    options->shards_per_group = (uint16_t)random_range(&random, 1, 3);
+    options->shards_per_group = seed_range(options->seed, "shards", 1, 3);
     options->standby_count = CONTROLLER_COUNT - 1;
-    options->has_external_store = random_chance(&random, 0.25);
+    options->has_external_store = seed_chance(options->seed, "external store", 0.25);
     options->sql_node_count = 2;
     options->client_count = MIN(options->client_count, 2);
     options->oltp_client_count = MIN(options->oltp_client_count, 1);
-    options->has_link_cuts = false;
     options->dictionary_part_bytes = 0;
     /* The scaled-down limit of a learner's lag would make commits wait for it on purpose. */
     options->log_held_bytes = 0;
@@ -54,7 +51,7 @@ void planned_draw(struct sim_cluster_options *options) {
                             .delay_us_max = 300,
                             .published_term_rate = options->faults.published_term_rate,
                             .disk_us_min = 30,
-                            .disk_us_max = 400u << random_below(&random, 3)};
+                            .disk_us_max = seed_doubled(options->seed, "disk latency", 400, 2)};
 }
 
 /* ---- waiting ---- */
@@ -253,7 +250,7 @@ void planned_run(struct members *members, struct planned_counts *counts) {
                               .sim = members->sim,
                               .history = sim_cluster_history(members->sim_cluster)};
     struct history_probes *probes = &planned.history->probes;
-    random_open(&planned.random, sim_cluster_options(planned.sim_cluster)->seed ^ 0x91a8);
+    planned.random = seed_stream(sim_cluster_options(planned.sim_cluster)->seed, "planned actions");
     sim_config_store_interrupt(sim_config_store_of(planned.sim), 0);
     members_start_all(members);
     planned_begin(&planned, "the start");

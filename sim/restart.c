@@ -15,6 +15,7 @@
 #define LATE_US_MAX        20000
 #define PROPOSING          5 /* This is HAND_OVER_PROPOSING. */
 #define ORDERLY_COUNT      2
+#define LATE_COUNT         2
 #define DISTURBED_COUNT    3
 
 struct restarts {
@@ -197,11 +198,10 @@ static bool restart_late(struct restarts *restarts) {
     return is_late;
 }
 
-void restart_run(struct sim_cluster *sim_cluster, uint32_t late_count,
-                 struct restart_counts *counts) {
+void restart_run(struct sim_cluster *sim_cluster, struct restart_counts *counts) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct restarts restarts = {.sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster)};
-    random_open(&restarts.random, options->seed ^ 0x4e57);
+    restarts.random = seed_stream(options->seed, "restart actions");
     if (options->replica_count == 1) return;
     for (uint32_t i = 0; i < options->sql_node_count; i++) sim_cluster_work(sim_cluster, i);
     if (!await_calm(&restarts)) return;
@@ -210,6 +210,6 @@ void restart_run(struct sim_cluster *sim_cluster, uint32_t late_count,
         if (!restart_orderly(&restarts)) return;
     for (uint32_t i = 0; i < DISTURBED_COUNT && outage_await_in_sync(sim_cluster); i++)
         counts->disturbed += restart_disturbed(&restarts);
-    for (uint32_t i = 0; i < late_count && outage_await_in_sync(sim_cluster); i++)
+    for (uint32_t i = 0; i < LATE_COUNT && outage_await_in_sync(sim_cluster); i++)
         counts->disturbed += restart_late(&restarts);
 }

@@ -19,9 +19,7 @@ struct restart_counts {
     uint64_t disturbed; /* Faults that struck during a hand-over. */
 };
 
-/* All processes must be running, and the random faults must have stopped. `late_count` is the
- * number of restarts for RESTART-4. */
-void restart_run(struct sim_cluster *sim_cluster, uint32_t late_count,
-                 struct restart_counts *counts);
+/* All processes must be running, and the random faults must have stopped. */
+void restart_run(struct sim_cluster *sim_cluster, struct restart_counts *counts);
 
 #endif

@@ -18,7 +18,7 @@
  *       finish its audit in time is a violation.
  *   (RUN-2) With `replicated` durability, processes are killed but never lose power. That mode may
  *       lose commits if all replicas lose power (D5), and the checkers accept no loss. The
- *       exceptions are SCENARIO_POWER (sim/power.h), and phase 7, which checks only the dictionary.
+ *       exceptions are the feature `power` (sim/power.h), and phase 7, which checks only the dictionary.
  */
 #include "sim/run.h"
 
@@ -50,13 +50,13 @@
 /* The time that clients get to finish their writes before a partition begins. */
 #define WATCH_US       20000
 #define POWER_FAILURES 6
-#define LATE_ELECTIONS 2
 #define MOVE_CRASHES   8 /* The attempts in one seed to crash a process during a move. */
 #define JOB_CRASHES    6 /* The attempts in one seed to crash a process during a job. */
 
 struct run {
     struct sim_cluster *sim_cluster;
     struct sim *sim;
+    const bool *has; /* The features of the seed. */
     struct random random;
     uint64_t faults, daemon_pauses;
     uint64_t copy_crashes[COPY_STAGES];
@@ -118,7 +118,27 @@ static void all_up(struct run *run) {
     }
 }
 
-static void pause_for(struct run *run, uint32_t process, uint64_t us) {
+static uint32_t some_process(struct run *run) {
+    return (uint32_t)random_below(&run->random, sim_cluster_process_count(run->sim_cluster));
+}
+
+/* Returns the duration of a fault. Some are long enough to cause a failover. */
+static uint64_t some_duration_us(struct run *run) {
+    const uint64_t us = random_range(&run->random, 1000, 400000);
+    return random_chance(&run->random, 0.4) ? us + SILENCE_US : us;
+}
+
+static void some_down(struct run *run) { process_down(run, some_process(run)); }
+
+static void break_connections(struct run *run) {
+    const uint32_t process = some_process(run);
+    if (sim_state(run->sim, process) == SIM_UP) sim_break_connections(run->sim, process);
+    run->faults++;
+}
+
+static void pause_process(struct run *run) {
+    const uint32_t process = some_process(run);
+    const uint64_t us = some_duration_us(run);
     if (sim_state(run->sim, process) != SIM_UP) return;
     sim_pause(run->sim, process);
     run->faults++;
@@ -126,7 +146,9 @@ static void pause_for(struct run *run, uint32_t process, uint64_t us) {
     if (sim_state(run->sim, process) == SIM_PAUSED) sim_resume(run->sim, process);
 }
 
-static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
+static void cut_link(struct run *run) {
+    const uint32_t from = some_process(run), to = some_process(run);
+    const uint64_t us = some_duration_us(run);
     if (from == to) return;
     sim_cut(run->sim, from, to, SIM_CUT);
     run->faults++;
@@ -142,7 +164,8 @@ static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
  * because a write would block and the client would never see a stale value. In a variant, the
  * daemon loses only its link to the controller. It then still reads from the old primary, but the
  * new one can tell it that the term is over. */
-static void partition_for(struct run *run, uint64_t us) {
+static void isolate_minority(struct run *run) {
+    const uint64_t us = some_duration_us(run) + SILENCE_US;
     struct sim *sim = run->sim;
     const struct sim_cluster_options *sim_cluster = sim_cluster_options(run->sim_cluster);
     uint32_t store = (uint32_t)random_below(&run->random, sim_cluster->store_count);
@@ -169,10 +192,6 @@ static void partition_for(struct run *run, uint64_t us) {
     sim_cluster_work(run->sim_cluster, sql_node);
     for (uint32_t a = 0; a < sim_cluster_process_count(run->sim_cluster); a++)
         if (((minority >> a) & 1) != 0) sim_break_connections(sim, a);
-}
-
-static uint32_t some_process(struct run *run) {
-    return (uint32_t)random_below(&run->random, sim_cluster_process_count(run->sim_cluster));
 }
 
 /* Keeps a storage node down until it needs a full copy of its shards, restarts it, and ends it
@@ -218,7 +237,8 @@ static void corrupt_disk(struct run *run) {
 }
 
 /* Fills or stalls the disk of a storage node. Some stalls are long enough to be detected (R10). */
-static void trouble_disk(struct run *run, uint64_t us) {
+static void trouble_disk(struct run *run) {
+    const uint64_t us = some_duration_us(run);
     uint32_t store =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
     uint32_t process = sim_cluster_process_of_store(run->sim_cluster, store);
@@ -314,39 +334,35 @@ static void down_in_move(struct run *run) {
     all_up(run);
 }
 
+static const struct {
+    enum feature feature;
+    uint32_t weight;
+    void (*inject)(struct run *run);
+} random_faults[] = {
+    {FEATURE_CRASHES, 12, some_down},
+    {FEATURE_HOST_CRASHES, 6, host_down},
+    {FEATURE_HOST_CRASHES, 1, all_down},
+    {FEATURE_COPY_CRASHES, 6, copy_down},
+    {FEATURE_COMMIT_CRASHES, 3, sql_node_down_in_commit},
+    {FEATURE_CHANGE_CRASHES, 3, controller_down_in_change},
+    {FEATURE_CHANGE_CRASHES, 6, down_in_dictionary_write},
+    {FEATURE_PAUSES, 3, pause_process},
+    {FEATURE_SHORT_CUTS, 3, cut_link},
+    {FEATURE_SHORT_CUTS, 3, break_connections},
+    {FEATURE_MINORITIES, 6, isolate_minority},
+    {FEATURE_BIT_FLIPS, 3, corrupt_disk},
+    {FEATURE_BAD_DISKS, 3, trouble_disk},
+};
+
+/* Injects one of the faults that the seed has, which it chooses by weighted reservoir sampling. */
 static void one_fault(struct run *run) {
-    uint32_t process = some_process(run);
-    uint64_t us = random_range(&run->random, 1000, 400000);
-    /* Make the fault long enough to cause a failover. */
-    if (random_chance(&run->random, 0.4)) us += SILENCE_US;
-    switch (random_below(&run->random, 20)) {
-    case 0:
-    case 1:
-    case 2:
-    case 3: process_down(run, process); break;
-    case 4: pause_for(run, process, us); break;
-    case 5: cut_for(run, process, some_process(run), us); break;
-    case 6:
-        if (sim_state(run->sim, process) == SIM_UP) sim_break_connections(run->sim, process);
-        run->faults++;
-        break;
-    case 7:
-        if (random_chance(&run->random, 0.3)) all_down(run);
-        break;
-    case 8:
-    case 15: partition_for(run, us + SILENCE_US); break;
-    case 9:
-    case 10: copy_down(run); break;
-    case 11: corrupt_disk(run); break;
-    case 12: trouble_disk(run, us); break;
-    case 13: controller_down_in_change(run); break;
-    case 14: sql_node_down_in_commit(run); break;
-    case 16:
-    case 17: host_down(run); break;
-    case 18:
-    case 19: down_in_dictionary_write(run); break;
-    default: break;
+    uint32_t total = 0, chosen = 0;
+    for (uint32_t i = 0; i < ARRAY_COUNT(random_faults); i++) {
+        if (!run->has[random_faults[i].feature]) continue;
+        total += random_faults[i].weight;
+        if (random_below(&run->random, total) < random_faults[i].weight) chosen = i;
     }
+    if (total > 0) random_faults[chosen].inject(run);
 }
 
 /* Restarts each process that is down, with a probability of one half. */
@@ -358,19 +374,17 @@ static void some_up(struct run *run) {
 }
 
 static void busy(struct run *run) {
-    bool aims_at_moves = sim_cluster_options(run->sim_cluster)->bucket_mode == BUCKETS_CRASHES;
+    bool aims_at_moves = run->has[FEATURE_MOVE_CRASHES];
     for (uint32_t i = 0; aims_at_moves && i < MOVE_CRASHES; i++) down_in_move(run);
-    if (sim_cluster_options(run->sim_cluster)->has_migration_clients) down_in_jobs(run);
+    if (run->has[FEATURE_MIGRATIONS]) down_in_jobs(run);
     link_cuts_open(&run->link_cuts, run->sim_cluster);
     link_cuts_begin(&run->link_cuts);
-    if (sim_cluster_options(run->sim_cluster)->has_order_clients) store_down_under_scan(run);
+    if (run->has[FEATURE_LOCK_ORDER]) store_down_under_scan(run);
     bool changes_members = sim_cluster_options(run->sim_cluster)->founder_count != 0;
     uint64_t end_us = sim_now(run->sim) + (changes_members ? MEMBERS_BUSY_US : BUSY_US);
     if (sim_cluster_options(run->sim_cluster)->has_host_records)
         end_us = sim_now(run->sim) + (run->zones.hosts != NULL ? BUSY_US : HOSTS_BUSY_US);
-    if (sim_cluster_options(run->sim_cluster)->has_upgrades ||
-        sim_cluster_options(run->sim_cluster)->has_expiry_clients)
-        end_us += BUSY_US;
+    if (run->has[FEATURE_UPGRADES] || run->has[FEATURE_EXPIRY]) end_us += BUSY_US;
     while (sim_now(run->sim) < end_us) {
         members_step(&run->members);
         hosts_step(&run->joins);
@@ -409,17 +423,16 @@ static void busy_with_power_failures(struct run *run) {
 static void busy_with_moves(struct run *run) {
     buckets_calm_begin(&run->buckets);
     while (elastic_step(&run->elastic)) run_until(run, sim_now(run->sim) + RECOVERY_US / 2);
-    if (!sim_cluster_options(run->sim_cluster)->is_elastic)
-        run_until(run, sim_now(run->sim) + BUSY_US);
+    if (!run->has[FEATURE_ELASTIC]) run_until(run, sim_now(run->sim) + BUSY_US);
     buckets_await_cut_overs(&run->buckets, 1);
     buckets_calm_end(&run->buckets);
 }
 
 /* Injects faults until the cluster has gone through its sizes. They come less often than in other
  * worlds, because a change of size takes many steps that each need a working cluster. */
-static void busy_with_sizes(struct run *run, enum scenario scenario) {
-    bool aims_at_moves = sim_cluster_options(run->sim_cluster)->bucket_mode == BUCKETS_CRASHES;
-    uint64_t end_us = scenario == SCENARIO_LARGE ? UINT64_MAX : sim_now(run->sim) + SIZES_BUSY_US;
+static void busy_with_sizes(struct run *run) {
+    bool aims_at_moves = run->has[FEATURE_MOVE_CRASHES] || run->has[FEATURE_LARGE];
+    uint64_t end_us = run->has[FEATURE_LARGE] ? UINT64_MAX : sim_now(run->sim) + SIZES_BUSY_US;
     while (sim_now(run->sim) < end_us && elastic_step(&run->elastic)) {
         binlogs_step(&run->binlogs);
         if (aims_at_moves) {
@@ -430,7 +443,7 @@ static void busy_with_sizes(struct run *run, enum scenario scenario) {
             run_until(run, sim_now(run->sim) + random_range(&run->random, 1000, RECOVERY_US));
             all_up(run);
         }
-        bool is_hasty = aims_at_moves && scenario != SCENARIO_LARGE;
+        bool is_hasty = aims_at_moves && !run->has[FEATURE_LARGE];
         run_until(run, sim_now(run->sim) +
                            random_below(&run->random, is_hasty ? RECOVERY_US : SILENCE_US));
     }
@@ -449,13 +462,12 @@ static void wait_for_first_commits(struct run *run) {
     }
 }
 
-/* Adds a long outage to some of the seeds that run schema changes (V11). */
+/* Adds a long outage if the seed runs schema changes (V11). */
 static void interrupt_jobs(struct run *run) {
     const struct sim_cluster_options *options = sim_cluster_options(run->sim_cluster);
-    bool has_jobs = options->has_applier_clients || options->has_migration_clients ||
-                    options->has_rebuild_clients || options->has_ddl_clients;
-    if (has_jobs && random_chance(&run->random, 0.4))
-        job_crash_long_outage(run->sim_cluster, &run->random, &run->job_crashes);
+    bool has_jobs = options->has[FEATURE_APPLIER] || options->has[FEATURE_MIGRATIONS] ||
+                    options->has[FEATURE_REBUILD] || options->has[FEATURE_DDL];
+    if (has_jobs) job_crash_long_outage(run->sim_cluster, &run->random, &run->job_crashes);
 }
 
 /* Stops the clients and runs the audit. Reports a violation if that takes too long (RUN-1). */
@@ -484,7 +496,6 @@ static void lose_power_after_change(struct run *run) {
     const struct sim_cluster_options *options = sim_cluster_options(run->sim_cluster);
     const struct dictionary_checker *dictionary = sim_cluster_dictionary(run->sim_cluster);
     struct history *history = sim_cluster_history(run->sim_cluster);
-    if (!options->has_ddl_clients || options->durability != DURABILITY_REPLICATED) return;
     if (history->only != FOUND_NOTHING && history->only != FOUND_DICTIONARY) return;
     history->only = FOUND_DICTIONARY;
     for (uint32_t i = 0; i < options->sql_node_count; i++) sim_cluster_work(run->sim_cluster, i);
@@ -500,6 +511,7 @@ static void lose_power_after_change(struct run *run) {
 
 static void collect_faults(const struct run *run, struct seed_result *result_out) {
     result_out->lost_tails = sim_cluster_checker(run->sim_cluster)->lost_tails;
+    result_out->variants = sim_cluster_variant_history(run->sim_cluster)->applied_count;
     result_out->partitions = run->partitions;
     result_out->restarts = run->restarts;
     result_out->planned = run->planned;
@@ -583,85 +595,53 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
     snprintf(result_out->violation, sizeof result_out->violation, "%s", history->violation);
 }
 
-/* These faults rely on groups whose members never change. */
-static void run_scripted_faults(struct run *run, const struct run_options *options,
-                                struct outage_counts *outages) {
+static void run_scripted_faults(struct run *run, struct outage_counts *outages) {
+    const uint64_t seed = sim_cluster_options(run->sim_cluster)->seed;
     elections_finish(&run->elections);
-    /* The following checks lose logs on purpose, or allow no time for the binlog's clients. */
-    if (sim_cluster_options(run->sim_cluster)->stream_count > 0) return;
-    interrupt_jobs(run);
-    if (sim_cluster_options(run->sim_cluster)->has_ddl_clients)
+    if (run->has[FEATURE_JOB_OUTAGE]) interrupt_jobs(run);
+    if (run->has[FEATURE_DAEMON_PAUSE])
         run->daemon_pauses += daemon_pause_run(run->sim_cluster, &run->random);
-    disk_trouble_run(run->sim_cluster, options->seed, options->scenario);
-    outage_run(run->sim_cluster, options->seed, outages);
-    if (options->scenario == SCENARIO_PARTITIONS || random_chance(&run->random, 0.15))
-        partition_run(run->sim_cluster, &run->partitions);
-    if (options->scenario == SCENARIO_RESTARTS || options->seed % 16 == 0)
-        restart_run(run->sim_cluster, options->scenario == SCENARIO_RESTARTS ? LATE_ELECTIONS : 0,
-                    &run->restarts);
-    mix_up_run(run->sim_cluster, options->seed, &run->mix_ups);
-    disaster_run(run->sim_cluster, options->seed, &run->disasters);
+    if (run->has[FEATURE_DISK_TROUBLE]) disk_trouble_run(run->sim_cluster, seed);
+    if (run->has[FEATURE_OUTAGE]) outage_run(run->sim_cluster, seed, outages);
+    if (run->has[FEATURE_PARTITIONS]) partition_run(run->sim_cluster, &run->partitions);
+    if (run->has[FEATURE_RESTARTS]) restart_run(run->sim_cluster, &run->restarts);
+    mix_up_run(run->sim_cluster, seed, &run->mix_ups);
+    if (run->has[FEATURE_DISASTER]) disaster_run(run->sim_cluster, seed, &run->disasters);
 }
 
-/* Draws the cluster of a seed, and replaces a world that borrows the clients of others by the
- * chosen one. The result does not depend on the planted fault, so a seed can be compared with and
- * without it. */
-static struct sim_cluster_options draw_cluster(struct run *run, struct run_options *options) {
-    enum bucket_mode mode = BUCKETS_STAY;
-    if (options->moves_buckets) mode = options->seed % 2 == 0 ? BUCKETS_FAULTS : BUCKETS_CRASHES;
-    if (options->scenario == SCENARIO_BUCKETS)
-        options->scenario = buckets_choose(options->seed, &mode);
-    const bool has_binlog = options->scenario == SCENARIO_BINLOG;
-    if (has_binlog) options->scenario = binlogs_choose(options->seed, &mode);
-    const enum scenario world = options->scenario;
-    const bool is_elastic = world == SCENARIO_ELASTIC || world == SCENARIO_LARGE;
-    if (is_elastic) options->scenario = elastic_choose(options->seed, world, &mode);
-    struct sim_cluster_options cluster = seed_options_draw(&run->random, options->scenario);
-    cluster.seed = options->seed;
-    cluster.fault = options->fault;
-    cluster.has_upgrades = options->scenario == SCENARIO_UPGRADES;
-    cluster.loses_power = options->scenario == SCENARIO_POWER;
-    elections_draw(&cluster, options->scenario);
-    if (options->scenario == SCENARIO_PLANNED) planned_draw(&cluster);
-    if (options->scenario == SCENARIO_ZONES) sim_zones_draw(&cluster);
-    if (is_elastic) elastic_draw(&cluster, world);
-    if (mode != BUCKETS_STAY) buckets_draw(&cluster, mode);
-    if (has_binlog) binlogs_draw(&cluster);
-    return cluster;
+static bool has_failed(struct run *run) {
+    return sim_cluster_history(run->sim_cluster)->found != FOUND_NOTHING;
 }
 
 /* Runs the phases 2 to 4. */
-static void run_faults(struct run *run, const struct run_options *options,
-                       struct outage_counts *outages) {
-    bool is_calm = sim_cluster_options(run->sim_cluster)->bucket_mode == BUCKETS_CALM;
-    bool is_elastic = sim_cluster_options(run->sim_cluster)->is_elastic;
+static void run_faults(struct run *run, struct outage_counts *outages) {
     buckets_begin(&run->buckets);
-    if (options->scenario != SCENARIO_PLANNED) elections_begin(&run->elections);
-    if (is_calm)
+    if (!run->has[FEATURE_PLANNED]) elections_begin(&run->elections);
+    if (run->has[FEATURE_CALM])
         busy_with_moves(run);
-    else if (is_elastic)
-        busy_with_sizes(run, options->scenario);
-    else if (options->scenario == SCENARIO_PLANNED)
+    else if (run->has[FEATURE_ELASTIC])
+        busy_with_sizes(run);
+    else if (run->has[FEATURE_PLANNED])
         planned_run(&run->members, &run->planned);
-    else if (options->scenario == SCENARIO_POWER)
+    else if (run->has[FEATURE_POWER])
         busy_with_power_failures(run);
     else
         busy(run);
+    if (has_failed(run)) return;
     sim_stop_faults(run->sim);
     all_up(run);
     upgrades_finish(&run->upgrades);
     buckets_await_cut_overs(&run->buckets, 1);
-    if (is_elastic)
+    if (run->has[FEATURE_ELASTIC])
         elastic_finish(&run->elastic);
-    else if (options->scenario == SCENARIO_MEMBERS)
+    else if (run->has[FEATURE_MEMBERS])
         members_finish(&run->members);
-    else if (options->scenario == SCENARIO_HOSTS)
+    else if (run->has[FEATURE_HOSTS])
         hosts_finish(&run->joins);
-    else if (options->scenario == SCENARIO_ZONES)
+    else if (run->has[FEATURE_ZONES])
         sim_zones_finish(&run->zones);
-    else if (options->scenario != SCENARIO_POWER && options->scenario != SCENARIO_PLANNED &&
-             !is_calm)
-        run_scripted_faults(run, options, outages);
+    else if (!run->has[FEATURE_PLANNED])
+        run_scripted_faults(run, outages);
     if (sim_cluster_options(run->sim_cluster)->stream_count > 0)
         buckets_order_until(&run->buckets, sim_now(run->sim));
     binlogs_settle(&run->binlogs);
@@ -679,37 +659,36 @@ static void run_checks(struct run *run) {
     if (job_count_running(run->sim_cluster) > 0)
         history_violation(sim_cluster_history(run->sim_cluster), FOUND_JOB,
                           "the idle controller still runs a schema change job");
-    if (options->stream_count > 0) return;
-    lose_power_after_change(run);
-    if (options->founder_count == 0)
+    if (run->has[FEATURE_LAST_BLACKOUT]) lose_power_after_change(run);
+    if (run->has[FEATURE_RECENT_COPY])
         mix_up_run_last(run->sim_cluster, options->seed, &run->mix_ups);
 }
 
-void run_seed(const struct run_options *given, struct seed_result *result_out) {
-    struct run_options options = *given;
-    struct run run = {0};
+void run_seed(const struct run_options *options, struct seed_result *result_out) {
+    struct sim_cluster_options cluster_options = seed_options_draw(options->seed, options->pins);
+    struct run run = {.has = cluster_options.has, .random = seed_stream(options->seed, "faults")};
     struct outage_counts outages = {0};
-    random_open(&run.random, options.seed ^ 0x5eed);
-    const struct sim_cluster_options cluster_options = draw_cluster(&run, &options);
+    cluster_options.fault = options->fault;
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
-    sim_cluster_history(run.sim_cluster)->only = options.only;
-    sim_cluster_history(run.sim_cluster)->expects_power_failures = cluster_options.loses_power;
-    if (options.prints_events) sim_print_events(run.sim);
+    sim_cluster_history(run.sim_cluster)->only = options->only;
+    sim_cluster_history(run.sim_cluster)->expects_power_failures =
+        cluster_options.has[FEATURE_POWER];
+    if (options->prints_events) sim_print_events(run.sim);
     elections_open(&run.elections, run.sim_cluster);
     members_open(&run.members, run.sim_cluster);
     hosts_open(&run.joins, run.sim_cluster);
-    if (cluster_options.has_zones) sim_zones_open(&run.zones, &run.joins);
+    if (cluster_options.has[FEATURE_ZONES]) sim_zones_open(&run.zones, &run.joins);
     upgrades_open(&run.upgrades, run.sim_cluster);
     elastic_open(&run.elastic, run.sim_cluster);
     buckets_open(&run.buckets, run.sim_cluster);
     binlogs_open(&run.binlogs, run.sim_cluster);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
-    if (cluster_options.has_zones) sim_zones_build(&run.zones);
-    run_faults(&run, &options, &outages);
-    run_checks(&run);
-    if (options.prints_events) sim_cluster_print(run.sim_cluster);
+    if (cluster_options.has[FEATURE_ZONES]) sim_zones_build(&run.zones);
+    run_faults(&run, &outages);
+    if (!has_failed(&run)) run_checks(&run);
+    if (options->prints_events) sim_cluster_print(run.sim_cluster);
     collect_result(&run, &outages, result_out);
     result_out->elections = run.elections.counts;
     elections_close(&run.elections);

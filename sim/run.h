@@ -24,10 +24,9 @@
 
 struct run_options {
     uint64_t seed;
-    enum scenario scenario;
+    const char *pins; /* The features that every seed has or lacks (sim/feature.h). */
     enum planted_fault fault;
-    enum found only;    /* If this is not FOUND_NOTHING, only this kind of violation counts. */
-    bool moves_buckets; /* Buckets move during the seed, whatever its world is. */
+    enum found only; /* If this is not FOUND_NOTHING, only this kind of violation counts. */
     bool prints_events;
 };
 
@@ -52,7 +51,7 @@ struct seed_result {
     uint64_t full_errors, cas_updates, large_commits, large_rollbacks, emptied;
     uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
-    uint64_t dropped_columns;
+    uint64_t dropped_columns, variants;
     uint64_t disk_refusals, unfit_blocks, stalled_disks, ranges_compared;
     /* Counters of the lock order workload (sim/order_client.h). */
     uint64_t ordered_commits, retractions, prepared_scans;
@@ -78,6 +77,6 @@ struct seed_result {
     struct restart_counts restarts;
 };
 
-void run_seed(const struct run_options *given, struct seed_result *result_out);
+void run_seed(const struct run_options *options, struct seed_result *result_out);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "cluster/expiry/expiry.h"
 #include "row/table/dictionary_table.h"
 
 #define WRITE_PAUSE_US_MAX   60000
@@ -232,6 +233,7 @@ static void sampler_turn(struct shop_client *client) {
     const struct txn_options options = {
         .isolation = ISOLATION_REPEATABLE_READ, .kind = TXN_EXPLICIT, .lock_wait_ms = 1000};
     struct txn *txn = txn_open(cluster, &sql_client->waiter, &options);
+    txn_set_expired(txn, EXPIRED_SHOWN); /* The binlog has a row until it is purged. */
     txn_begin_statement(txn);
     const bool is_whole = txn_take_snapshot(txn) == STATUS_OK &&
                           schema_is_of_snapshot(schema, txn, &sql_client->arena) &&

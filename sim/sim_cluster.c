@@ -82,7 +82,7 @@ static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *
         for (uint32_t k = 0; k < configuration->shard_count; k++)
             sim_cluster->history.term_sum += configuration->shards[k].term;
         level_checker_on_configuration(&sim_cluster->levels, configuration);
-        if (sim_cluster->options.bucket_mode != BUCKETS_STAY)
+        if (sim_cluster->options.has[FEATURE_BUCKETS])
             bucket_checker_on_configuration(&sim_cluster->bucket_checker, configuration);
         lock_history_on_configuration(&sim_cluster->lock_history, configuration);
         members_checker_on_configuration(&sim_cluster->members_checker, &sim_cluster->history,
@@ -99,7 +99,7 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     election_checker_observe(&sim_cluster->election_checker, &sim_cluster->history, message,
                              effects);
     if (node < NODE_STORAGE_FIRST) count_deaths(sim_cluster, effects);
-    if (node_is_storage(node) && sim_cluster->options.bucket_mode != BUCKETS_STAY) {
+    if (node_is_storage(node) && sim_cluster->options.has[FEATURE_BUCKETS]) {
         bucket_checker_on_step(&sim_cluster->bucket_checker, node);
         sim_cluster->bucket_history.cut_over_count = sim_cluster->bucket_checker.cut_over_count;
     }
@@ -114,7 +114,7 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     if (node_is_sql(node) && message != NULL && message->header.kind == MESSAGE_DICTIONARY)
         dictionary_checker_compare(&sim_cluster->dictionary_checker, &sim_cluster->history,
                                    sim_cluster_cluster(sim_cluster, node - NODE_SQL_FIRST));
-    if (node_is_sql(node) && sim_cluster->options.has_order_clients)
+    if (node_is_sql(node) && sim_cluster->options.has[FEATURE_LOCK_ORDER])
         order_history_on_step(&sim_cluster->order_history, &sim_cluster->history,
                               node - NODE_SQL_FIRST, message, effects);
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
@@ -185,7 +185,7 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
     sim_cluster->bucket_checker.history = &sim_cluster->history;
     sim_cluster->bucket_checker.sim = sim_cluster->sim;
     sim_cluster->bucket_checker.store_count = options->store_count;
-    sim_cluster->levels.history = options->has_upgrades ? &sim_cluster->history : NULL;
+    sim_cluster->levels.history = options->has[FEATURE_UPGRADES] ? &sim_cluster->history : NULL;
     sim_cluster->levels.source = sim_cluster_scratch();
     sim_observe(sim_cluster->sim, sim_cluster_observe, sim_cluster);
     for (uint32_t i = 0; i <= options->standby_count; i++) {
@@ -241,6 +241,9 @@ const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *si
 }
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->xa_history;
+}
+const struct variant_history *sim_cluster_variant_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->variant_history;
 }
 struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster) {
     return &sim_cluster->nearest_history;
@@ -394,16 +397,16 @@ void sim_cluster_audit(struct sim_cluster *sim_cluster) {
     sim_cluster_set_phase(sim_cluster, WORKLOAD_AUDIT);
 }
 bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
-    if (sim_cluster->options.has_xa_clients && !sim_cluster->xa_history.is_audited) return false;
-    if (sim_cluster->options.has_lock_clients && !sim_cluster->lock_history.is_audited)
+    if (sim_cluster->options.has[FEATURE_XA] && !sim_cluster->xa_history.is_audited) return false;
+    if (sim_cluster->options.has[FEATURE_NAMED_LOCKS] && !sim_cluster->lock_history.is_audited)
         return false;
-    if (sim_cluster->options.has_order_clients && !sim_cluster->order_history.is_audited)
+    if (sim_cluster->options.has[FEATURE_LOCK_ORDER] && !sim_cluster->order_history.is_audited)
         return false;
-    if (sim_cluster->options.has_column_clients && !sim_cluster->column_history.is_audited)
+    if (sim_cluster->options.has[FEATURE_COLUMNS] && !sim_cluster->column_history.is_audited)
         return false;
-    if (sim_cluster->options.has_migration_clients && !sim_cluster->migration_history.is_audited)
+    if (sim_cluster->options.has[FEATURE_MIGRATIONS] && !sim_cluster->migration_history.is_audited)
         return false;
-    if (sim_cluster->options.has_expiry_clients && !sim_cluster->is_expiry_audited) return false;
+    if (sim_cluster->options.has[FEATURE_EXPIRY] && !sim_cluster->is_expiry_audited) return false;
     bool is_oltp_audited =
         sim_cluster->options.oltp_client_count == 0 || sim_cluster->oltp_history.is_audited;
     bool is_bulk_audited =

@@ -20,6 +20,7 @@
 #include "sim/ddl_client.h"
 #include "sim/dictionary_checker.h"
 #include "sim/election_checker.h"
+#include "sim/feature.h"
 #include "sim/history.h"
 #include "sim/level_checker.h"
 #include "sim/lock_client.h"
@@ -31,6 +32,7 @@
 #include "sim/rebuild_client.h"
 #include "sim/shop_client.h"
 #include "sim/sim.h"
+#include "sim/variant_client.h"
 #include "sim/xa_client.h"
 #include "storage/inspect.h"
 #include "storage/storage.h"
@@ -40,16 +42,9 @@
 #define SIM_CLUSTER_STREAMS_MAX   12
 #define SIM_CLUSTER_CLIENTS_MAX   8 /* The most clients of one workload in each SQL daemon. */
 
-/* Whether buckets move during a seed, and what goes wrong meanwhile (sim/buckets.h). */
-enum bucket_mode {
-    BUCKETS_STAY,
-    BUCKETS_CALM,    /* Nothing fails, so no client may notice the moves. */
-    BUCKETS_FAULTS,  /* The faults of the seed's world strike at random times. */
-    BUCKETS_CRASHES, /* In addition, processes end at chosen steps of a move. */
-};
-
 struct sim_cluster_options {
     uint64_t seed;
+    bool has[FEATURE_COUNT];
     uint16_t store_count, replica_count, shards_per_group, sql_node_count;
     /* The controllers after the first, which are on the following hosts (sim/election.h). */
     uint16_t standby_count;
@@ -66,32 +61,15 @@ struct sim_cluster_options {
     uint8_t store_hosts[SIM_CLUSTER_STORES_MAX];
     /* The later hosts join with tokens, and get their nodes from the controller (sim/hosts.h). */
     bool has_host_records;
-    bool has_zones; /* Those hosts are in zones, and none leaves (sim/zones.h). */
     /* The numbers of key-value clients (sim/workload.h), OLTP clients and bulk clients in each SQL
      * daemon. */
     uint16_t client_count, oltp_client_count, bulk_client_count;
-    bool has_xa_clients, has_lock_clients, has_order_clients, has_column_clients;
     uint32_t order_run_length; /* See struct order_client. */
-    bool has_cache_clients;
-    bool has_monitor_clients;
-    bool has_rebuild_clients, has_nearest_clients, has_lookup_clients, has_replicated_clients;
-    bool has_key_clients, has_expiry_clients;
-    bool has_applier_clients;
-    bool has_backup_clients;
-    bool has_upgrades;          /* The nodes begin with old programs (sim/upgrade.h). */
-    bool has_migration_clients; /* Also aims crashes at schema change jobs (sim/job_crash.h). */
-    bool has_link_cuts;         /* Enables long cuts of single links (sim/link_cut.h). */
-    enum bucket_mode bucket_mode;
-    bool has_bucket_clients;
-    bool is_elastic;  /* The controller forms and dissolves node groups (sim/elastic.h). */
-    bool loses_power; /* Acknowledged commits may be lost (sim/power.h). */
     /* The stream nodes, which are on the first hosts (sim/binlog.h), and two of their options. */
     uint16_t stream_count;
     uint64_t stream_window_bytes, stream_checkpoint_us;
     enum durability durability;
     enum planted_fault fault;
-    bool has_cycle_clients; /* Only together with has_ddl_clients. */
-    bool has_ddl_clients;   /* Also enables a long pause of one SQL daemon (sim/daemon_pause.h). */
     struct sim_faults faults;
     /* The next fields are passed to the storage nodes. See struct store_options. */
     size_t memory_bytes;
@@ -122,6 +100,7 @@ struct sim *sim_cluster_sim(struct sim_cluster *sim_cluster);
 struct history *sim_cluster_history(struct sim_cluster *sim_cluster);
 const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *sim_cluster);
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
+const struct variant_history *sim_cluster_variant_history(const struct sim_cluster *sim_cluster);
 struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);

@@ -41,6 +41,7 @@ struct sim_cluster {
     struct nearest_history nearest_history;
     struct bucket_history bucket_history;
     struct binlog_history binlog_history;
+    struct variant_history variant_history;
     struct checker checker;
     struct bucket_checker bucket_checker;
     struct dictionary_checker dictionary_checker;

@@ -18,7 +18,8 @@
 #include "sim/upgrade.h"
 
 /* The wall clock time that sessions see when a simulation begins. */
-#define WALL_US ((uint64_t)1700000000000000)
+#define WALL_US         ((uint64_t)1700000000000000)
+#define SQL_CLIENTS_MAX 128 /* Enough for all workloads at once. */
 
 struct sql_node_machine {
     struct sim_cluster_node *node;
@@ -52,8 +53,9 @@ struct sql_node_machine {
     struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
     struct applier_client applier_client;
     struct shop_client shop_clients[SHOP_ROLE_COUNT];
+    struct variant_client variant_client;
     /* Points to the SQL clients of all workloads above. */
-    struct sql_client *sql_clients[4 * SIM_CLUSTER_CLIENTS_MAX];
+    struct sql_client *sql_clients[SQL_CLIENTS_MAX];
     uint32_t sql_client_count;
     bool is_open; /* True once the accounts are loaded, so that sessions can start. */
 };
@@ -67,6 +69,8 @@ static struct sql_client_options sql_client_options(struct sql_node_machine *sql
                                          .server = sql_node->server,
                                          .is_open = &sql_node->is_open,
                                          .connection_id = first_id + sql_node->sql_client_count};
+    CHECK(sql_node->sql_client_count < SQL_CLIENTS_MAX);
+    options.draws_settings = sql_node->node->sim_cluster->options.has[FEATURE_SETTINGS];
     options.common.seed = common->seed * 37 + sql_node->sql_client_count;
     options.common.makes_tables = sql_node->node->index == 0 && place == 0;
     options.common.audits = sql_node->node->index == 0 && place == 0;
@@ -77,23 +81,23 @@ static void sql_node_open_ddl(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
-    for (uint32_t i = 0; options->has_ddl_clients && i < DDL_ROLE_COUNT; i++) {
+    for (uint32_t i = 0; options->has[FEATURE_DDL] && i < DDL_ROLE_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         ddl_client_open(&sql_node->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
                         (enum ddl_role)i);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->ddl_clients[i].sql_client;
     }
-    if (options->has_ddl_clients) {
+    if (options->has[FEATURE_DDL]) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
         atomicity_client_open(&sql_node->atomicity_client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->atomicity_client;
     }
-    if (options->has_upgrades) {
+    if (options->has[FEATURE_UPGRADES]) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
         upgrade_client_open(&sql_node->upgrade_client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->upgrade_client;
     }
-    for (uint32_t i = 0; options->has_cycle_clients && i < CYCLE_CLIENT_COUNT; i++) {
+    for (uint32_t i = 0; options->has[FEATURE_CYCLES] && i < CYCLE_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         struct cycle_client *client = &sql_node->cycle_clients[i];
         cycle_client_open(client, &sql_client, &sim_cluster->cycle_history);
@@ -246,10 +250,23 @@ static void sql_node_open_shop_clients(struct sql_node_machine *sql_node,
     }
 }
 
+static void sql_node_open_variant_client(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    struct variant_client *client = &sql_node->variant_client;
+    if (sql_node->node->index != 0) return;
+    const struct sql_client_options options = sql_client_options(sql_node, common, 0);
+    *client = (struct variant_client){.history = &sim_cluster->variant_history,
+                                      .seed = sim_cluster->options.seed,
+                                      .has = sim_cluster->options.has};
+    variant_client_open(client, &options);
+    sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+}
+
 /* Returns the daemon's wall clock at the simulator's time 0. */
 static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node) {
     return WALL_US +
-           (node->sim_cluster->options.has_expiry_clients ? node->index * EXPIRY_SKEW_US : 0);
+           (node->sim_cluster->options.has[FEATURE_EXPIRY] ? node->index * EXPIRY_SKEW_US : 0);
 }
 
 static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
@@ -296,18 +313,6 @@ static enum kept_fault kept_fault_of(enum planted_fault fault) {
     return fault == FAULT_HIDE_KEPT ? KEPT_IS_UNREPORTED : KEPT_SOUND;
 }
 
-static bool has_sql_clients(const struct sim_cluster_options *options) {
-    return options->oltp_client_count + options->bulk_client_count + options->stream_count > 0 ||
-           options->has_applier_clients || options->has_ddl_clients || options->has_xa_clients ||
-           options->has_lock_clients || options->has_order_clients || options->has_column_clients ||
-           options->has_migration_clients || options->has_rebuild_clients ||
-           options->has_cache_clients || options->has_monitor_clients ||
-           options->has_lookup_clients || options->has_nearest_clients ||
-           options->has_backup_clients || options->has_replicated_clients ||
-           options->has_expiry_clients || options->has_key_clients || options->has_upgrades ||
-           options->has_bucket_clients;
-}
-
 static void plant_sql_fault(const struct sim_cluster_options *options,
                             struct sql_server_options *server) {
     server->skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
@@ -332,7 +337,7 @@ static void sql_node_open_server(struct sql_node_machine *sql_node,
                                         .seed = common->seed,
                                         .variable_names = &name,
                                         .variable_values = &value,
-                                        .variable_count = options->has_expiry_clients};
+                                        .variable_count = options->has[FEATURE_EXPIRY]};
     plant_sql_fault(options, &server);
     sql_node->server = sql_server_open(&server);
 }
@@ -342,7 +347,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
-    if (!has_sql_clients(options)) return;
+    if (!features_need_sql(options->has)) return;
     sql_node_open_server(sql_node, common);
     sql_client_open_peer_server(
         &sql_node->peer_server,
@@ -362,24 +367,24 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
         bulk_client_open(&sql_node->bulk_clients[i], &bulk);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->bulk_clients[i].sql_client;
     }
-    for (uint32_t i = 0; options->has_xa_clients && i < XA_ROLE_COUNT; i++) {
+    for (uint32_t i = 0; options->has[FEATURE_XA] && i < XA_ROLE_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         xa_client_open(&sql_node->xa_clients[i], &sql_client, &sim_cluster->xa_history,
                        (enum xa_role)i);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->xa_clients[i].sql_client;
     }
-    for (uint32_t i = 0; options->has_lock_clients && i < LOCK_CLIENT_COUNT; i++) {
+    for (uint32_t i = 0; options->has[FEATURE_NAMED_LOCKS] && i < LOCK_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         lock_client_open(&sql_node->lock_clients[i], &sql_client, &sim_cluster->lock_history);
         sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lock_clients[i].sql_client;
     }
-    for (uint32_t i = 0; options->has_column_clients && i < COLUMN_CLIENT_COUNT; i++) {
+    for (uint32_t i = 0; options->has[FEATURE_COLUMNS] && i < COLUMN_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         struct column_client *client = &sql_node->column_clients[i];
         column_client_open(client, &sql_client, &sim_cluster->column_history);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
     }
-    for (uint32_t i = 0; options->has_order_clients && i < ORDER_CLIENT_COUNT; i++) {
+    for (uint32_t i = 0; options->has[FEATURE_LOCK_ORDER] && i < ORDER_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         sql_node->order_clients[i] = (struct order_client){.history = &sim_cluster->order_history,
                                                            .sql_node = sql_node->node->index,
@@ -389,20 +394,21 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
         sql_node->sql_clients[sql_node->sql_client_count++] =
             &sql_node->order_clients[i].sql_client;
     }
-    if (options->has_migration_clients) sql_node_open_migrations(sql_node, common);
-    if (options->has_nearest_clients) sql_node_open_nearest_clients(sql_node, common);
-    if (options->has_cache_clients) sql_node_open_cache_clients(sql_node, common);
-    if (options->has_monitor_clients) sql_node_open_monitor_clients(sql_node, common);
-    if (options->has_lookup_clients) sql_node_open_lookup_clients(sql_node, common);
-    if (options->has_replicated_clients) sql_node_open_replicated_clients(sql_node, common);
-    if (options->has_expiry_clients) sql_node_open_expiry_clients(sql_node, common);
-    if (options->has_key_clients) sql_node_open_key_clients(sql_node, common);
-    if (options->has_key_clients) sql_node_open_redis_clients(sql_node, common);
-    if (options->has_backup_clients) sql_node_open_backup_clients(sql_node, common);
-    if (options->has_bucket_clients) sql_node_open_bucket_clients(sql_node, common);
-    if (options->has_rebuild_clients) sql_node_open_rebuild_clients(sql_node, common);
-    if (options->has_applier_clients) sql_node_open_applier_client(sql_node, common);
+    if (options->has[FEATURE_MIGRATIONS]) sql_node_open_migrations(sql_node, common);
+    if (options->has[FEATURE_NEAREST]) sql_node_open_nearest_clients(sql_node, common);
+    if (options->has[FEATURE_CACHED]) sql_node_open_cache_clients(sql_node, common);
+    if (options->has[FEATURE_MONITOR]) sql_node_open_monitor_clients(sql_node, common);
+    if (options->has[FEATURE_LOOKUPS]) sql_node_open_lookup_clients(sql_node, common);
+    if (options->has[FEATURE_REPLICATED]) sql_node_open_replicated_clients(sql_node, common);
+    if (options->has[FEATURE_EXPIRY]) sql_node_open_expiry_clients(sql_node, common);
+    if (options->has[FEATURE_KEYS]) sql_node_open_key_clients(sql_node, common);
+    if (options->has[FEATURE_KEYS]) sql_node_open_redis_clients(sql_node, common);
+    if (options->has[FEATURE_BACKUPS]) sql_node_open_backup_clients(sql_node, common);
+    if (options->has[FEATURE_BUCKET_CLIENTS]) sql_node_open_bucket_clients(sql_node, common);
+    if (options->has[FEATURE_REBUILD]) sql_node_open_rebuild_clients(sql_node, common);
+    if (options->has[FEATURE_APPLIER]) sql_node_open_applier_client(sql_node, common);
     if (options->stream_count > 0) sql_node_open_shop_clients(sql_node, common);
+    if (options->has[FEATURE_VARIANTS]) sql_node_open_variant_client(sql_node, common);
 }
 
 static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
@@ -478,7 +484,7 @@ static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) 
     cluster_bind(sql_node->cluster, out, now_us);
     if (sql_node->server != NULL)
         sql_server_set_clock(sql_node->server, sql_node_epoch_us(sql_node->node) + now_us);
-    if (sql_node->node->sim_cluster->options.has_applier_clients)
+    if (sql_node->node->sim_cluster->options.has[FEATURE_APPLIER])
         applier_client_follow_phase(&sql_node->applier_client);
     uint32_t count = sql_node->client_count + sql_node->sql_client_count;
     for (uint32_t i = 0; i < count; i++) {

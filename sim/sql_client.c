@@ -9,9 +9,11 @@
 #include <stdio.h>
 
 #include "row/text/collation.h"
+#include "sim/feature.h"
 
-#define READY_US 200000
-#define TEXT_MAX 512
+#define READY_US       200000
+#define TEXT_MAX       512
+#define SETTING_CHANCE 0.25
 
 /* ---- Results ---- */
 
@@ -75,8 +77,9 @@ static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t
                memmem(message.data, message.size, explained, sizeof explained - 1) == NULL;
     if (number == ER_RECORD_FILE_FULL && names_disk(message)) return frees_tables(answer->text);
     if (number == ER_RECORD_FILE_FULL) return !asks_for_memory(answer->text);
-    return number == ER_PARSE_ERROR || number == ER_NOT_SUPPORTED_YET ||
-           number == ER_ACCESS_DENIED_ERROR || number == ER_TABLEACCESS_DENIED_ERROR;
+    if (number == ER_NOT_SUPPORTED_YET) return !answer->may_be_unsupported;
+    return number == ER_PARSE_ERROR || number == ER_ACCESS_DENIED_ERROR ||
+           number == ER_TABLEACCESS_DENIED_ERROR;
 }
 
 /* Returns whether an error reports the failure of a node. */
@@ -200,6 +203,24 @@ static void close_if_asked(struct sql_client *sql_client) {
     sql_client->has_tables = false;
 }
 
+static void draw_settings(struct sql_client *sql_client) {
+    enum setting_effect { NEUTRAL, CHANGES_ANSWERS };
+    static const struct {
+        const char *name;
+        enum setting_effect effect;
+        const char *assignment;
+    } settings[] = {
+#define SESSION_SETTING(name, effect, assignment) {#name, effect, assignment},
+#include "sim/session_settings.def"
+#undef SESSION_SETTING
+    };
+    struct sql_client_answer answer = sql_answer_new(sql_client);
+    for (uint32_t i = 0; i < ARRAY_COUNT(settings); i++)
+        if (settings[i].effect == NEUTRAL &&
+            seed_chance(sql_client->options.common.seed, settings[i].name, SETTING_CHANCE))
+            (void)sql_run(&answer, "SET %s", settings[i].assignment);
+}
+
 /* Opens a session unless the client has one, and returns false if that is not possible yet. The
  * first client that gets here loads the accounts for the whole daemon. */
 static bool has_session(struct sql_client *sql_client) {
@@ -223,6 +244,7 @@ static bool has_session(struct sql_client *sql_client) {
                                       .account_host = account.host_pattern,
                                       .collation_id = COLLATION_UTF8MB4_0900_AI_CI};
     sql_client->session = session_open(options->server, &session);
+    if (options->draws_settings) draw_settings(sql_client);
     return true;
 }
 

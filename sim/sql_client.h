@@ -31,6 +31,7 @@ struct sql_client_options {
     uint32_t capabilities; /* Those of the client's sessions, such as CLIENT_MULTI_STATEMENTS. */
     uint64_t pause_us_max; /* The longest random sleep between two calls of `turn`. */
     const bool *is_wanted; /* The client works in every phase while this is true. May be NULL. */
+    bool draws_settings;   /* Its sessions get a subset of session_settings.def. */
     /* Runs one action of the workload. The session is open when it is called. */
     void (*turn)(struct sql_client *sql_client);
 };
@@ -67,8 +68,9 @@ void sql_client_sleep(struct sql_client *sql_client, uint64_t us);
 struct sql_client_answer {
     struct result_sink sink;
     struct sql_client *sql_client;
-    struct slice text; /* The statement's SQL text. */
-    uint16_t error;    /* The MySQL error number, or 0 on success. */
+    struct slice text;       /* The statement's SQL text. */
+    uint16_t error;          /* The MySQL error number, or 0 on success. */
+    bool may_be_unsupported; /* The caller expects ER_NOT_SUPPORTED_YET (1235). */
     uint64_t affected, last_insert_id;
     int64_t numbers[SQL_CLIENT_NUMBERS]; /* The last row as integers. SQL NULL becomes 0. */
     uint64_t row_count;

@@ -31,7 +31,7 @@ void upgrades_open(struct upgrades *upgrades, struct sim_cluster *sim_cluster) {
     *upgrades = (struct upgrades){.sim_cluster = sim_cluster,
                                   .sim = sim_cluster_sim(sim_cluster),
                                   .checker = sim_cluster_levels(sim_cluster)};
-    random_open(&upgrades->random, sim_cluster_options(sim_cluster)->seed ^ 0xe7e7);
+    upgrades->random = seed_stream(sim_cluster_options(sim_cluster)->seed, "upgrade actions");
     if (upgrades->checker->history == NULL) return;
     for (uint32_t process = 0; process < process_count(upgrades); process++)
         node_of(upgrades, process)->has_old_installed = true;

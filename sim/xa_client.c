@@ -1,6 +1,8 @@
 /* sim/xa_client.c: the XA workload and its checkers. The invariants are in xa_client.h. */
 #include "sim/xa_client.h"
 
+#include "sim/order_client.h"
+
 #define PAUSE_US_MAX  20000
 #define PURSE_ROWS    64
 #define LINGER_US_MAX 1500000
@@ -72,6 +74,7 @@ static void decide(struct xa_client *client, uint32_t number) {
 
 static void note_returned_branch(struct sql_client *sql_client, const int64_t *numbers) {
     struct xa_client *client = xa_client_of(sql_client);
+    if (numbers[0] >= ORDER_BRANCH_FIRST) return;
     if (numbers[0] < 0 || numbers[0] >= client->history->branch_count)
         history_violation(history_of(client), FOUND_GHOST, "xa: branch %ld was never started",
                           (long)numbers[0]);

@@ -18,13 +18,13 @@ enum { ZONE_COUNT = 3 };
 
 static const char *const layouts[] = {"abc", "aabc", "abac", "abbc", "aabbc", "aaabc"};
 
-static const char *layout_of(uint64_t seed) { return layouts[seed % ARRAY_COUNT(layouts)]; }
+static const char *layout_of(uint64_t seed) {
+    return layouts[seed_range(seed, "zone layout", 0, ARRAY_COUNT(layouts) - 1)];
+}
 
 void sim_zones_draw(struct sim_cluster_options *options) {
-    struct random random;
-    random_open(&random, options->seed ^ 0x20e5);
-    uint16_t groups = random_chance(&random, 0.3) ? 2 : 1;
-    options->has_zones = options->has_host_records = options->has_nearest_clients = true;
+    uint16_t groups = options->has[FEATURE_TWO_GROUPS] ? 2 : 1;
+    options->has_host_records = true;
     options->host_count = options->sql_node_count = (uint16_t)strlen(layout_of(options->seed));
     options->standby_count = HOST_CONTROLLERS_MAX - 1;
     options->replica_count = 1;
@@ -32,12 +32,10 @@ void sim_zones_draw(struct sim_cluster_options *options) {
     options->store_count = (uint16_t)(groups * options->host_count);
     for (uint32_t i = 0; i < options->store_count; i++)
         options->store_hosts[i] = (uint8_t)(i / groups);
-    options->shards_per_group = (uint16_t)random_range(&random, 1, 4u / groups);
+    options->shards_per_group = seed_range(options->seed, "shards", 1, 4u / groups);
     options->row_bytes_max = NEAREST_LONG_BYTES - KIB;
     options->value_part_bytes = NEAREST_LONG_BYTES / 2;
     options->part_bytes *= 8; /* The long row must not make checkpoints too slow. */
-    options->client_count = 1;
-    options->oltp_client_count = 0;
     options->faults.delay_us_max = 300;
     options->faults.published_term_rate = 0;
 }
@@ -54,7 +52,7 @@ void sim_zones_open(struct sim_zones *zones, struct hosts *hosts) {
     struct sim_cluster *sim_cluster = hosts->model.sim_cluster;
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     *zones = (struct sim_zones){.hosts = hosts, .layout = layout_of(options->seed)};
-    random_open(&zones->random, options->seed ^ 0x20e6);
+    zones->random = seed_stream(options->seed, "zones actions");
     zones->replica_count = random_chance(&zones->random, 0.75) ? ZONE_COUNT : 2;
     zones->delay_us = 2500u << random_below(&zones->random, 3);
     if (random_chance(&zones->random, 0.5))
@@ -107,7 +105,7 @@ static const char *shard_flaw(const struct sim_zones *zones,
         (uint32_t)__builtin_popcountll(used) != zones->replica_count)
         return "the replicas of a shard are not in as many zones";
     /* The controller does not balance the primaries while buckets keep moving. */
-    bool is_balanced = sim_cluster_options(cluster_of(zones))->bucket_mode == BUCKETS_STAY;
+    bool is_balanced = !sim_cluster_options(cluster_of(zones))->has[FEATURE_BUCKETS];
     if (is_balanced && (used & zone_bit(zones->preferred)) != 0 &&
         node_zone(zones, shard->primary) != zones->preferred)
         return "a primary stays outside the preferred zone";
@@ -205,7 +203,7 @@ static void calm_reads_check(struct sim_zones *zones) {
     run_for(zones, WARM_UP_US);
     /* A read leaves a zone that lacks a replica, or whose replica lacks the latest move. */
     bool stays_in_zone = zones->replica_count == ZONE_COUNT &&
-                         sim_cluster_options(cluster_of(zones))->bucket_mode == BUCKETS_STAY;
+                         !sim_cluster_options(cluster_of(zones))->has[FEATURE_BUCKETS];
     nearest->calm_read_us_max = stays_in_zone ? zones->delay_us : SETTLE_US;
     run_for(zones, CALM_US);
     nearest->calm_read_us_max = 0;

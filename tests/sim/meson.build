@@ -1,5 +1,6 @@
 # Each entry stands for test_<name>.c, which tests sim/<name>.c.
 sim_tests = [
+    'feature',
     'sim',
 ]
 
@@ -11,49 +12,50 @@ foreach name : sim_tests
 endforeach
 
 # Each entry has a world, the first and the last seed, and further suites. `./runtests --all` also
-# runs the first fifth of each range that is not extended under the sanitizers.
+# runs the first fifth of each range that is not extended under the sanitizers. The ranges do not
+# overlap, because a seed draws the same further features in every world.
 foreach seeds : [
-    ['narrow', 1, 40, []],
-    ['narrow', 41, 100, ['extended']],
-    ['wide', 1, 20, []],
-    ['wide', 21, 45, ['extended']],
-    ['partitions', 1, 30, ['extended']],
-    ['routing', 1, 10, []],
-    ['restarts', 1, 6, []],
-    ['restarts', 11027, 11027, ['extended']],
-    ['planned', 1, 8, []],
-    ['controllers', 1, 20, ['extended']],
-    ['members', 1, 12, []],
-    ['cached', 1, 4, []],
-    ['cached', 5, 20, ['extended']],
-    ['monitor', 1, 4, []],
-    ['monitor', 5, 20, ['extended']],
-    ['lookups', 1, 10, []],
-    ['lookups', 11, 30, ['extended']],
-    ['backups', 1, 4, []],
-    ['replicated', 1, 8, []],
-    ['replicated', 9, 30, ['extended']],
-    ['expiry', 1, 3, []],
-    ['expiry', 4, 12, ['extended']],
-    ['keys', 1, 3, []],
-    ['keys', 4, 16, ['extended']],
-    ['binlog', 1, 6, []],
-    ['binlog', 7, 20, ['extended']],
-    ['applier', 1, 4, []],
-    ['applier', 5, 20, ['extended']],
-    ['hosts', 1, 10, []],
-    ['zones', 1, 6, []],
-    ['zones', 7, 20, ['extended']],
-    ['zones', 49, 49, ['extended']],
-    ['upgrades', 1, 10, []],
-    ['buckets', 1, 6, []],
-    ['buckets', 7, 18, ['extended']],
-    ['elastic', 1, 2, []],
-    ['elastic', 3, 5, ['extended']],
-    ['power', 1, 30, []],
-    ['power', 31, 50, ['extended']],
-    ['migrations', 1, 10, []],
-    ['migrations', 11, 20, ['extended']],
+    ['any', 1, 24, []],
+    ['any', 25, 60, ['extended']],
+    ['wide', 101, 112, []],
+    ['wide', 113, 124, ['extended']],
+    ['partitions', 201, 210, ['extended']],
+    ['routing', 301, 304, []],
+    ['restarts', 401, 402, []],
+    ['planned', 501, 506, []],
+    ['controllers', 601, 608, ['extended']],
+    ['members', 701, 704, []],
+    ['cached', 801, 802, []],
+    ['cached', 803, 806, ['extended']],
+    ['monitor', 901, 902, []],
+    ['monitor', 903, 906, ['extended']],
+    ['lookups', 1001, 1004, []],
+    ['lookups', 1005, 1010, ['extended']],
+    ['backups', 1101, 1102, []],
+    ['replicated', 1201, 1203, []],
+    ['replicated', 1204, 1210, ['extended']],
+    ['expiry', 1301, 1302, []],
+    ['expiry', 1303, 1306, ['extended']],
+    ['keys', 1401, 1402, []],
+    ['keys', 1403, 1406, ['extended']],
+    ['binlog', 1501, 1504, []],
+    ['binlog', 1505, 1512, ['extended']],
+    ['followed', 1601, 1601, []],
+    ['followed', 1602, 1603, ['extended']],
+    ['applier', 1701, 1702, []],
+    ['applier', 1703, 1706, ['extended']],
+    ['hosts', 1801, 1803, []],
+    ['zones', 1901, 1906, []],
+    ['zones', 1907, 1914, ['extended']],
+    ['upgrades', 2001, 2004, []],
+    ['buckets', 2101, 2104, []],
+    ['buckets', 2105, 2110, ['extended']],
+    ['elastic', 2201, 2201, []],
+    ['elastic', 2202, 2203, ['extended']],
+    ['power', 2301, 2320, []],
+    ['power', 2321, 2336, ['extended']],
+    ['migrations', 2401, 2404, []],
+    ['migrations', 2405, 2408, ['extended']],
 ]
     world = ['--world', seeds[0]]
     test('seeds/@0@-@1@-@2@'.format(seeds[0], seeds[1], seeds[2]), sim_executable,
@@ -61,46 +63,15 @@ foreach seeds : [
         suite: ['simulator', 'seeds', seeds[3]], priority: 50, timeout: 600)
     if seeds[3].length() == 0
         test('sanitized-seeds/' + seeds[0], sim_executable,
-            args: ['--seeds', ((seeds[2] + 4) / 5).to_string(), world],
+            args: ['--from', seeds[1].to_string(), '--seeds', ((seeds[2] - seeds[1]) / 5 + 1).to_string(), world],
             suite: ['simulator', 'sanitized'], priority: 50, timeout: 600)
     endif
 endforeach
 
 test('census', sim_executable, args: ['--census', '144'], suite: ['simulator', 'seeds'], timeout: 600)
 
-# Some planted faults show in few seeds, so their search begins at a seed that has shown them. After
-# a change of the simulator, the search only takes longer.
-first_seeds = {
-    'abandon-job': 13,
-    'admit-foreign': 31,
-    'answer-early': 16,
-    'blind-takeover': 26,
-    'cover-unchecked': 31,
-    'early-statement': 4,
-    'false-leader-check': 194,
-    'forget-carried-locks': 54,
-    'forget-escalation': 43,
-    'forget-ready': 11,
-    'hide-hosts': 19,
-    'ignore-floors': 82,
-    'ignore-pins': 6,
-    'keep-lost-tail': 114,
-    'keep-plan': 81,
-    'keep-published-term': 515,
-    'omit-row-waits': 122,
-    'open-ranges': 71,
-    'overwrite-ahead': 42,
-    'recover-first': 52,
-    'restart-first': 40,
-    'serve-unconfirmed': 194,
-    'skip-definitions': 10,
-    'skip-takeover': 5,
-    'skip-term-check': 43,
-    'trust-directory': 52,
-}
-
 # A planted fault breaks one rule of the protocol on purpose. The test passes when the simulator's
-# checker for that rule detects it. sim/main.c has the list.
+# checker for that rule detects it. sim/main.c has the list, with the features that each one pins.
 foreach fault : [
     'skip-sync',
     'skip-term-check',
@@ -236,6 +207,6 @@ foreach fault : [
     'trim-unreleased',
 ]
     test('fault/' + fault, sim_executable,
-        args: ['--from', first_seeds.get(fault, 1).to_string(), '--seeds', '2000', '--fault', fault],
+        args: ['--seeds', '2000', '--fault', fault],
         suite: ['simulator', 'faults'], timeout: 600)
 endforeach
