@@ -18,13 +18,14 @@
  */
 #include "protocol/http.h"
 
+#include <stdio.h>
+
 #include "base/machine.h"
 #include "base/meter.h"
 #include "base/text.h"
 #include "protocol/packet.h"
 
-/* The connection stops reading while this much input is buffered. A whole head always fits. */
-#define AHEAD_BYTES_MAX (2 * HTTP_HEAD_BYTES_MAX)
+#define REASON_BYTES_MAX 80
 
 enum { HEAD, ROUTING, BODY, ANSWERING, SKIPPING, CLOSED };
 
@@ -43,6 +44,7 @@ enum framing { FRAME_NOTHING, FRAME_DATA, FRAME_CHUNK_SIZE, FRAME_CHUNK_END, FRA
 struct http {
     struct machine machine;
     struct chunk_source *source;
+    size_t head_bytes_max, body_bytes_max;
     struct input input;
     struct output output;
     struct output head_text, body; /* The copies of the current request (HTTP-1). */
@@ -54,6 +56,7 @@ struct http {
 struct http *http_open(struct chunk_source *source) {
     struct http *http = source->take(source, sizeof *http);
     *http = (struct http){.source = source};
+    http_set_limits(http, HTTP_HEAD_BYTES_MAX, HTTP_BODY_BYTES_MAX);
     machine_open(&http->machine, states, HEAD);
     input_open(&http->input, source);
     output_open(&http->output, source);
@@ -70,6 +73,11 @@ void http_close(struct http *http) {
     http->source->give(http->source, http, sizeof *http);
 }
 
+void http_set_limits(struct http *http, size_t head_bytes_max, size_t body_bytes_max) {
+    http->head_bytes_max = head_bytes_max;
+    http->body_bytes_max = body_bytes_max;
+}
+
 void http_abort(struct http *http) {
     if (http->machine.state != CLOSED) machine_move(&http->machine, CLOSED);
 }
@@ -79,6 +87,7 @@ void http_abort(struct http *http) {
 static const char *code_text(enum http_code code) {
     switch (code) {
     case HTTP_OK: return "200 OK";
+    case HTTP_TEMPORARY_REDIRECT: return "307 Temporary Redirect";
     case HTTP_BAD_REQUEST: return "400 Bad Request";
     case HTTP_UNAUTHORIZED: return "401 Unauthorized";
     case HTTP_FORBIDDEN: return "403 Forbidden";
@@ -91,6 +100,7 @@ static const char *code_text(enum http_code code) {
     case HTTP_INTERNAL_ERROR: return "500 Internal Server Error";
     case HTTP_NOT_IMPLEMENTED: return "501 Not Implemented";
     case HTTP_UNAVAILABLE: return "503 Service Unavailable";
+    case HTTP_GATEWAY_TIMEOUT: return "504 Gateway Timeout";
     case HTTP_VERSION_NOT_SUPPORTED: return "505 HTTP Version Not Supported";
     }
     UNREACHABLE();
@@ -167,9 +177,12 @@ void http_receive(struct http *http, struct slice bytes) {
     input_added(&http->input, bytes.size);
 }
 
+/* The connection stops reading while this much input is buffered. A whole head always fits. */
+static size_t ahead_bytes_max(const struct http *http) { return 2 * http->head_bytes_max; }
+
 /* A closed connection goes on reading while it sends its last bytes (HTTP-3). */
 bool http_wants_bytes(const struct http *http) {
-    return http->machine.state == CLOSED || input_size(&http->input) < AHEAD_BYTES_MAX;
+    return http->machine.state == CLOSED || input_size(&http->input) < ahead_bytes_max(http);
 }
 
 static struct slice input_rest(const struct http *http) {
@@ -181,8 +194,14 @@ static struct slice input_rest(const struct http *http) {
 static bool take_line(struct http *http, size_t bytes_max, struct slice *line_out) {
     const struct slice rest = slice_part(input_rest(http), 0, bytes_max);
     const uint8_t *end = rest.size == 0 ? NULL : memchr(rest.data, '\n', rest.size);
-    if (end == NULL && input_size(&http->input) > bytes_max)
-        fail(http, HTTP_HEAD_TOO_LARGE, "the request line and header fields may have 8 KiB");
+    if (end == NULL && input_size(&http->input) > bytes_max) {
+        char reason[REASON_BYTES_MAX];
+        snprintf(reason, sizeof reason, "%s may have %zu KiB",
+                 http->machine.state == HEAD ? "the request line and header fields"
+                                             : "a line between chunks",
+                 (size_t)(http->head_bytes_max / KIB));
+        fail(http, HTTP_HEAD_TOO_LARGE, reason);
+    }
     if (end == NULL) return false;
     *line_out = slice_part(rest, 0, (size_t)(end + 1 - rest.data));
     http->input.start += line_out->size;
@@ -215,7 +234,7 @@ static void on_head(struct http *http) {
 static bool read_head_line(struct http *http) {
     struct slice line;
     const size_t size = output_whole(&http->head_text).size;
-    if (!take_line(http, HTTP_HEAD_BYTES_MAX - size, &line)) return false;
+    if (!take_line(http, http->head_bytes_max - size, &line)) return false;
     /* Old clients send an empty line after a body. */
     if (size == 0 && is_empty_line(line)) return true;
     output_bytes(&http->head_text, line);
@@ -230,12 +249,16 @@ const struct http_head *http_head(const struct http *http) { return &http->head;
 /* Responds at once, and returns false, if the body cannot grow by `size` bytes. */
 static bool body_has_room(struct http *http, uint64_t size) {
     const size_t held = output_whole(&http->body).size;
-    if (size > HTTP_BODY_BYTES_MAX - held)
-        put_refusal(http, HTTP_CONTENT_TOO_LARGE, "the body may have 4 MiB; split the batch");
-    else if (held + size > AHEAD_BYTES_MAX && !meter_has_room(http->source, size))
+    if (size > http->body_bytes_max - held) {
+        char reason[REASON_BYTES_MAX];
+        snprintf(reason, sizeof reason, "the body may have %zu MiB; split the batch",
+                 (size_t)(http->body_bytes_max / MIB));
+        put_refusal(http, HTTP_CONTENT_TOO_LARGE, reason);
+    } else if (held + size > ahead_bytes_max(http) && !meter_has_room(http->source, size)) {
         put_refusal(http, HTTP_UNAVAILABLE, "the body exceeds a memory limit; split the batch");
-    else
+    } else {
         return true;
+    }
     http_end_response(http);
     return false;
 }
@@ -284,7 +307,7 @@ static bool on_chunk_line(struct http *http, struct slice line) {
 static bool read_body_part(struct http *http) {
     struct slice line;
     if (http->framing == FRAME_DATA) return read_data(http);
-    if (!take_line(http, HTTP_HEAD_BYTES_MAX, &line)) return false;
+    if (!take_line(http, http->head_bytes_max, &line)) return false;
     /* Proxies disagree on whether a bare LF ends such a line, so only CRLF is accepted. */
     if (line.size < 2 || line.data[line.size - 2] != '\r' ||
         !on_chunk_line(http, slice_part(line, 0, line.size - 2)))

@@ -13,7 +13,7 @@
 #include "base/arena.h"
 #include "base/limits.h"
 
-/* The request line and all header fields together. */
+/* The default limits. The head is the request line and all header fields together. */
 #define HTTP_HEAD_BYTES_MAX ((size_t)8 * KIB)
 #define HTTP_BODY_BYTES_MAX ((size_t)4 * MIB)
 
@@ -23,6 +23,7 @@ enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST, HTTP_OTHER_METHOD };
 
 enum http_code {
     HTTP_OK = 200,
+    HTTP_TEMPORARY_REDIRECT = 307,
     HTTP_BAD_REQUEST = 400,
     HTTP_UNAUTHORIZED = 401,
     HTTP_FORBIDDEN = 403,
@@ -35,12 +36,14 @@ enum http_code {
     HTTP_INTERNAL_ERROR = 500,
     HTTP_NOT_IMPLEMENTED = 501,
     HTTP_UNAVAILABLE = 503,
+    HTTP_GATEWAY_TIMEOUT = 504,
     HTTP_VERSION_NOT_SUPPORTED = 505,
 };
 
 struct http_head {
     enum http_method method;
     struct slice path, query; /* Both are still percent-encoded. */
+    struct slice fields;      /* All lines after the request line. */
     /* The values of the fields Authorization, X-API-KEY and Origin. An absent one is empty. */
     struct slice authorization, api_key, origin;
     /* The framing of the body. body_bytes is its Content-Length, and 0 if it is chunked. */
@@ -52,6 +55,8 @@ struct http_head {
 
 struct http *http_open(struct chunk_source *source);
 void http_close(struct http *http);
+/* Replaces the default limits of a request, before the first byte is received. */
+void http_set_limits(struct http *http, size_t head_bytes_max, size_t body_bytes_max);
 
 /* Copies received bytes into the input. */
 void http_receive(struct http *http, struct slice bytes);
@@ -100,6 +105,10 @@ void http_sent(struct http *http, size_t size);
  * the code to respond with and a reason. */
 enum http_code http_parse_head(struct slice text, struct http_head *head_out,
                                const char **reason_out);
+
+/* Finds the value of the first header field with this name, regardless of case. */
+MUST_USE bool http_find_field(const struct http_head *head, const char *name,
+                              struct slice *value_out);
 
 /* Parses the 1 to 16 hexadecimal digits of a chunk's size or a percent escape. */
 MUST_USE bool http_parse_hex(struct slice digits, uint64_t *number_out);

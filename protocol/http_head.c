@@ -143,6 +143,7 @@ enum http_code http_parse_head(struct slice text, struct http_head *head_out,
     struct parser parser = {.head = head_out};
     *head_out = (struct http_head){0};
     enum http_code code = read_request_line(&parser, take_line(&text));
+    head_out->fields = text;
     for (struct slice line; code == HTTP_OK && (line = take_line(&text)).size > 0;)
         code = read_field(&parser, line);
     if (code == HTTP_OK && parser.has_length && head_out->is_chunked) /* HTTP-HEAD-1 */
@@ -150,6 +151,15 @@ enum http_code http_parse_head(struct slice text, struct http_head *head_out,
     head_out->keeps_alive &= !parser.asks_to_close;
     *reason_out = parser.reason;
     return code;
+}
+
+bool http_find_field(const struct http_head *head, const char *name, struct slice *value_out) {
+    for (struct slice rest = head->fields, line; (line = take_line(&rest)).size > 0;) {
+        if (!is_word(take_until(&line, ':'), name)) continue;
+        *value_out = trim(line);
+        return true;
+    }
+    return false;
 }
 
 /* ---- paths and credentials ---- */

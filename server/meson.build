@@ -187,7 +187,7 @@ server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
     'tessera-streamd': ['streamd.c', [io_dep, binlog_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],
-    'tessera': ['tessera.c', [workloads_dep, console_dep, io_dep, mariadb_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
+    'tessera': ['tessera.c', [workloads_dep, console_dep, io_dep, protocol_dep, mariadb_dep, binlog_format_dep, wire_dep, row_dep, base_dep]],
     'tessera-sqld': ['sqld.c', server_below],
 }
 server_executables = []

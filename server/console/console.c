@@ -7,7 +7,6 @@
  */
 #include "server/console/console.h"
 
-#include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -82,7 +81,7 @@ static void process_listen(struct console_process *process) {
     }
     socket_bound_address(fd, address);
     console->port = (uint16_t)port_of(address);
-    gate_listen(console->gate, fd);
+    web_server_listen(console->server, fd);
     process_publish_url(process);
 }
 
@@ -114,7 +113,7 @@ static int process_run(struct console_process *process) {
         const int exit_status = process_look_around(process);
         if (exit_status != 0) return exit_status;
         if (console->port == 0) process_listen(process);
-        gate_resume(console->gate);
+        web_server_resume(console->server);
         logins_expire(&console->logins, now_us);
         monitor_tick(&console->monitor);
     }
@@ -140,27 +139,18 @@ static void process_lock(struct console_process *process) {
     if (status != STATUS_OK) die("cannot lock %s: %s", path, file_status_text(status));
 }
 
-static void on_library_message(int severity, const char *message) {
-    if (severity >= EVENT_LOG_ERR) log_error("libevent: %s", message);
-}
-
 static void console_open(struct console *console) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], address[DEPLOYMENT_PATH_BYTES_MAX + sizeof "unix:"];
     /* A core dump would have the passwords of all logins. */
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     (void)descriptors_raise(DESCRIPTORS_WANTED);
-    /* Clients can cause libevent's warnings, and would fill the log with them. */
-    event_set_log_callback(on_library_message);
     console->loop = loop_open();
     loop_catch_signals(console->loop);
     log_writer_start();
     heap_open(&console->heap);
     console->logins.seed = entropy_u64();
     monitor_open(&console->monitor, console->loop, &console->deployment);
-    deployment_socket(&console->deployment, &DEPLOYMENT_CONSOLE, "http.sock", path);
-    snprintf(address, sizeof address, "unix:%s", path);
-    routes_serve(console, socket_must_listen(address, SOCKET_OWNER));
-    console->gate = gate_open(console->loop, &console->deployment, path);
+    console->server = web_server_open(console->loop, &console->deployment, &console->heap.source,
+                                      routes_on_request, console);
 }
 
 int console_command(int argument_count, char **arguments) {

@@ -203,7 +203,7 @@ static struct json_builder health_of(const struct view *view, const struct surve
 static bool client_is_admitted(struct exchange *exchange) {
     const struct survey *survey = exchange->console->monitor.cluster.survey;
     if (survey == NULL)
-        exchange_fail(exchange, EXCHANGE_UNAVAILABLE, 0, NO_SURVEY_TEXT);
+        exchange_fail(exchange, HTTP_UNAVAILABLE, 0, NO_SURVEY_TEXT);
     else if (survey->can_log_in && login_api_find(exchange) == NULL)
         login_api_refuse(exchange);
     else
@@ -242,9 +242,9 @@ void health_api_get_history(struct exchange *exchange) { cluster_await(exchange,
 static void metrics_reply(struct exchange *exchange) {
     const struct surveyor *surveyor = &exchange->console->monitor.host;
     if (surveyor->is_running)
-        exchange_fail(exchange, EXCHANGE_UNAVAILABLE, 0, NO_SURVEY_TEXT);
+        exchange_fail(exchange, HTTP_UNAVAILABLE, 0, NO_SURVEY_TEXT);
     else
-        exchange_reply(exchange, EXCHANGE_OK, METRICS_CONTENT_TYPE, surveyor->survey->metrics);
+        exchange_reply(exchange, HTTP_OK, METRICS_CONTENT_TYPE, surveyor->survey->metrics);
 }
 
 void health_api_get_metrics(struct exchange *exchange) {

@@ -44,11 +44,11 @@ struct web_login *login_api_find(struct exchange *exchange) {
     if (at == NULL || *at == '\0') return NULL;
     at += strlen(prefix);
     return logins_find(&exchange->console->logins, slice_of(at, strcspn(at, "; ")),
-                       gate_client_peer(exchange->client)->host, clock_monotonic_us());
+                       web_client_peer(exchange->client)->host, clock_monotonic_us());
 }
 
 void login_api_refuse(struct exchange *exchange) {
-    exchange_fail(exchange, EXCHANGE_UNAUTHORIZED, 0, "Log in first.");
+    exchange_fail(exchange, HTTP_UNAUTHORIZED, 0, "Log in first.");
 }
 
 /* ---- checking an account ---- */
@@ -193,19 +193,19 @@ static bool member_copy(const struct json *value, char *text_out, size_t capacit
 /* Returns false after replying. An empty user would make the client library choose a name. */
 static bool credentials_read(struct exchange *exchange, struct login_credentials *credentials) {
     const struct json *body = exchange_json(exchange, &exchange->arena);
-    credentials->peer = *gate_client_peer(exchange->client);
+    credentials->peer = *web_client_peer(exchange->client);
     if (!member_copy(json_get(body, "user"), credentials->user, sizeof credentials->user) ||
         !member_copy(json_get(body, "password"), credentials->password,
                      sizeof credentials->password) ||
         credentials->user[0] == '\0') {
-        exchange_fail(exchange, EXCHANGE_BAD_REQUEST, 0, "Give the user's name and password.");
+        exchange_fail(exchange, HTTP_BAD_REQUEST, 0, "Give the user's name and password.");
         return false;
     }
     const bool is_proxied = exchange_header(exchange, "Forwarded") != NULL ||
                             exchange_header(exchange, "X-Forwarded-For") != NULL ||
                             exchange_header(exchange, "X-Real-IP") != NULL;
     if (!is_proxied || credentials->password[0] != '\0') return true;
-    exchange_fail(exchange, EXCHANGE_FORBIDDEN, 0, /* LOGIN-API-3 */
+    exchange_fail(exchange, HTTP_FORBIDDEN, 0, /* LOGIN-API-3 */
                   "An account without a password cannot log in through a proxy.");
     return false;
 }
@@ -217,7 +217,7 @@ static bool guess_is_allowed(struct exchange *exchange, const char *host) {
     const unsigned long wait_s = (wait_us + 999999) / 1000000;
     if (wait_us == 0) return true;
     exchange_add_header(exchange, "Retry-After", arena_printf(&exchange->arena, "%lu", wait_s));
-    exchange_fail(exchange, EXCHANGE_TOO_MANY, 0,
+    exchange_fail(exchange, HTTP_TOO_MANY_REQUESTS, 0,
                   arena_printf(&exchange->arena,
                                "Too many logins from this address have failed. Wait for %lu s.",
                                wait_s));
@@ -226,7 +226,7 @@ static bool guess_is_allowed(struct exchange *exchange, const char *host) {
 
 void login_api_log_in(struct exchange *exchange) {
     struct console *console = exchange->console;
-    const struct socket_peer peer = *gate_client_peer(exchange->client);
+    const struct socket_peer peer = *web_client_peer(exchange->client);
     struct sql_job *job = check_open(console, log_in_finish);
     if (!credentials_read(exchange, &job->credentials) || !guess_is_allowed(exchange, peer.host))
         sql_job_close(job);

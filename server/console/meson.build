@@ -3,7 +3,6 @@ subdir('pages')
 console_sources = files(
     'console.c',
     'exchange.c',
-    'gate.c',
     'health_api.c',
     'history.c',
     'journal.c',
@@ -14,6 +13,7 @@ console_sources = files(
     'sql_api.c',
     'sql_job.c',
     'static_files.c',
+    'web_server.c',
 )
 console_sources += custom_target('embedded_files',
     input: console_pages,

@@ -12,7 +12,7 @@ struct console {
     struct deployment deployment; /* It is read again when cluster.conf changes. */
     struct loop *loop;
     struct heap heap;
-    struct gate *gate;
+    struct web_server *server;
     uint16_t port; /* 0 while the console does not listen. */
     struct logins logins;
     struct sql_jobs jobs;
@@ -21,8 +21,8 @@ struct console {
 
 /* ---- routes.c ---- */
 
-/* Starts the HTTP server on a listening Unix socket. */
-void routes_serve(struct console *console, int listening_fd);
+/* The context is the console. */
+web_handler routes_on_request;
 
 /* ---- the handlers, each of which replies now or later ---- */
 

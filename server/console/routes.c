@@ -8,9 +8,6 @@
  *       ask for a name of this host. Otherwise a foreign page could make its own name resolve to
  *       127.0.0.1 (DNS rebinding).
  */
-#include <event2/bufferevent.h>
-#include <event2/event.h>
-#include <event2/http.h>
 #include <stdio.h>
 #include <strings.h>
 #include <unistd.h>
@@ -18,9 +15,7 @@
 #include "server/console/private.h"
 #include "server/tool/console_node.h"
 
-#define HEADERS_BYTES_MAX ((size_t)16 * KIB)
-#define BODY_BYTES_MAX    ((size_t)MIB)
-#define API_PREFIX        "/api/"
+#define API_PREFIX "/api/"
 
 enum { NAME_BYTES_MAX = 256 };
 
@@ -78,7 +73,7 @@ static bool is_same_origin(struct exchange *exchange) {
            (site == NULL || strcmp(site, "same-origin") == 0 || strcmp(site, "none") == 0);
 }
 
-static bool has_post_headers(const struct exchange *exchange) {
+static bool has_post_headers(struct exchange *exchange) {
     static const char json[] = "application/json";
     const char *type = exchange_header(exchange, "Content-Type");
     return type != NULL && strcspn(type, "; ") == strlen(json) &&
@@ -91,24 +86,25 @@ static void route_to_tls(struct exchange *exchange) {
     const char *url =
         arena_printf(&exchange->arena, CONSOLE_SCHEME "%s/", exchange_header(exchange, "Host"));
     exchange_add_header(exchange, "Location", url);
-    exchange_fail(exchange, EXCHANGE_REDIRECT, 0, "The console needs TLS. Use https://.");
+    exchange_fail(exchange, HTTP_TEMPORARY_REDIRECT, 0, "The console needs TLS. Use https://.");
 }
 
 static void route_exchange(struct exchange *exchange, const char *path) {
     const struct route *route = route_of(path);
-    const bool is_post = evhttp_request_get_command(exchange->request) == EVHTTP_REQ_POST;
+    const bool is_post = exchange->head->method == HTTP_POST;
+    const bool takes_post = route != NULL && route->is_post;
     const bool is_api = strncmp(path, API_PREFIX, strlen(API_PREFIX)) == 0;
-    if (!gate_client_has_tls(exchange->client) && is_api) {
-        exchange_fail(exchange, EXCHANGE_FORBIDDEN, 0, "The console needs TLS. Use https://.");
-    } else if (!gate_client_has_tls(exchange->client) && route == NULL) {
+    if (!web_client_has_tls(exchange->client) && is_api) {
+        exchange_fail(exchange, HTTP_FORBIDDEN, 0, "The console needs TLS. Use https://.");
+    } else if (!web_client_has_tls(exchange->client) && route == NULL) {
         route_to_tls(exchange);
-    } else if (is_post != (route != NULL && route->is_post)) {
-        exchange_add_header(exchange, "Allow", is_post ? "GET, HEAD" : "POST");
-        exchange_fail(exchange, EXCHANGE_WRONG_METHOD, 0, "This path takes another method.");
+    } else if (is_post != takes_post || exchange->head->method == HTTP_OTHER_METHOD) {
+        exchange_add_header(exchange, "Allow", takes_post ? "POST" : "GET, HEAD");
+        exchange_fail(exchange, HTTP_METHOD_NOT_ALLOWED, 0, "This path takes another method.");
     } else if (is_api && !is_same_origin(exchange)) {
-        exchange_fail(exchange, EXCHANGE_FORBIDDEN, 0, "The request comes from another site.");
+        exchange_fail(exchange, HTTP_FORBIDDEN, 0, "The request comes from another site.");
     } else if (is_post && !has_post_headers(exchange)) {
-        exchange_fail(exchange, EXCHANGE_FORBIDDEN, 0,
+        exchange_fail(exchange, HTTP_FORBIDDEN, 0,
                       "A POST needs the headers Content-Type: application/json and "
                       "X-Tessera-Console: 1.");
     } else if (route != NULL) {
@@ -118,40 +114,17 @@ static void route_exchange(struct exchange *exchange, const char *path) {
     }
 }
 
-static void routes_on_request(struct evhttp_request *request, void *context) {
+void routes_on_request(void *context, struct web_client *client) {
     struct console *console = context;
     char name[NAME_BYTES_MAX];
-    struct exchange *exchange = exchange_open(console, request);
-    if (exchange == NULL) return;
-    const char *path = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request));
-    if (path == NULL || !host_header_parse(exchange_header(exchange, "Host"), name))
-        exchange_fail(exchange, EXCHANGE_BAD_REQUEST, 0, "The path or the header Host is invalid.");
-    else if (gate_client_peer(exchange->client)->is_local &&
+    struct exchange *exchange = exchange_open(console, client);
+    const char *path = arena_text(&exchange->arena, exchange->head->path);
+    if (path[0] != '/' || !host_header_parse(exchange_header(exchange, "Host"), name))
+        exchange_fail(exchange, HTTP_BAD_REQUEST, 0, "The path or the header Host is invalid.");
+    else if (web_client_peer(exchange->client)->is_local &&
              !name_is_own(&console->deployment, name))
-        exchange_fail(exchange, EXCHANGE_FORBIDDEN, 0,
+        exchange_fail(exchange, HTTP_FORBIDDEN, 0,
                       "On this host, open the console as localhost or by its IP address.");
     else
         route_exchange(exchange, path);
-}
-
-/* Bounds the requests that a client can send ahead while it does not read the replies. */
-static struct bufferevent *routes_make_buffers(struct event_base *base, void *context) {
-    struct bufferevent *buffers = bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
-    (void)context;
-    if (buffers == NULL) die_no_memory("a connection");
-    bufferevent_setwatermark(buffers, EV_READ, 0, BODY_BYTES_MAX + HEADERS_BYTES_MAX);
-    return buffers;
-}
-
-void routes_serve(struct console *console, int listening_fd) {
-    struct evhttp *http = evhttp_new(loop_event_base(console->loop));
-    if (http == NULL || evhttp_accept_socket(http, listening_fd) != 0)
-        die_no_memory("the HTTP server");
-    evhttp_set_max_headers_size(http, HEADERS_BYTES_MAX);
-    evhttp_set_max_body_size(http, BODY_BYTES_MAX);
-    evhttp_set_allowed_methods(http, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST);
-    /* A client that is still sending too large a body would otherwise miss the reply. */
-    (void)evhttp_set_flags(http, EVHTTP_SERVER_LINGERING_CLOSE);
-    evhttp_set_bevcb(http, routes_make_buffers, NULL);
-    evhttp_set_gencb(http, routes_on_request, console);
 }

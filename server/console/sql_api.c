@@ -179,7 +179,7 @@ static void request_finish(struct sql_job *job) {
     if (job->outcome != SQL_JOB_RAN)
         sql_job_reply_failure(job);
     else if (request->reply.size == 0)
-        exchange_fail(job->exchange, EXCHANGE_BAD_REQUEST, job->link.error_number,
+        exchange_fail(job->exchange, HTTP_BAD_REQUEST, job->link.error_number,
                       sql_job_error_text(job));
     else
         exchange_reply_json(job->exchange, buffer_slice(&request->reply));
@@ -242,5 +242,5 @@ void sql_api_run(struct exchange *exchange) {
         return;
     }
     sql_job_close(job);
-    exchange_fail(exchange, EXCHANGE_BAD_REQUEST, 0, problem);
+    exchange_fail(exchange, HTTP_BAD_REQUEST, 0, problem);
 }

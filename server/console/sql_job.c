@@ -125,14 +125,14 @@ static void job_on_interrupt(struct exchange *exchange) {
     job->exchange = NULL;
     job_cancel(job);
     if (job->login_id == 0 || atomic_load(&job->socket_copy) < 0) {
-        exchange_fail(exchange, EXCHANGE_UNAVAILABLE, 0, "No SQL daemon has answered in time.");
+        exchange_fail(exchange, HTTP_UNAVAILABLE, 0, "No SQL daemon has answered in time.");
         return;
     }
     const char *text = arena_printf(&exchange->arena,
                                     "The statement was cancelled after %u s. If it changes rows, "
                                     "check whether it has committed.",
                                     job->timeout_s);
-    exchange_fail(exchange, EXCHANGE_TIMEOUT, ERROR_QUERY_TIMEOUT, text);
+    exchange_fail(exchange, HTTP_GATEWAY_TIMEOUT, ERROR_QUERY_TIMEOUT, text);
 }
 
 /* Returns SQL_JOBS_MAX if the job must not start now (SQL-JOB-2). */
@@ -160,7 +160,7 @@ bool sql_job_start(struct sql_job *job, struct exchange *exchange) {
         sql_job_close(job);
         if (exchange == NULL) return false;
         exchange_add_header(exchange, "Retry-After", "1");
-        exchange_fail(exchange, EXCHANGE_TOO_MANY, 0,
+        exchange_fail(exchange, HTTP_TOO_MANY_REQUESTS, 0,
                       "Too many requests are running. Try again when one of them has ended.");
         return false;
     }
@@ -192,6 +192,6 @@ void sql_jobs_cancel(struct sql_jobs *jobs, uint64_t login_id) {
 
 void sql_job_reply_failure(struct sql_job *job) {
     exchange_fail(job->exchange,
-                  job->outcome == SQL_JOB_DENIED ? EXCHANGE_UNAUTHORIZED : EXCHANGE_UNAVAILABLE,
+                  job->outcome == SQL_JOB_DENIED ? HTTP_UNAUTHORIZED : HTTP_UNAVAILABLE,
                   job->link.error_number, sql_job_error_text(job));
 }

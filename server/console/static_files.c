@@ -28,10 +28,10 @@ static const char *content_type_of(const char *name) {
 static void file_send(struct exchange *exchange, const char *path, const char *missing_text) {
     struct slice bytes;
     if (file_read(path, FILE_BYTES_MAX, &bytes) != STATUS_OK) {
-        exchange_fail(exchange, EXCHANGE_NOT_FOUND, 0, missing_text);
+        exchange_fail(exchange, HTTP_NOT_FOUND, 0, missing_text);
         return;
     }
-    exchange_reply(exchange, EXCHANGE_OK, content_type_of(path), bytes);
+    exchange_reply(exchange, HTTP_OK, content_type_of(path), bytes);
     free((void *)(uintptr_t)bytes.data);
 }
 
@@ -44,10 +44,10 @@ void static_files_get(struct exchange *exchange, const char *path) {
         file_send(exchange, CHART_LIBRARY_PATH,
                   "The chart library is missing. Run `apt install libjs-dygraphs`.");
     else if (file->name == NULL)
-        exchange_fail(exchange, EXCHANGE_NOT_FOUND, 0, "The console has no such page.");
+        exchange_fail(exchange, HTTP_NOT_FOUND, 0, "The console has no such page.");
     else if (folder != NULL)
         file_send(exchange, arena_printf(&exchange->arena, "%s/%s", folder, file->name),
                   "The folder " PAGES_VARIABLE " lacks this file.");
     else
-        exchange_reply(exchange, EXCHANGE_OK, content_type_of(file->name), file->bytes);
+        exchange_reply(exchange, HTTP_OK, content_type_of(file->name), file->bytes);
 }

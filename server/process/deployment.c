@@ -7,7 +7,6 @@
  *     DIR/etcd1/                       data/, if the host has an address
  *     DIR/store1/                      redo/, checkpoint-*
  *     DIR/archiver/                    schedule.json, while the host has a backup schedule
- *     DIR/console/                     http.sock
  *     DIR/stream1/                     binlog.*, checkpoint-*, while the host has a stream node
  *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite, store/, stream/)
  */

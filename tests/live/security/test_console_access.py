@@ -1,6 +1,7 @@
 """Attacks the web console: wrong addresses, other sites, guessed passwords, former accounts and slow clients."""
 import contextlib
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -176,9 +177,33 @@ def test_idle_and_hostile_connections_lock_no_one_out(cluster, url):
             link = stack.enter_context(socket.create_connection((console.host, console.port), source_address=(f"127.0.1.{number % 9 + 1}", 0)))
             link.sendall([b"", b"GET / HTTP/1.1\r\nHost: loc", b"\x16\x03\x01\x02\x00\x01", b"\x16junk\r\n\r\n", b"junk\r\n\r\n"][number % 5])
         assert console.rows("SELECT 1") == [["1"]]
-        assert len(os.listdir(descriptors)) < 3 * 128 + 100
+        assert len(os.listdir(descriptors)) < 128 + 100
     assert console.request("/api/sql", b" " * (2 << 20)).status == 413
     assert cluster.pid("console") == pid
+
+
+def statuses_of(url, requests):
+    """Sends the bytes without TLS, and returns the status of each reply until the console hangs up."""
+    console = Console(url)
+    with socket.create_connection((console.host, console.port), timeout=60) as link:
+        link.sendall(requests)
+        return [int(status) for status in re.findall(rb"HTTP/1.1 (\d+) ", link.makefile("rb").read())]
+
+
+CHUNKED = b"POST /api/login HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
+
+
+@pytest.mark.parametrize("start", [CHUNKED, CHUNKED + b"1;", CHUNKED + b"1\r\nx", CHUNKED + b"0\r\nX: ", b"GET /", b"GET / HTTP/1.1\r\nX: "],
+                         ids=["chunk size", "extension", "chunk end", "trailer", "path", "header"])
+def test_an_endless_line_is_refused(url, start):
+    assert statuses_of(url, start + b"1" * 1_200_000) == [431]
+    assert Console(url).ok("/api/session")["user"] is None
+
+
+def test_pipelined_requests_are_answered_in_order(url):
+    rest = b" HTTP/1.1\r\nHost: localhost\r\nCookie: other=" + b"x" * 12_000 + b"\r\n\r\n"
+    requests = b"HEAD /metrics" + rest + b"GET /" + rest + b"PUT /metrics" + rest + CHUNKED + b"2\r\n{}\r\n0\r\n\r\n"
+    assert statuses_of(url, requests * 5 + b"GET / HTTP/1.0\r\n\r\n") == [200, 307, 405, 403] * 5 + [400]
 
 
 @pytest.mark.slow
