@@ -104,8 +104,8 @@ MUST_USE enum status bind_statement(const struct bind_input *input,
 /* How a view can be used: only materialized, merged into a query, or also written through
  * (sql/bind/view.c). */
 enum bind_view_use { VIEW_IS_KEPT, VIEW_IS_MERGED, VIEW_IS_UPDATABLE };
-/* Binds the definition of CREATE VIEW. Returns the text to store, with each * expanded to column
- * names, and how the view can be used. */
+/* Binds the definition of a new view in the database input->database. Returns the text to store,
+ * with qualified names (sql/bind/qualify.c), and how the view can be used. */
 MUST_USE enum status bind_new_view(const struct bind_input *input, const struct bind_view *view,
                                    struct slice *text_out, enum bind_view_use *use_out);
 /* Binds a standalone expression without tables or subqueries, as in SET @x = .. or KILL expr. The

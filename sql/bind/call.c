@@ -282,6 +282,7 @@ static enum status call_routine(struct binder *binder, const struct ast_expr *as
         return diagnostics_error(binder->diagnostics, ER_SP_WRONG_NO_OF_ARGS, "FUNCTION",
                                  bind_text(binder, ast->call.name), routine->parameter_count,
                                  ast->arg_count);
+    bind_qualify_schema(binder, &ast->call.schema);
     struct expr *expr = expr_new(binder->arena, EXPR_ROUTINE, ast->arg_count);
     enum status status = bind_exprs(binder, ast->args, ast->arg_count, expr->args);
     if (status != STATUS_OK) return status;

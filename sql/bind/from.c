@@ -267,6 +267,7 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
         return diagnostics_unsupported(binder->diagnostics, "a query in a table's definition");
     if (cte != NULL && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (cte != NULL) return bind_cte_table(binder, ref, cte, out);
+    bind_qualify_schema(binder, &ref->name.schema);
     enum status status = bind_authorize(
         binder, &ref->name, binder->names_a_target ? binder->target_privileges : NEED_SELECT);
     if (status != STATUS_OK) return status;
@@ -549,6 +550,7 @@ static enum status bind_join(struct binder *binder, const struct ast_table_ref *
     from->merged_start = scope->merged_count;
     status = bind_join_condition(binder, ref, &span, from);
     from->merged_count = scope->merged_count - from->merged_start;
+    bind_qualify_join(binder, ref, from);
     if (ref->join == AST_JOIN_LEFT) mark_nullable(scope, span.middle, span.end);
     if (ref->join == AST_JOIN_RIGHT) mark_nullable(scope, span.start, span.middle);
     if (ref->join == AST_JOIN_LEFT || ref->join == AST_JOIN_RIGHT) from->join = BOUND_LEFT;

@@ -16,6 +16,7 @@ sources = files(
     'match.c',
     'modify.c',
     'operator.c',
+    'qualify.c',
     'query.c',
     'row.c',
     'scope.c',

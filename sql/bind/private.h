@@ -128,15 +128,10 @@ struct bind_computed {
     const struct expr *expr;    /* NULL until the statement reads all columns that `ast` names */
 };
 
-/* The select lists of a view that is being created, with each * expanded (BIND-VIEW-5). */
-struct view_stars {
-    struct ast_query *query;
-    struct view_items {
-        const struct ast_select *select;
-        struct ast_select_item *items;
-        uint32_t count;
-    } * lists;
-    uint32_t count;
+/* A view that is being created. */
+struct new_view {
+    struct slice database;
+    const struct ast_query *query; /* its syntax tree, which sql/bind/qualify.c rewrites */
 };
 
 struct binder {
@@ -172,8 +167,8 @@ struct binder {
     uint32_t computed_count;
     struct bound_table **virtual_owners; /* the base tables that have VIRTUAL columns */
     uint32_t virtual_owner_count;
-    uint8_t has_hints;        /* Some query block has a hint comment. */
-    struct view_stars *stars; /* NULL unless a view is being created */
+    uint8_t has_hints;         /* Some query block has a hint comment. */
+    struct new_view *new_view; /* NULL unless a view is being created */
 };
 
 /* ---- bind.c ---- */
@@ -532,6 +527,26 @@ MUST_USE enum status bind_array_keys(struct binder *binder, const struct table_d
 void bind_array_search(struct binder *binder, struct expr *call);
 /* Binds the generated columns of an UPDATE's target, after all its assignments are bound. */
 MUST_USE enum status bind_target_generated(struct binder *binder, struct bound_target *target);
+
+/* ---- bind/qualify.c: these functions change nothing outside the text of a new view ---- */
+
+bool bind_is_in_new_view(const struct binder *binder);
+/* Adds to a column's name the table in which it was found. */
+void bind_qualify_column(const struct binder *binder, const struct ast_expr *ast,
+                         const struct bound_table *table);
+/* Returns a new qualified name of a column. */
+struct ast_expr *bind_qualified_column(const struct binder *binder, const struct bound_table *table,
+                                       uint32_t column);
+/* Fills in the omitted database of a table or stored function, unless it is the view's own. */
+void bind_qualify_schema(const struct binder *binder, const struct slice *schema);
+/* Replaces TABLE t by the SELECT that it stands for. */
+void bind_qualify_table_body(const struct binder *binder, const struct ast_body *body,
+                             struct ast_select *select);
+/* Replaces NATURAL or USING by ON, after the join has been bound as `from`. */
+void bind_qualify_join(const struct binder *binder, const struct ast_table_ref *ref,
+                       const struct bound_from *from);
+/* Replaces a bound key of GROUP BY that is an alias by the position of its select item. */
+void bind_qualify_group_key(struct binder *binder, const struct ast_expr *key);
 
 /* ---- bind/view.c ---- */
 

@@ -151,9 +151,12 @@ static enum status bind_arm(struct binder *binder, const struct arms *arms,
     enum status status = STATUS_OK;
     switch (body->kind) {
     case AST_BODY_SELECT: status = bind_arm_select(binder, arms, body->select, arm); break;
-    case AST_BODY_TABLE:
-        status = bind_arm_select(binder, arms, select_of_table(binder, body->table), arm);
+    case AST_BODY_TABLE: {
+        struct ast_select *select = select_of_table(binder, body->table);
+        bind_qualify_table_body(binder, body, select);
+        status = bind_arm_select(binder, arms, select, arm);
         break;
+    }
     case AST_BODY_VALUES: status = bind_rows(binder, body->rows, arms, arm, &width); break;
     case AST_BODY_QUERY:
         status =

@@ -603,6 +603,7 @@ static enum status found_column(struct binder *binder, const struct ast_expr *as
     bool is_checked = scope->clause == CLAUSE_HAVING && scope->aggregate_depth == 0 &&
                       scope == binder->scope && !is_in_result(scope, expr);
     if (is_checked) return bind_report_unknown_column(binder, ast);
+    bind_qualify_column(binder, ast, lookup->found);
     *out = expr;
     return STATUS_OK;
 }

@@ -13,7 +13,6 @@
 
 #include "sql/bind/private.h"
 #include "sql/common/primary_key.h"
-#include "sql/parse/ast_make.h"
 
 /* ---- select items ---- */
 
@@ -239,40 +238,25 @@ static enum status bind_star(struct binder *binder, const struct ast_select_item
                              bind_text(binder, ast->table));
 }
 
-/* Returns a select item for `table`.`column`. The database is added if another table in scope has
- * the same name. */
-static struct ast_select_item item_of_star(const struct binder *binder,
-                                           const struct star_column *column) {
-    const struct scope *scope = binder->scope;
-    struct slice name = bound_column_name(column->table, column->column);
-    struct ast_expr *expr = ast_make_column(binder->arena, name);
-    expr->column.table = column->table->alias;
-    for (uint32_t i = 0; i < scope->table_count; i++) {
-        const struct bound_table *other = scope->tables[i];
-        bool is_namesake = other != column->table && column->table->has_own_name &&
-                           slice_equal(other->alias, column->table->alias);
-        if (is_namesake) expr->column.schema = column->table->schema;
-    }
-    return (struct ast_select_item){.expr = expr, .source = name};
-}
-
-/* Saves the select list of a view that is being created, with each * expanded to its columns. */
-static void stars_keep(struct binder *binder, const struct ast_select *ast,
-                       const struct bound_select *select) {
-    struct view_stars *stars = binder->stars;
-    struct view_items *kept = BIND_PUSH(binder->arena, &stars->lists, &stars->count);
-    kept->select = ast;
+/* Replaces each * in the syntax tree of a new view by its columns (sql/bind/qualify.c). */
+static void qualify_stars(struct binder *binder, struct ast_select *ast,
+                          const struct bound_select *select) {
+    struct ast_select_item *items =
+        arena_array(binder->arena, struct ast_select_item, select->item_count);
+    uint32_t count = 0;
     for (uint32_t i = 0; i < ast->items.count; i++) {
         const struct ast_select_item *item = &ast->items.items[i];
         struct star star = {0};
         if (item->expr != NULL)
-            *BIND_PUSH(binder->arena, &kept->items, &kept->count) = *item;
+            items[count++] = *item;
         else
             (void)star_find(binder, item, select, &star);
         for (uint32_t c = 0; c < star.count; c++)
-            *BIND_PUSH(binder->arena, &kept->items, &kept->count) =
-                item_of_star(binder, &star.columns[c]);
+            items[count++].expr =
+                bind_qualified_column(binder, star.columns[c].table, star.columns[c].column);
     }
+    ast->items.items = items;
+    ast->items.count = ast->items.capacity = count;
 }
 
 static enum status bind_items(struct binder *binder, const struct ast_select *ast,
@@ -287,7 +271,7 @@ static enum status bind_items(struct binder *binder, const struct ast_select *as
         if (status != STATUS_OK) return status;
     }
     binder->scope->are_aliases_visible = 1;
-    if (binder->stars != NULL && binder->view_depth == 1) stars_keep(binder, ast, select);
+    if (bind_is_in_new_view(binder)) qualify_stars(binder, (struct ast_select *)ast, select);
     return STATUS_OK;
 }
 
@@ -366,6 +350,7 @@ static enum status bind_group(struct binder *binder, const struct ast_select *as
         struct expr *key;
         enum status status = bind_key(binder, ast->group_by.items[i].expr, select, &key);
         if (status != STATUS_OK) return status;
+        bind_qualify_group_key(binder, ast->group_by.items[i].expr);
         move_key_subqueries(binder, select, key);
         bool is_column = key->kind == EXPR_COLUMN;
         select->group[i] = key;

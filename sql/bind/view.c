@@ -25,8 +25,8 @@
  *   (BIND-VIEW-4) For WITH CHECK OPTION, the view's conditions are bound a second time. They are
  *       evaluated while the columns' slots hold the new row. A view's conditions are checked if it
  *       has the option, or if a view above it is CASCADED.
- *   (BIND-VIEW-5) A * refers to the columns that exist when the view is created, so the view's text
- *       is stored with their names.
+ *   (BIND-VIEW-5) Names and * refer to the columns that exist when the view is created, so the
+ *       view's text is stored with their qualified names (sql/bind/qualify.c).
  */
 #include "sql/bind/private.h"
 #include "sql/parse/ast_print.h"
@@ -228,7 +228,7 @@ static enum status report_missing_object(struct binder *binder, const struct bou
     uint16_t number = binder->diagnostics->error.number;
     bool is_lost = number == ER_BAD_FIELD_ERROR || number == ER_NO_SUCH_TABLE ||
                    number == ER_SP_DOES_NOT_EXIST;
-    if (status == STATUS_OK || !is_lost || binder->view_depth > 0 || binder->stars != NULL ||
+    if (status == STATUS_OK || !is_lost || binder->view_depth > 0 || binder->new_view != NULL ||
         table->name.size == 0)
         return status;
     diagnostics_clear(binder->diagnostics);
@@ -262,34 +262,20 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     view->security = security_of(binder, found, table);
     view->is_temptable = found->is_temptable;
     view->check = found->check;
-    if (binder->stars != NULL && binder->view_depth == 0)
-        binder->stars->query = result.statement->query;
+    if (binder->new_view != NULL && binder->view_depth == 0)
+        binder->new_view->query = result.statement->query;
     return report_missing_object(binder, table,
                                  bind_within(binder, result.statement->query, view, table));
 }
 
-/* Returns the SQL text of a new view, with each * replaced by column names (BIND-VIEW-5). */
-static struct slice text_of_new_view(const struct view_stars *stars, struct arena *arena) {
-    for (uint32_t i = 0; i < stars->count; i++) {
-        const struct view_items *list = &stars->lists[i];
-        /* The tree is private to this binding, so it may be changed. */
-        struct ast_select *select = (struct ast_select *)list->select;
-        select->items.items = list->items;
-        select->items.count = select->items.capacity = list->count;
-    }
-    struct buffer text = buffer_of(arena);
-    ast_print_query(&text, stars->query);
-    return buffer_slice(&text);
-}
-
 static enum status bind_alone(const struct bind_input *input, const struct bind_view *view,
-                              enum scope_views views, struct view_stars *stars,
+                              enum scope_views views, struct new_view *new_view,
                               struct bound_table *table_out) {
     struct binder binder;
     struct scope scope;
     *table_out = (struct bound_table){.kind = BOUND_BASE};
     binder_open(&binder, input);
-    binder.stars = stars;
+    binder.new_view = new_view;
     scope_open(&binder, &scope, NULL);
     scope.views = views;
     enum status status = bind_view(&binder, view, table_out);
@@ -299,15 +285,18 @@ static enum status bind_alone(const struct bind_input *input, const struct bind_
 
 enum status bind_new_view(const struct bind_input *input, const struct bind_view *view,
                           struct slice *text_out, enum bind_view_use *use_out) {
-    struct view_stars stars = {0};
+    struct new_view new_view = {.database = input->database};
     struct bound_table table;
-    enum status status = bind_alone(input, view, VIEWS_ARE_KEPT, &stars, &table);
+    enum status status = bind_alone(input, view, VIEWS_ARE_KEPT, &new_view, &table);
     if (status != STATUS_OK) return status;
-    status = bind_alone(input, view, VIEWS_ARE_MERGED, NULL, &table);
+    struct buffer text = buffer_of(input->arena);
+    struct bind_view stored = *view;
+    ast_print_query(&text, new_view.query);
+    *text_out = stored.text = buffer_slice(&text);
+    status = bind_alone(input, &stored, VIEWS_ARE_MERGED, NULL, &table);
     *use_out = table.kind == BOUND_VIEW  ? VIEW_IS_UPDATABLE
                : table.is_mergeable_view ? VIEW_IS_MERGED
                                          : VIEW_IS_KEPT;
-    *text_out = text_of_new_view(&stars, input->arena);
     return status;
 }
 

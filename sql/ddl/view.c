@@ -1,7 +1,7 @@
 /* view.c: CREATE, ALTER and DROP VIEW.
  *
  * A view is the dictionary object "view/NAME". It holds the query as printed from its parse tree,
- * with each * expanded to column names, and the default database for unqualified names. A statement
+ * with qualified column names, and the default database for the names of tables. A statement
  * that reads the view binds this text like a derived table (sql/bind/view.c).
  */
 #include "sql/catalog/account.h"
@@ -118,7 +118,8 @@ static enum status check_use(struct session *session, const struct ast_name *mad
     struct catalog catalog;
     enum bind_view_use use;
     catalog_open(&catalog, session);
-    const struct bind_input input = catalog_bind_input(&catalog, arena);
+    struct bind_input input = catalog_bind_input(&catalog, arena);
+    input.database = made->schema;
     const struct bind_view as_found = view_as_found(session, view);
     enum status status = bind_new_view(&input, &as_found, &view->text, &use);
     if (status != STATUS_OK) return status;
