@@ -4,12 +4,17 @@
  * with qualified column names, and the default database for the names of tables. A statement
  * that reads the view binds this text like a derived table (sql/bind/view.c).
  */
+#include "base/utf8.h"
+#include "row/text/collation.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/user.h"
 #include "sql/parse/ast_print.h"
+
+/* MySQL's limits. */
+enum { VIEW_COLUMNS_MAX = 4096, COLUMN_NAME_CHARS_MAX = 64 };
 
 static struct slice view_key(struct session *session, struct slice name) {
     struct buffer key = buffer_of(session->frame->arena);
@@ -76,6 +81,11 @@ static enum status check_no_variable(struct session *session, struct slice text)
     return diagnostics_error(session->frame->diagnostics, ER_VIEW_SELECT_VARIABLE);
 }
 
+static bool is_column_name(struct slice name) {
+    return name.size > 0 && name.data[name.size - 1] != ' ' &&
+           utf8_length(name) <= COLUMN_NAME_CHARS_MAX;
+}
+
 static enum status check_names(struct session *session, const struct ast_identifiers *names) {
     struct hash_index index = {0};
     const struct hashed_list list = {.items = names->items,
@@ -83,11 +93,84 @@ static enum status check_names(struct session *session, const struct ast_identif
                                      .count = names->count,
                                      .arena = session->frame->arena,
                                      .waiter = session->waiter};
-    for (uint32_t i = 0; i < names->count; i++)
-        if (hash_index_find_name(&index, list, names->items[i]) != i)
-            return diagnostics_error(session->frame->diagnostics, ER_DUP_FIELDNAME,
-                                     arena_text(session->frame->arena, names->items[i]));
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (names->count > VIEW_COLUMNS_MAX) return diagnostics_error(diagnostics, ER_TOO_MANY_FIELDS);
+    for (uint32_t i = 0; i < names->count; i++) {
+        const struct slice name = names->items[i];
+        if (!is_column_name(name))
+            return diagnostics_error(diagnostics, ER_WRONG_COLUMN_NAME,
+                                     arena_text(list.arena, name));
+        if (hash_index_find_name(&index, list, name) != i)
+            return diagnostics_error(diagnostics, ER_DUP_FIELDNAME, arena_text(list.arena, name));
+    }
     return STATUS_OK;
+}
+
+static bool is_named_by_text(const struct ast_select_item *item) {
+    return item->expr != NULL && !item->has_alias && item->expr->kind != AST_EXPR_COLUMN;
+}
+
+/* Returns a copy of the items in which an expression without an alias is called Name_exp_TEXT or
+ * Name_exp_N_TEXT if its text is already a column's name. MySQL does so for SELECT NULL, NULL. */
+static struct ast_select_item *with_distinct_names(struct session *session,
+                                                   const struct ast_select_items *items) {
+    struct arena *arena = session->frame->arena;
+    struct ast_select_item *copy = arena_array(arena, struct ast_select_item, items->count);
+    struct slice *names = arena_array(arena, struct slice, items->count);
+    uint32_t *repeat_counts = arena_array(arena, uint32_t, items->count);
+    struct hash_index index = {0};
+    struct hashed_list list = {
+        .items = names, .item_bytes = sizeof *names, .arena = arena, .waiter = session->waiter};
+    for (uint32_t i = 0; i < items->count; i++) {
+        copy[i] = items->items[i];
+        if (copy[i].expr != NULL && !is_named_by_text(&copy[i]))
+            names[list.count++] = ast_select_item_name(&copy[i]);
+    }
+    for (uint32_t i = 0; i < items->count; i++) {
+        if (!is_named_by_text(&copy[i])) continue;
+        const struct slice name = ast_select_item_name(&copy[i]);
+        if (!is_column_name(name)) continue; /* The printer names it after its position. */
+        const uint32_t first = hash_index_find_name(&index, list, name);
+        if (first == HASH_INDEX_NONE) {
+            names[list.count++] = name;
+            continue;
+        }
+        struct buffer alias = buffer_of(arena);
+        buffer_append(&alias, SLICE_LITERAL("Name_exp_"));
+        if (repeat_counts[first] > 0) buffer_printf(&alias, "%u_", (unsigned)repeat_counts[first]);
+        repeat_counts[first]++;
+        buffer_append(&alias, slice_part(name, 0,
+                                         charset_offset(CHARSET_UTF8MB4, name,
+                                                        COLUMN_NAME_CHARS_MAX - alias.size)));
+        copy[i].alias = buffer_slice(&alias);
+        copy[i].has_alias = true;
+    }
+    return copy;
+}
+
+/* Gives the first select list of a query's body distinct names. It copies the nodes that it
+ * changes, because the tree may belong to a stored program or a prepared statement. */
+static void name_columns(struct session *session, struct ast_body **link) {
+    struct arena *arena = session->frame->arena;
+    while (link != NULL) {
+        const struct ast_body *written = *link;
+        struct ast_body *body = *link = arena_new(arena, struct ast_body);
+        *body = *written;
+        link = NULL;
+        if (body->kind == AST_BODY_SELECT && body->select->items.count <= VIEW_COLUMNS_MAX) {
+            body->select = arena_new(arena, struct ast_select);
+            *body->select = *written->select;
+            body->select->items.items = with_distinct_names(session, &written->select->items);
+        } else if (body->kind == AST_BODY_QUERY) {
+            body->query = arena_new(arena, struct ast_query);
+            *body->query = *written->query;
+            link = &body->query->body;
+        } else if (body->kind == AST_BODY_SET) {
+            body->set.arms = arena_array(arena, struct ast_set_arm, body->set.arm_count);
+            memcpy(body->set.arms, written->set.arms, body->set.arm_count * sizeof *body->set.arms);
+            link = &body->set.arms[0].body;
+        }
+    }
 }
 
 /* Checks that the view's query is valid now: its names resolve, the session has the privileges, and
@@ -208,7 +291,9 @@ static enum status create_view(struct session *session, const struct ast_stateme
                                                   [AST_VIEW_CHECK_CASCADED] = VIEW_CHECK_CASCADED};
     struct buffer definer = buffer_of(arena), text = buffer_of(arena);
     append_account(&definer, ast, session);
-    ast_print_query(&text, ast->query);
+    struct ast_query query = *ast->query;
+    name_columns(session, &query.body);
+    ast_print_query(&text, &query);
     struct view view = {.definer = buffer_slice(&definer),
                         .database = session->frame->database,
                         .algorithm = ast->algorithm,
