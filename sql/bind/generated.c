@@ -144,6 +144,12 @@ static struct bind_computed *computed_of(struct binder *binder, const struct bou
     return made;
 }
 
+const struct ast_expr *bind_generated_ast(struct binder *binder, const struct bound_table *table,
+                                          uint32_t column) {
+    bind_count(binder, binder->computed_count / 4);
+    return computed_of(binder, table, column)->ast;
+}
+
 const struct bind_computed *bind_computed_of(struct binder *binder, struct bound_table *table,
                                              uint32_t column) {
     struct bind_computed *computed = computed_of(binder, table, column);

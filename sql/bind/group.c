@@ -19,6 +19,9 @@
  *       NOT NULL unique key, are.
  *   (BIND-GROUP-4) The rules also apply inside a view, derived table or CTE, starting from its
  *       dependent columns. If they reach all keys of its GROUP BY, all its columns are dependent.
+ *       A nondeterministic item, such as a stored function, follows from the columns that it reads
+ *       only if MySQL merges the view, because it then counts as an expression of the outer block.
+ *   (BIND-GROUP-5) A generated column is dependent if all columns in its expression are.
  */
 #include "base/hash.h"
 #include "sql/bind/private.h"
@@ -76,7 +79,7 @@ struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *
 #define INSPECTED_BLOCKS_MAX 256
 
 struct dependence {
-    const struct binder *binder;
+    struct binder *binder;
     uint32_t words; /* length of `slots` in 64-bit words */
     /* how many more derived tables and CTEs may be searched; shared with nested blocks */
     uint32_t *inspections_left;
@@ -122,6 +125,24 @@ static bool depends(const struct dependence *dependence, const struct expr *expr
         is_opaque = !depends(dependence, expr->args[i]);
     }
     return !is_opaque;
+}
+
+/* Returns whether all columns that a select item reads are dependent, also those that its
+ * subqueries read (BIND-GROUP-4). */
+static bool item_depends(const struct dependence *dependence, const struct expr *expr) {
+    const struct bound_subquery *subquery = expr->kind == EXPR_SLOT ? expr->subquery : NULL;
+    bind_count(dependence->binder, 1);
+    if (expr->kind == EXPR_COLUMN || expr->kind == EXPR_SLOT) {
+        if (depends(dependence, expr)) return true;
+        if (subquery == NULL) return false;
+        for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
+            if (!has_bit(dependence->slots, subquery->outer_slots[i])) return false;
+        for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++)
+            if (!item_depends(dependence, subquery->operands[i])) return false;
+    }
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (!item_depends(dependence, expr->args[i])) return false;
+    return true;
 }
 
 static bool from_has(const struct bound_from *from, const struct bound_table *table) {
@@ -170,6 +191,41 @@ static bool is_key_known(const struct dependence *dependence, const struct bound
     return true;
 }
 
+static bool are_columns_known(const struct dependence *dependence, const struct bound_table *table,
+                              const struct ast_expr *ast) {
+    if (ast->kind == AST_EXPR_COLUMN) {
+        const int32_t column = bound_find_column(table, ast->column.column);
+        bind_count(dependence->binder, table->column_count / 2);
+        return column >= 0 && table->columns[column] != NULL &&
+               has_bit(dependence->slots, table->columns[column]->slot);
+    }
+    for (uint32_t i = 0; i < ast->arg_count; i++)
+        if (!are_columns_known(dependence, table, ast->args[i])) return false;
+    return true;
+}
+
+/* BIND-GROUP-5. It does not hold for a row that an outer join has filled with NULLs. */
+static bool is_generated_from_known(const struct dependence *dependence,
+                                    const struct bound_table *table, uint32_t column) {
+    if (table->is_nullable ||
+        (table->base->definition->columns[column].options & COLUMN_GENERATED) == 0)
+        return false;
+    const struct ast_expr *ast = bind_generated_ast(dependence->binder, table, column);
+    return ast != NULL && are_columns_known(dependence, table, ast);
+}
+
+/* Marks the slots of a base table's columns that follow from its key or from other columns. */
+static void apply_columns(struct dependence *dependence, uint32_t place) {
+    const struct bound_table *table = dependence->select->tables[place];
+    bind_count(dependence->binder, table->column_count / 4);
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const struct bound_column *column = table->columns[i];
+        if (column == NULL || has_bit(dependence->slots, column->slot)) continue;
+        if (has_bit(dependence->tables, place) || is_generated_from_known(dependence, table, i))
+            set_bit(dependence, dependence->slots, column->slot);
+    }
+}
+
 /* Marks a whole table as functionally dependent on the group keys if all columns of one of its NOT
  * NULL unique keys are (BIND-GROUP-3). */
 static void apply_keys(struct dependence *dependence) {
@@ -183,6 +239,7 @@ static void apply_keys(struct dependence *dependence) {
                 set_bit(dependence, dependence->tables, i);
             }
         }
+        apply_columns(dependence, i);
     }
 }
 
@@ -207,6 +264,15 @@ static bool is_one_group(const struct dependence *dependence) {
     return select->is_grouped;
 }
 
+/* Marks the results of the window functions if the keys determine one row of each table. */
+static void apply_windows(struct dependence *dependence) {
+    const struct bound_select *select = dependence->select;
+    for (uint32_t i = 0; i < select->table_count; i++)
+        if (!has_bit(dependence->tables, i)) return;
+    for (uint32_t i = 0; i < select->window_call_count; i++)
+        set_bit(dependence, dependence->slots, select->window_calls[i].function.slot);
+}
+
 static void dependence_grow(struct dependence *dependence);
 
 /* Derives functional dependencies inside a derived table's query block, and marks the result
@@ -227,9 +293,13 @@ static void apply_block(struct dependence *outer, const struct bound_table *tabl
     }
     if (table->is_nullable && !has_known) return;
     dependence_grow(&inside);
-    bool is_one_row = is_one_group(&inside);
+    apply_windows(&inside);
+    const bool is_one_row = is_one_group(&inside);
+    const bool is_merged = bind_is_merged_in_mysql(outer->binder, table);
     for (uint32_t i = 0; i < table->column_count; i++) {
-        if (table->columns[i] != NULL && (is_one_row || depends(&inside, select->items[i].expr)))
+        const struct expr *item = select->items[i].expr;
+        const bool varies = !is_merged && (item->flags & EXPR_NOT_DETERMINISTIC) != 0;
+        if (table->columns[i] != NULL && (is_one_row || (!varies && item_depends(&inside, item))))
             set_bit(outer, outer->slots, table->columns[i]->slot);
     }
 }

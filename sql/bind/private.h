@@ -525,6 +525,9 @@ MUST_USE enum status bind_array_keys(struct binder *binder, const struct table_d
 /* If the call searches a JSON array of a base table, adds that table's multi-valued indexes to
  * bound_table.arrays for the planner. */
 void bind_array_search(struct binder *binder, struct expr *call);
+/* Returns the syntax tree of a generated column's expression, or NULL if it does not parse. */
+const struct ast_expr *bind_generated_ast(struct binder *binder, const struct bound_table *table,
+                                          uint32_t column);
 /* Binds the generated columns of an UPDATE's target, after all its assignments are bound. */
 MUST_USE enum status bind_target_generated(struct binder *binder, struct bound_target *target);
 
