@@ -27,6 +27,7 @@ struct transaction {
     /* The cluster's handle of the open transaction, or NULL. */
     struct txn *txn;
     struct savepoint *savepoints;
+    uint32_t savepoint_level; /* The number of stored functions and triggers that are running. */
     /* A lower bound for the timestamp of the session's next commit, which orders its next
      * transaction after its last commit. */
     uint64_t floor;
@@ -92,6 +93,10 @@ MUST_USE enum status transaction_enter_statement(struct session *session, enum t
                                                  struct txn_outer *outer_out);
 MUST_USE enum status transaction_leave_statement(struct session *session,
                                                  const struct txn_outer *outer, enum status status);
+/* These enclose each run of a stored function or trigger, which has savepoints of its own
+ * (TRANSACTION-6). */
+void transaction_enter_savepoint_level(struct session *session);
+void transaction_leave_savepoint_level(struct session *session);
 /* Returns whether the transaction has aborted because of an outage that has outlasted the wait of a
  * request. Each retry would then wait as long again, and hold locks in other shards (X8). */
 bool transaction_has_met_outage(const struct session *session);

@@ -72,6 +72,10 @@ enum status routine_check_depth(struct session *session, const struct stored_rou
     return is_short ? stack_report_overrun(diagnostics) : STATUS_OK;
 }
 
+static bool has_savepoint_level(const struct routine_run *run) {
+    return run->routine->stored.kind == AST_FUNCTION || run->routine->stored.kind == AST_TRIGGER;
+}
+
 struct routine_run *routine_open(struct session *session, struct compiled_routine *routine) {
     const struct ast_routine *ast = routine->ast;
     struct frame *frame = frame_push(session);
@@ -90,6 +94,7 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
     run->handled = arena_alloc_zeroed(arena, (ast->handlers.count + 1) * sizeof *run->handled);
     routine_clear_diagnostics(run);
     run->is_inner = session->transaction->is_running;
+    if (has_savepoint_level(run)) transaction_enter_savepoint_level(session);
     frame->run = session->run = run;
     frame->diagnostics = &run->diagnostics;
     frame->answer = &run->answer;
@@ -103,12 +108,14 @@ struct routine_run *routine_open(struct session *session, struct compiled_routin
 void routine_close(struct routine_run *run) {
     struct session *session = run->session;
     CHECK(session->run == run && session->frame == run->frame);
+    if (has_savepoint_level(run)) transaction_leave_savepoint_level(session);
     session->run = run->caller;
     frame_pop(session); /* This also frees `run`. */
 }
 
 void routine_abandon(struct session *session, struct frame *frame) {
     if (frame->run == NULL) return;
+    if (has_savepoint_level(frame->run)) transaction_leave_savepoint_level(session);
     session->run = frame->run->caller;
     routine_release(session, frame->run->routine);
     frame->run = NULL;

@@ -397,10 +397,7 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
     case AST_BEGIN:
     case AST_XA:
     case AST_COMMIT:
-    case AST_ROLLBACK:
-    case AST_SAVEPOINT:
-    case AST_ROLLBACK_TO:
-    case AST_RELEASE_SAVEPOINT: commits = true; break;
+    case AST_ROLLBACK: commits = true; break;
     }
     return commits ? diagnostics_error(diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG) : STATUS_OK;
 }
