@@ -25,7 +25,7 @@ static bool may_be_cte(struct walk *walk, const struct ast_name *name) {
         if (scope->with == NULL) continue;
         bind_count(&walk->binder, scope->with->count);
         for (uint32_t i = 0; i < scope->with->count; i++)
-            if (slice_equal_nocase(scope->with->items[i].name, name->object)) return true;
+            if (slice_equal(scope->with->items[i].name, name->object)) return true;
     }
     return false;
 }

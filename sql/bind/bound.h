@@ -62,6 +62,8 @@ struct virtual_table {
     /* Alternative to `rows` for a stream that can be read only once: returns one row per call, and
      * STATUS_END after the last. It is NULL if `rows` is used. */
     enum status (*next)(const struct virtual_table *table, void *session, struct value *values);
+    /* MySQL merges a view of this name into the query, which decides the labels of its columns. */
+    bool is_mergeable_view;
 };
 
 struct bound_column {

@@ -557,6 +557,9 @@ void bind_qualify_group_key(struct binder *binder, const struct ast_expr *key);
  * BOUND_DERIVED or BOUND_VIEW, and the caller then names its columns. */
 MUST_USE enum status bind_view(struct binder *binder, const struct bind_view *found,
                                struct bound_table *table);
+/* Returns whether MySQL would merge a view, derived table or CTE into the block that reads it.
+ * Labels and ONLY_FULL_GROUP_BY depend on that, whatever Tessera's planner does. */
+bool bind_is_merged_in_mysql(const struct binder *binder, const struct bound_table *table);
 /* Returns how many tables an entry of FROM adds to the join: more than one for a merged join view.
  */
 uint32_t bind_joined_table_count(const struct bound_table *table);

@@ -34,10 +34,12 @@ static enum status bind_cte(struct binder *binder, const struct ast_cte *ast, st
 
 struct bound_cte *bind_find_cte(struct binder *binder, struct cte_scope *scope, struct slice name) {
     struct hashed_list list =
-        bind_list(binder, scope->ast->items, sizeof *scope->ast->items, scope->count, NULL);
+        bind_list(binder, scope->ast->items, sizeof *scope->ast->items, scope->count, hash_of_name);
     list.key_offset = offsetof(struct ast_cte, name);
-    uint32_t position = hash_index_find_name(&scope->names, list, name);
-    return position == HASH_INDEX_NONE ? NULL : scope->ctes[position];
+    struct hash_search search = hash_search_open(&scope->names, &list, &name);
+    for (uint32_t i; hash_search_next(&search, &i);)
+        if (slice_equal(scope->ast->items[i].name, name)) return scope->ctes[i];
+    return NULL;
 }
 
 enum status bind_with(struct binder *binder, const struct ast_with *with, struct scope *outer,

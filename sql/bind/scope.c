@@ -65,10 +65,10 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
 
 bool bind_table_is(const struct bound_table *table, struct slice schema, struct slice name) {
     bool (*equal)(struct slice, struct slice) = slice_equal;
-    /* Names of virtual tables, such as those of information_schema, ignore case. */
+    /* The name information_schema may be written in any case. */
     if (table->kind == BOUND_VIRTUAL) equal = slice_equal_nocase;
     if (schema.size > 0 && !equal(table->schema, schema)) return false;
-    return equal(table->alias, name);
+    return slice_equal(table->alias, name);
 }
 
 struct bound_table *scope_find_table(const struct scope *scope, struct slice schema,

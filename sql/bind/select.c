@@ -111,6 +111,22 @@ static struct expr *shown(struct binder *binder, struct expr *expr) {
     return is_literal ? coerce_text(binder->arena, expr, COLLATION_BINARY) : expr;
 }
 
+/* Returns the label of a select item. A column is labelled as the statement spells it, but MySQL
+ * takes the spelling of a merged view or derived table from its definition. The labels inside a
+ * view are fixed by its text. */
+static struct slice item_label(struct binder *binder, const struct ast_select_item *ast,
+                               const struct expr *expr) {
+    const struct slice written = ast_select_item_name(ast);
+    if (!ast->has_alias && ast->expr->kind == AST_EXPR_COLUMN && expr->kind == EXPR_COLUMN &&
+        binder->view_depth == 0) {
+        const struct slice defined = bound_column_name(expr->table, expr->column);
+        const bool differs_in_case =
+            !slice_equal(written, defined) && slice_equal_nocase(written, defined);
+        if (differs_in_case && bind_is_merged_in_mysql(binder, expr->table)) return defined;
+    }
+    return bind_copy(binder, written);
+}
+
 static enum status bind_item(struct binder *binder, const struct ast_select_item *ast,
                              struct bound_select *select) {
     struct expr *expr;
@@ -119,7 +135,7 @@ static enum status bind_item(struct binder *binder, const struct ast_select_item
     if (status != STATUS_OK) return status;
     struct bound_item *item = item_push(binder, select, &select->item_count);
     item->expr = shown(binder, expr);
-    item->name = bind_copy(binder, ast_select_item_name(ast));
+    item->name = item_label(binder, ast, expr);
     return STATUS_OK;
 }
 

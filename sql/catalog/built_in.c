@@ -46,8 +46,9 @@ bool built_in_has_name(const struct session *session, struct slice database, str
 const struct virtual_table *built_in_table(struct session *session, struct slice database,
                                            struct slice name) {
     const struct virtual_table *table = info_schema_find(session->server->info, database, name);
-    if (table == NULL || !built_in_is_database(table->definition->database)) return table;
-    return is_named(table, database, name) && !is_stored(session, database, name) ? table : NULL;
+    if (table == NULL || catalog_is_virtual(database)) return table;
+    if (!is_named(table, database, name)) return NULL;
+    return built_in_is_database(database) && is_stored(session, database, name) ? NULL : table;
 }
 
 bool built_in_or_stored_view(struct session *session, struct slice database, struct slice name,

@@ -12,15 +12,20 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
 
+/* The flags that info_schema.def adds to enum column_flag. They choose the collation. */
+enum { CASE_SENSITIVE = 1 << 8, UTF8MB4 = 1 << 9 };
+
 struct info_column {
     const char *name;
-    uint8_t kind, flags; /* enum column_kind, enum column_flag */
+    uint8_t kind; /* enum column_kind */
+    uint16_t flags;
     uint32_t length;
 };
 struct info_table {
     const char *database, *name;
     info_rows *rows;
     info_truncate *truncate; /* NULL if the table has no counters to reset. */
+    bool is_mergeable_view;
 };
 
 /* One array holds the columns of all tables. An entry without a name precedes those of each table.
@@ -28,6 +33,7 @@ struct info_table {
 #define TABLE(database, name, rows)       {NULL, 0, 0, 0},
 #define COLUMN(name, kind, length, flags) {name, COLUMN_##kind, flags, length},
 #define TRUNCATE(function)
+#define MERGEABLE_VIEW
 #define END
 static const struct info_column columns[] = {
 #include "sql/catalog/info_schema.def"
@@ -35,6 +41,7 @@ static const struct info_column columns[] = {
 #undef TABLE
 #undef COLUMN
 #undef TRUNCATE
+#undef MERGEABLE_VIEW
 #undef END
 
 #define TABLE(schema, table, generator)                                                            \
@@ -42,6 +49,7 @@ static const struct info_column columns[] = {
         .database = schema, .name = table, .rows = generator,
 #define COLUMN(name, kind, length, flags)
 #define TRUNCATE(function) .truncate = function,
+#define MERGEABLE_VIEW     .is_mergeable_view = true,
 #define END                                                                                        \
     }                                                                                              \
     ,
@@ -51,6 +59,7 @@ static const struct info_table tables[] = {
 #undef TABLE
 #undef COLUMN
 #undef TRUNCATE
+#undef MERGEABLE_VIEW
 #undef END
 
 struct info_virtual {
@@ -63,12 +72,20 @@ struct info_schema {
 
 /* ---- definitions ---- */
 
-static struct column_type column_type_of(const struct info_column *column) {
+static uint16_t collation_of(const struct info_table *table, const struct info_column *column) {
+    const bool is_sensitive = (column->flags & CASE_SENSITIVE) != 0;
+    if ((column->flags & UTF8MB4) != 0 || strcmp(table->database, "performance_schema") == 0)
+        return is_sensitive ? COLLATION_UTF8MB4_BIN : COLLATION_UTF8MB4_0900_AI_CI;
+    return is_sensitive ? COLLATION_UTF8MB3_BIN : COLLATION_UTF8MB3_GENERAL_CI;
+}
+
+static struct column_type column_type_of(const struct info_table *table,
+                                         const struct info_column *column) {
     struct column_type type = {.kind = column->kind,
-                               .flags = column->flags,
+                               .flags = (uint8_t)column->flags,
                                .collation = COLLATION_BINARY,
                                .length = column->length};
-    if (column_kind_is_text(column->kind)) type.collation = COLLATION_UTF8MB3_GENERAL_CI;
+    if (column_kind_is_text(column->kind)) type.collation = collation_of(table, column);
     if (column_kind_is_integer(column->kind)) type.length = 0;
     if (column_kind_is_real(column->kind)) type.scale = SCALE_NOT_FIXED;
     if (column_kind_is_temporal(column->kind)) { /* The length is the digits of the fraction. */
@@ -84,7 +101,7 @@ static struct table_definition *definition_of(struct arena *arena, const struct 
     struct column_definition *made = arena_array(arena, struct column_definition, count);
     for (uint32_t i = 0; i < count; i++) {
         made[i] = (struct column_definition){.name = slice_of_text(first[i].name),
-                                             .type = column_type_of(&first[i]),
+                                             .type = column_type_of(table, &first[i]),
                                              .default_kind = DEFAULT_VALUE};
     }
     *definition = (struct table_definition){.database = slice_of_text(table->database),
@@ -146,6 +163,7 @@ enum status info_schema_truncate(struct session *session, const struct virtual_t
 
 enum status info_schema_rows(const struct virtual_table *base, struct info_row *row) {
     row->arena = row->session->frame->arena;
+    row->definition = base->definition;
     row->count = base->definition->column_count;
     row->values = arena_array(row->arena, struct value, row->count);
     if (row->wants != NULL) {
@@ -164,6 +182,7 @@ struct info_schema *info_schema_open(struct arena *arena) {
         while (at < ARRAY_COUNT(columns) && columns[at].name != NULL) at++, count++;
         struct info_virtual *made = &info->tables[i];
         made->listed = &tables[i];
+        made->base.is_mergeable_view = tables[i].is_mergeable_view;
         made->base.rows = virtual_rows;
         made->base.definition = definition_of(arena, &tables[i], &columns[first], count);
     }
@@ -253,7 +272,7 @@ void info_precise_time(struct info_row *row, uint64_t wall_us) { add_time(row, w
 static void put_known(struct info_row *row, uint64_t known, struct slice text) {
     for (uint32_t i = 0; i < row->count; i++)
         if ((known >> i & 1) != 0)
-            row->values[i] = value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
+            row->values[i] = value_of_string(text, row->definition->columns[i].type.collation);
 }
 
 bool info_wants(struct info_row *row, struct slice database, struct slice table) {
@@ -274,10 +293,20 @@ static void text_repair(struct value *value, struct arena *arena) {
     *value = value_of_string(text, value->collation);
 }
 
+/* Generators label all text alike, so each value gets the collation of its column here. */
+static void row_collate(struct info_row *row) {
+    for (uint32_t i = 0; i < row->count; i++) {
+        const struct column_type *type = &row->definition->columns[i].type;
+        if (row->values[i].kind == VALUE_STRING && column_kind_is_text(type->kind))
+            row->values[i].collation = type->collation;
+    }
+}
+
 enum status info_emit(struct info_row *row) {
     CHECK(row->at == row->count);
     for (uint32_t i = 0; i < MIN(row->count, 8 * (uint32_t)sizeof row->columns); i++)
         if ((row->columns >> i & 1) != 0) text_repair(&row->values[i], row->arena);
+    if (row->definition != NULL) row_collate(row);
     row->at = 0;
     return row->emit(row->to, row->values);
 }

@@ -37,6 +37,8 @@ MUST_USE enum status info_check_performance_table(struct session *session, const
  * left to right, and then calls info_emit. */
 struct info_row {
     struct session *session;
+    const struct table_definition
+        *definition;     /* NULL if the rows are only for another generator. */
     struct arena *arena; /* The statement's arena. */
     enum status (*emit)(void *to, const struct value *values);
     void *to;
@@ -98,11 +100,13 @@ typedef enum status info_truncate(struct session *session);
 #define TABLE(database, name, rows) extern info_rows rows;
 #define TRUNCATE(truncate)          extern info_truncate truncate;
 #define COLUMN(name, kind, length, flags)
+#define MERGEABLE_VIEW
 #define END
 #include "sql/catalog/info_schema.def"
 #undef TABLE
 #undef TRUNCATE
 #undef COLUMN
+#undef MERGEABLE_VIEW
 #undef END
 
 #endif

@@ -17,7 +17,8 @@ enum status info_nothing(struct info_row *row) {
 
 bool info_wants_name(struct info_row *row, const char *name) {
     if (row->wants == NULL) return true;
-    row->values[0] = value_of_string(slice_of_text(name), COLLATION_UTF8MB3_GENERAL_CI);
+    row->values[0] =
+        value_of_string(slice_of_text(name), row->definition->columns[0].type.collation);
     return row->wants(row->to, row->values, 1);
 }
 

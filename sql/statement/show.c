@@ -159,6 +159,7 @@ struct show {
 struct projection {
     const struct show *show;
     struct slice like; /* The LIKE pattern, shortened by name_pattern. */
+    uint16_t like_collation;
     struct value *values;
     enum status (*emit)(void *to, const struct value *values);
     bool (*wants)(void *to, const struct value *values, uint64_t known); /* It may be NULL. */
@@ -191,7 +192,7 @@ static bool is_like(const struct projection *projection, const struct value *val
     if (value_is_null(value)) return false;
     struct slice text =
         value->kind == VALUE_STRING ? value_slice(value) : value_text(value, memory);
-    return collation_like(COLLATION_UTF8MB3_GENERAL_CI, text, projection->like, '\\');
+    return collation_like(projection->like_collation, text, projection->like, '\\');
 }
 
 static bool is_wanted(const struct projection *projection, const struct value *values) {
@@ -199,8 +200,7 @@ static bool is_wanted(const struct projection *projection, const struct value *v
     uint32_t flags = show->list->flags;
     uint32_t schema = show->list->kind == AST_SHOW_TRIGGERS ? 5 : 1;
     bool is_placed = (flags & (SHOW_IN_DATABASE | SHOW_IN_TABLE)) != 0;
-    if (is_placed && !slice_equal_nocase(value_slice(&values[schema]), show->database))
-        return false;
+    if (is_placed && !slice_equal(value_slice(&values[schema]), show->database)) return false;
     if (show->list->kind == AST_SHOW_PROCEDURE_STATUS)
         return slice_equal(value_slice(&values[4]), SLICE_LITERAL("PROCEDURE"));
     if (show->list->kind == AST_SHOW_FUNCTION_STATUS)
@@ -257,6 +257,14 @@ static const struct virtual_table *source_of(const struct show *show) {
     return source;
 }
 
+/* LIKE compares as the source's column does, except that the names of information_schema's own
+ * tables ignore case. */
+static uint16_t like_collation(const struct show *show) {
+    if (slice_equal(show->database, SLICE_LITERAL(I))) return COLLATION_UTF8MB3_GENERAL_CI;
+    const uint32_t column = show->list->columns[like_column(show->list)].source;
+    return source_of(show)->definition->columns[column].type.collation;
+}
+
 static enum status projection_rows(struct projection *projection) {
     const struct show *show = projection->show;
     struct info_row row = {.session = show->session,
@@ -266,6 +274,7 @@ static enum status projection_rows(struct projection *projection) {
                            .table = show->table};
     if (show->list->kind == AST_SHOW_VARIABLES) row.wants = projection_wants_variable;
     if (show->ast->has_like) projection->like = name_pattern(show->session, show->ast->like);
+    projection->like_collation = like_collation(show);
     projection->values =
         arena_array(show->session->frame->arena, struct value, show->list->column_count);
     for (uint32_t i = 0; i < show->list->column_count; i++)
@@ -398,6 +407,9 @@ static enum status find_place(struct show *show) {
     if ((flags & (SHOW_IN_DATABASE | SHOW_IN_TABLE)) == 0) return STATUS_OK;
     enum status status = catalog_database(session, named, &show->database);
     if (status != STATUS_OK) return status;
+    if (catalog_is_virtual(show->database))
+        show->database = slice_equal_nocase(show->database, SLICE_LITERAL(I)) ? SLICE_LITERAL(I)
+                                                                              : SLICE_LITERAL(S);
     /* As in MySQL, SHOW EVENTS returns no rows for a missing database instead of an error. */
     if (show->ast->kind != AST_SHOW_EVENTS && !built_in_or_stored_database(session, show->database))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
