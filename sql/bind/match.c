@@ -247,6 +247,8 @@ const struct ast_orders *bind_match_order(struct binder *binder, const struct as
     struct ast_orders *orders = arena_new(binder->arena, struct ast_orders);
     orders->items = arena_array(binder->arena, struct ast_order, INDEX_PART_COUNT_MAX + 1);
     orders->items[orders->count++] = (struct ast_order){.expr = match, .descending = true};
-    if (select->tables[0]->kind == BOUND_BASE) add_key(binder, select->tables[0], orders);
+    /* The table of a merged view has no name in this scope. */
+    const struct bound_table *named = binder->scope->tables[0];
+    if (named->kind == BOUND_BASE) add_key(binder, named, orders);
     return orders;
 }
