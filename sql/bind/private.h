@@ -21,6 +21,9 @@
 
 #define BIND_NODE_WORK (WAIT_TURN_BYTES / 2048) /* work charged for binding one node */
 
+/* The alias of the derived table that the binder makes of a set operation (BIND-QUERY-4). */
+#define SET_RESULT_ALIAS SLICE_LITERAL("<union result>")
+
 /* The clause that is being bound. It decides what is allowed, and error messages name it. */
 enum clause {
     CLAUSE_FIELDS,

@@ -41,7 +41,7 @@ static bool has_namesake(const struct binder *binder, const struct bound_table *
 /* The database is named only where it is needed, so that a dump can be loaded into another one. */
 void bind_qualify_column(const struct binder *binder, const struct ast_expr *ast,
                          const struct bound_table *table) {
-    if (!bind_is_in_new_view(binder)) return;
+    if (!bind_is_in_new_view(binder) || slice_equal(table->alias, SET_RESULT_ALIAS)) return;
     struct ast_expr *name = (struct ast_expr *)ast;
     name->column.table = table->alias;
     if (has_namesake(binder, table)) name->column.schema = table->schema;

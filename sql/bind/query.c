@@ -6,12 +6,14 @@
  *
  *   (BIND-QUERY-1) The result columns have the names of the first arm's columns.
  *   (BIND-QUERY-2) The ORDER BY of a set operation sees only the result columns, by name or
- *       position. It may use them in expressions, but a subquery raises ER_NOT_SUPPORTED_YET
- *       (1235).
+ *       position. It may use them in expressions.
  *   (BIND-QUERY-3) A recursive CTE takes its column types from its non-recursive arms, which come
  *       first. Values of the later arms are converted as if they were inserted into such columns.
+ *   (BIND-QUERY-4) Only a query block can run a subquery. VALUES with a subquery is therefore bound
+ *       as a UNION ALL of SELECTs, and a set operation that is ordered by one as a derived table.
  */
 #include "sql/bind/private.h"
+#include "sql/parse/ast_make.h"
 
 /* The deepest nesting of queries. Later passes recurse without checking the stack, so the depth
  * must be limited (STACK-2). They also recurse from a CTE into the CTEs that it reads, so a chain
@@ -66,6 +68,72 @@ enum status bind_with(struct binder *binder, const struct ast_with *with, struct
     return STATUS_OK;
 }
 
+/* ---- subqueries outside a query block (BIND-QUERY-4) ---- */
+
+static bool has_subquery(const struct binder *binder, const struct ast_expr *ast) {
+    bool has = ast->kind == AST_EXPR_SUBQUERY || ast->kind == AST_EXPR_EXISTS ||
+               ast->kind == AST_EXPR_IN_QUERY || ast->kind == AST_EXPR_QUANTIFIED;
+    bind_count(binder, 1);
+    for (uint32_t i = 0; i < ast->arg_count && !has; i++) has = has_subquery(binder, ast->args[i]);
+    return has;
+}
+
+static bool rows_have_subquery(const struct binder *binder, const struct ast_rows *rows) {
+    for (uint32_t i = 0; i < rows->count; i++)
+        for (uint32_t k = 0; k < rows->items[i].count; k++)
+            if (has_subquery(binder, rows->items[i].items[k])) return true;
+    return false;
+}
+
+static struct slice values_column_name(struct binder *binder, uint32_t column) {
+    return slice_of_text(arena_printf(binder->arena, "column_%u", (unsigned)column));
+}
+
+static const struct ast_query *union_of_rows(struct binder *binder, const struct ast_rows *rows) {
+    struct ast_set_arm *arms = arena_array(binder->arena, struct ast_set_arm, rows->count);
+    for (uint32_t i = 0; i < rows->count; i++) {
+        bind_count(binder, rows->items[i].count);
+        arms[i] = (struct ast_set_arm){
+            .op = i == 0 ? AST_SET_FIRST : AST_SET_UNION,
+            .is_all = i > 0,
+            .body = ast_make_select(binder->arena, &rows->items[i], NULL, NULL)->body};
+    }
+    const struct ast_select_items *first = &arms[0].body->select->items;
+    for (uint32_t i = 0; i < first->count; i++) {
+        first->items[i].alias = values_column_name(binder, i);
+        first->items[i].has_alias = true;
+    }
+    struct ast_query *query = arena_new(binder->arena, struct ast_query);
+    query->body = arms[0].body;
+    if (rows->count == 1) return query;
+    query->body = arena_new(binder->arena, struct ast_body);
+    *query->body =
+        (struct ast_body){.kind = AST_BODY_SET, .set = {.arms = arms, .arm_count = rows->count}};
+    return query;
+}
+
+static bool order_needs_block(const struct binder *binder, const struct ast_query *ast) {
+    if (ast->body->kind == AST_BODY_SELECT || ast->body->kind == AST_BODY_TABLE) return false;
+    for (uint32_t i = 0; i < ast->order.count; i++)
+        if (has_subquery(binder, ast->order.items[i].expr)) return true;
+    return false;
+}
+
+/* Returns SELECT * FROM (body) with the query's other clauses. */
+static const struct ast_query *with_derived_body(struct binder *binder,
+                                                 const struct ast_query *ast) {
+    struct arena *arena = binder->arena;
+    struct ast_query *inner = arena_new(arena, struct ast_query);
+    struct ast_query *outer = arena_new(arena, struct ast_query);
+    *inner = (struct ast_query){.body = ast->body, .locks = ast->locks};
+    *outer = *ast;
+    outer->locks = (struct ast_locks){0};
+    outer->body = ast_make_select(arena, &(struct ast_exprs){0}, &(struct ast_name){0}, NULL)->body;
+    *outer->body->select->from.items[0] = (struct ast_table_ref){
+        .kind = AST_TABLE_DERIVED, .alias = SET_RESULT_ALIAS, .query = inner};
+    return outer;
+}
+
 /* ---- operands of set operations ---- */
 
 struct arms {
@@ -85,20 +153,23 @@ static uint32_t arm_columns(const struct bound_arm *arm, uint32_t row_width) {
 
 static enum status bind_rows(struct binder *binder, const struct ast_rows *rows,
                              const struct arms *arms, struct bound_arm *arm, uint32_t *width_out) {
+    *width_out = rows->items[0].count;
+    for (uint32_t i = 1; i < rows->count; i++)
+        if (rows->items[i].count != *width_out)
+            return diagnostics_error(binder->diagnostics, ER_WRONG_VALUE_COUNT_ON_ROW, (long)i + 1);
+    if (rows_have_subquery(binder, rows)) {
+        const struct query_context inner = {.owner = arms->context->owner,
+                                            .outer = arms->context->outer};
+        return bind_query(binder, union_of_rows(binder, rows), &inner, &arm->query);
+    }
     struct scope scope;
     scope_open(binder, &scope, arms->context->outer);
     scope.subquery = arms->context->owner;
     scope.query = arms->query;
     arm->rows = arena_array(binder->arena, struct expr **, rows->count);
     arm->row_count = rows->count;
-    *width_out = rows->items[0].count;
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < rows->count && status == STATUS_OK; i++) {
-        if (rows->items[i].count != *width_out) {
-            status =
-                diagnostics_error(binder->diagnostics, ER_WRONG_VALUE_COUNT_ON_ROW, (long)i + 1);
-            break;
-        }
         arm->rows[i] = arena_array(binder->arena, struct expr *, *width_out);
         status = bind_exprs(binder, rows->items[i].items, *width_out, arm->rows[i]);
     }
@@ -256,7 +327,7 @@ static void own_item(struct binder *binder, const struct bound_query *query, uin
     else if (first->query != NULL)
         item->name = first->query->items[column].name;
     else
-        item->name = slice_of_text(arena_printf(binder->arena, "column_%u", (unsigned)column));
+        item->name = values_column_name(binder, column);
 }
 
 /* Finds the common type of a column over the first `arm_count` operands (arms) of a set operation,
@@ -439,15 +510,6 @@ static struct bound_select *union_columns(struct binder *binder, const struct bo
     return columns;
 }
 
-static enum status bind_union_expr(struct binder *binder, const struct ast_expr *by,
-                                   struct expr **out) {
-    enum status status =
-        bind_exprs(binder, (struct ast_expr *const[]){(struct ast_expr *)by}, 1, out);
-    bool has_subquery = status == STATUS_OK && ((*out)->flags & EXPR_HAS_SUBQUERY) != 0;
-    if (!has_subquery) return status;
-    return diagnostics_unsupported(binder->diagnostics, "ORDER BY of a subquery over a UNION");
-}
-
 static enum status bind_union_keys(struct binder *binder, const struct ast_orders *ast,
                                    struct bound_query *query) {
     query->order = arena_array(binder->arena, struct bound_order, ast->count);
@@ -461,7 +523,7 @@ static enum status bind_union_keys(struct binder *binder, const struct ast_order
                                        bind_text(binder, by->column.table), "SELECT",
                                        "global ORDER clause");
         } else if (!bind_ordinal(by, &number)) {
-            status = bind_union_expr(binder, by, &expr);
+            status = bind_exprs(binder, &ast->items[i].expr, 1, &expr);
         } else if (number >= 1 && number <= query->column_count) {
             expr = union_column(binder, query, (uint32_t)number - 1);
         } else {
@@ -521,6 +583,7 @@ static enum status close_cte(struct binder *binder, const struct query_context *
 enum status bind_query(struct binder *binder, const struct ast_query *ast,
                        const struct query_context *context, struct bound_query **out) {
     struct bound_query *query = arena_new(binder->arena, struct bound_query);
+    if (order_needs_block(binder, ast)) ast = with_derived_body(binder, ast);
     struct arms arms = {.ast = ast, .context = context, .query = query};
     struct cte_scope ctes;
     uint8_t names_a_target = binder->names_a_target;

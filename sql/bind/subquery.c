@@ -16,8 +16,6 @@ static enum status register_subquery(struct binder *binder, struct bound_subquer
     struct scope *scope = binder->scope;
     struct bound_select *select = scope->select;
     if (select == NULL) {
-        if (scope->query != NULL)
-            return diagnostics_unsupported(binder->diagnostics, "a subquery in VALUES ROW");
         /* A standalone expression allows no subquery. bind_expression reports that error. */
         if (scope->insert == NULL) return STATUS_OK;
         *BIND_PUSH(binder->arena, &scope->insert->subqueries, &scope->insert->subquery_count) =
