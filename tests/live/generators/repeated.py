@@ -191,6 +191,8 @@ CHANGES = {
     "added checks": listed("ALTER TABLE u ..., DROP missing", "ADD CHECK (a <> #)"),
     "changed defaults": listed("ALTER TABLE u ...", "ALTER a SET DEFAULT #"),
     "columns of a view": listed("CREATE VIEW x AS SELECT ...", "# x#"),
+    "equal expressions in a view": listed("CREATE VIEW x AS SELECT ...", "NULL"),
+    "subqueries in VALUES ROW": listed("VALUES ...", "ROW((SELECT #))"),
     "columns of CREATE SELECT": listed("CREATE TABLE x AS SELECT ...", "# x#"),
     "privileges": listed("GRANT ... ON t TO missing", "SELECT (a)"),
     "columns of a grant": listed("GRANT SELECT (...) ON t TO missing", "x#"),
