@@ -7,6 +7,8 @@
  *
  *   (REPLAY-FIND-1) Two rows have the same identity exactly if a before-image cannot tell them
  *       apart. Changing either of them then gives the same table.
+ *   (REPLAY-FIND-2) All segments belong to one statement, but each must see the writes of the
+ *       earlier ones. Otherwise it would take a row that has been changed for one of its equals.
  */
 #include "base/yielding_sort.h"
 #include "sql/dml/replay_private.h"
@@ -243,6 +245,7 @@ enum status finder_fetch(struct finder *finder, struct execution *execution,
                              .lock_mode = LOCK_EXCLUSIVE,
                              .counting = finder->index == FINDER_NO_INDEX ? SCAN_COUNTS_FOR_TABLE
                                                                           : SCAN_COUNTS_FOR_INDEX,
+                             .sees_statement = !finder->is_unique, /* REPLAY-FIND-2 */
                              .rejects_rows = !finder->is_unique};
     struct scan *scan;
     enum status status = collect(finder, changes, count);
