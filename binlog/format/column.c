@@ -1,5 +1,6 @@
 /* column.c: the correspondence between Tessera's column types and those of a Table_map. */
 #include "binlog/format/private.h"
+#include "row/table/invisible_key.h"
 
 static const uint8_t types_of_kinds[COLUMN_KIND_COUNT] = {
     [COLUMN_TINYINT] = MYSQL_TYPE_TINY,        [COLUMN_SMALLINT] = MYSQL_TYPE_SHORT,
@@ -59,7 +60,8 @@ struct binlog_table binlog_table_of(const struct table_definition *table, uint64
     struct binlog_table map = {.id = id,
                                .database = table->database,
                                .name = table->name,
-                               .column_count = table_visible_column_count(table)};
+                               .column_count = table_visible_column_count(table),
+                               .has_invisible_key = invisible_key_exists(table)};
     map.columns = arena_array(arena, struct binlog_column, map.column_count);
     for (uint32_t i = 0; i < map.column_count; i++) {
         const struct column_definition *definition = &table->columns[i];

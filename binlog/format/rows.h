@@ -45,6 +45,7 @@ struct binlog_table {
     uint32_t column_count, key_part_count;
     struct binlog_column *columns;
     const struct binlog_key_part *key_parts; /* the primary key, with full metadata */
+    bool has_invisible_key; /* The first column is a generated invisible primary key. */
 };
 
 /* --- table maps --- */

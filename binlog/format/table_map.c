@@ -24,6 +24,7 @@ enum option {
     OPTION_VISIBILITY = 12,
 };
 #define FLAG_EXACT_BIT_LENGTHS 1
+#define FLAG_INVISIBLE_KEY     4
 /* These bits of the real type of a STRING hold bits 8 and 9 of its size, inverted. */
 #define STRING_SIZE_BITS 0x30u
 
@@ -182,7 +183,7 @@ void binlog_put_table_map(struct binlog_writer *writer, const struct binlog_tabl
     struct buffer *out = writer->out, parameters = buffer_of(out->arena);
     const size_t start = binlog_event_begin(writer, BINLOG_TABLE_MAP, 0);
     put_le(out, table->id, TABLE_ID_BYTES);
-    put_le(out, FLAG_EXACT_BIT_LENGTHS, 2);
+    put_le(out, FLAG_EXACT_BIT_LENGTHS | (table->has_invisible_key ? FLAG_INVISIBLE_KEY : 0), 2);
     put_name(out, table->database);
     put_name(out, table->name);
     put_packed(out, table->column_count);
@@ -357,7 +358,7 @@ enum status binlog_table_decode(struct slice body, struct arena *arena,
                                 struct binlog_table *table_out) {
     struct reader reader = reader_of(body);
     *table_out = (struct binlog_table){.id = read_le(&reader, TABLE_ID_BYTES)};
-    reader_u16(&reader);
+    table_out->has_invisible_key = (reader_u16(&reader) & FLAG_INVISIBLE_KEY) != 0;
     table_out->database = read_name(&reader);
     table_out->name = read_name(&reader);
     const struct slice types = read_packed_slice(&reader);

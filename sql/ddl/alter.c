@@ -207,6 +207,10 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_clause
     enum status status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
+    if (status == STATUS_OK && definition->partitioning != NULL &&
+        ddl_invisible_key_is_guarded(alter))
+        status = diagnostics_unsupported(alter->table.diagnostics,
+                                         "partitioning table with generated invisible primary key");
     if (status == STATUS_OK) status = alter_inherit_slots(alter, clauses, definition);
     const struct ddl_rename *rename = alter->rename.renames;
     if (status == STATUS_OK && rename != NULL)

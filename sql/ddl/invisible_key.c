@@ -5,17 +5,15 @@
  *     my_row_id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY
  *
  * It is an ordinary column, unlike the hidden row id that such a table has otherwise
- * (row/table/table.h). No flag marks it. We recognize it by its name, type and position, which also
- * works after a dump is loaded.
+ * (row/table/table.h).
  *
  *   (INVISIBLE-KEY-1) While the variable is on, ALTER TABLE may drop a primary key only if it adds
  *       another. Whether it is on or off, a generated key must either be dropped together with its
  *       column, or stay unchanged as the first column.
  */
+#include "row/table/invisible_key.h"
 #include "sql/ddl/ddl.h"
 #include "sql/session/settings.h"
-
-#define KEY_COLUMN SLICE_LITERAL("my_row_id")
 
 static bool is_on(struct session *session) {
     const enum variable variable = VARIABLE_sql_generate_invisible_primary_key;
@@ -37,13 +35,13 @@ enum status ddl_invisible_key_add(struct ddl_table *table, const struct ast_crea
             table->diagnostics, "generating invisible primary key for the partitioned tables");
     for (uint32_t i = 0; i < create->elements.columns.count; i++) {
         const struct ast_column *column = create->elements.columns.items[i];
-        if (slice_equal_nocase(column->name, KEY_COLUMN))
+        if (slice_equal_nocase(column->name, INVISIBLE_KEY_NAME))
             return diagnostics_error(table->diagnostics, ER_GIPK_COLUMN_EXISTS);
         if (column->is_auto_increment || column->type->kind == AST_TYPE_SERIAL)
             return diagnostics_error(table->diagnostics, ER_GIPK_FAILED_AUTOINC_COLUMN_EXISTS);
     }
     struct ast_type type = {.kind = AST_TYPE_BIGINT, .is_unsigned = true};
-    const struct ast_column key = {.name = KEY_COLUMN,
+    const struct ast_column key = {.name = INVISIBLE_KEY_NAME,
                                    .type = &type,
                                    .is_auto_increment = true,
                                    .is_primary = true,
@@ -52,22 +50,8 @@ enum status ddl_invisible_key_add(struct ddl_table *table, const struct ast_crea
     return status == STATUS_OK ? ddl_column_keys(table, &key) : status;
 }
 
-static bool is_key_column(const struct column_definition *column) {
-    return slice_equal_nocase(column->name, KEY_COLUMN) && column->type.kind == COLUMN_BIGINT &&
-           column_type_is_unsigned(&column->type) && (column->options & COLUMN_AUTO_INCREMENT) != 0;
-}
-
-static bool is_of_first_column(const struct index_definition *index) {
-    return index->part_count == 1 && index->parts[0].column == 0;
-}
-
-static bool had_key(const struct table_definition *old) {
-    return is_key_column(&old->columns[0]) && (old->columns[0].options & COLUMN_INVISIBLE) != 0 &&
-           is_of_first_column(&old->indexes[0]);
-}
-
 bool ddl_invisible_key_is_guarded(const struct ddl_alter *alter) {
-    return had_key(alter->old) && alter->sources[0] == 0;
+    return invisible_key_exists(alter->old) && alter->sources[0] == 0;
 }
 
 /* While sql_generate_invisible_primary_key is on, an ALTER may drop a primary key only if it adds
@@ -80,12 +64,12 @@ enum status ddl_invisible_key_check(const struct ddl_alter *alter) {
         return diagnostics_unsupported(table->diagnostics,
                                        "dropping a primary key without adding one, while "
                                        "sql_generate_invisible_primary_key is ON");
-    if (!had_key(alter->old)) return STATUS_OK;
+    if (!invisible_key_exists(alter->old)) return STATUS_OK;
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (alter->sources[i] != 0) continue;
-        if (i != 0 || !is_key_column(&table->columns[0]))
+        if (i != 0 || !invisible_key_fits_column(&table->columns[0]))
             return diagnostics_error(table->diagnostics, ER_GIPK_COLUMN_ALTER_NOT_ALLOWED);
-        if (!is_of_first_column(&table->primary))
+        if (!invisible_key_fits_index(&table->primary))
             return diagnostics_error(table->diagnostics, ER_DROP_PK_COLUMN_TO_DROP_GIPK);
     }
     return STATUS_OK;

@@ -17,6 +17,7 @@
  *       changes. The deletion of a missing row is therefore skipped. The update of one inserts the
  *       row again, if the image has all columns.
  */
+#include "row/table/invisible_key.h"
 #include "row/type/temporal.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/dml/replay_private.h"
@@ -83,6 +84,14 @@ static enum status use_map(struct replayer *replayer, struct slice body) {
     arena_reset(replayer->map_arena);
     enum status status = binlog_table_decode(body, replayer->map_arena, &replayer->source);
     if (status != STATUS_OK) return report_undecoded(replayer, status);
+    /* Every value would land in its neighbour's column (REPLAY-3). With equal counts the columns do
+     * correspond: MySQL before 8.0.30 does not set the flag, and the key can become visible. */
+    if (replayer->source.has_invisible_key != invisible_key_exists(table) &&
+        replayer->source.column_count != table_visible_column_count(table))
+        return diagnostics_error_text(
+            replayer->execution->eval->diagnostics, ER_SERVER_REPLICA_CONVERSION_FAILED,
+            "Table '%s' has a generated invisible primary key on only one of source and replica",
+            table_text(replayer));
     replayer->map_body = body;
     replayer->column_count = MIN(replayer->source.column_count, table_visible_column_count(table));
     for (uint32_t i = 0; i < replayer->column_count; i++) {

@@ -24,6 +24,7 @@ COMPARED = (
     "SELECT user, HEX(authentication_string), ssl_type, max_user_connections FROM mysql.user WHERE user IN ('ann', 'bob', 'reader')",
     "SHOW GRANTS FOR reader",
     "SELECT * FROM d.t", "SELECT * FROM d.p", "SELECT * FROM d.other", "SELECT * FROM d.latin",
+    *(f"SELECT *, my_row_id FROM d.{table}" for table in ("links", "roles", "split")),
 )
 
 
