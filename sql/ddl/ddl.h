@@ -218,8 +218,9 @@ bool ddl_expressions_read(const struct ddl_table *table, const uint8_t *columns)
 bool ddl_call_is_deterministic(const struct ast_expr *call);
 /* Returns the built-in function that the call names, or NULL if it can only be a stored one. */
 const struct function *ddl_call_builtin(const struct ast_expr *call);
-/* Refuses a stored function in a partitioning expression or value. MySQL does so in its parser. */
-MUST_USE enum status ddl_partition_refuse_routine(const struct ddl_table *table);
+/* Refuses a partition's value unless every copy of the table would compute the same. */
+MUST_USE enum status ddl_partition_check_value(const struct ddl_table *table,
+                                               const struct ast_expr *value);
 /* Returns the function's name as errors about a definition print it. */
 const char *ddl_call_name(const struct ast_expr *call, struct arena *arena);
 /* Returns the column of a key part, which may be the hidden column of an expression. */

@@ -138,7 +138,13 @@ static enum status check_call(const struct ddl_table *table, const struct ast_ex
     return allowed->kinds == 0 ? STATUS_OK : check_kinds(table, call, allowed->kinds);
 }
 
-enum status ddl_partition_refuse_routine(const struct ddl_table *table) {
+static bool is_allowed_operator(enum ast_expr_kind kind) {
+    return kind == AST_EXPR_ADD || kind == AST_EXPR_SUBTRACT || kind == AST_EXPR_MULTIPLY ||
+           kind == AST_EXPR_INTEGER_DIVIDE || kind == AST_EXPR_MODULO || kind == AST_EXPR_NEGATE;
+}
+
+/* MySQL raises this error in its parser. */
+static enum status refuse_varying(const struct ddl_table *table) {
     return diagnostics_error_text(table->diagnostics, ER_PARSE_ERROR,
                                   "Constant, random or timezone-dependent expressions in "
                                   "(sub)partitioning function are not allowed");
@@ -151,24 +157,58 @@ static enum status check_expression(const struct ddl_table *table, const struct 
     switch ((int)expr->kind) {
     case AST_EXPR_COLUMN: return check_named(table, expr);
     case AST_EXPR_CALL:
-        if (ddl_call_builtin(expr) == NULL) return ddl_partition_refuse_routine(table);
+        if (ddl_call_builtin(expr) == NULL) return refuse_varying(table);
         if (slice_equal_nocase(expr->call.name, SLICE_LITERAL("UNIX_TIMESTAMP")))
             return check_zone(table, expr);
         status = check_call(table, expr);
         break;
     case AST_EXPR_EXTRACT: status = check_kinds(table, expr, kinds_of_unit(expr->unit)); break;
-    case AST_EXPR_LITERAL:
-    case AST_EXPR_ADD:
-    case AST_EXPR_SUBTRACT:
-    case AST_EXPR_MULTIPLY:
-    case AST_EXPR_INTEGER_DIVIDE:
-    case AST_EXPR_MODULO:
-    case AST_EXPR_NEGATE: break;
-    default: return refuse(table, ER_PARTITION_FUNCTION_IS_NOT_ALLOWED);
+    case AST_EXPR_LITERAL: break;
+    default:
+        if (!is_allowed_operator(expr->kind))
+            return refuse(table, ER_PARTITION_FUNCTION_IS_NOT_ALLOWED);
     }
     for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK; i++)
         status = check_expression(table, expr->args[i]);
     return status;
+}
+
+/* Returns whether the value reads a variable, or calls a stored or nondeterministic function. That
+ * only chooses the error, so it is enough to search the select list and WHERE of a subquery. */
+static bool value_varies(const struct ast_expr *expr) {
+    if (expr == NULL) return false;
+    const enum ast_expr_kind kind = expr->kind;
+    bool varies = kind == AST_EXPR_USER_VARIABLE || kind == AST_EXPR_SYSTEM_VARIABLE ||
+                  kind == AST_EXPR_ASSIGN || kind == AST_EXPR_PARAMETER ||
+                  (kind == AST_EXPR_CALL && !ddl_call_is_deterministic(expr));
+    const bool is_query = kind == AST_EXPR_SUBQUERY || kind == AST_EXPR_EXISTS ||
+                          kind == AST_EXPR_IN_QUERY || kind == AST_EXPR_QUANTIFIED;
+    if (is_query && expr->subquery.query->body->kind == AST_BODY_SELECT) {
+        const struct ast_select *select = expr->subquery.query->body->select;
+        varies = value_varies(select->where);
+        for (uint32_t i = 0; i < select->items.count && !varies; i++)
+            varies = value_varies(select->items.items[i].expr);
+    }
+    for (uint32_t i = 0; i < expr->arg_count && !varies; i++) varies = value_varies(expr->args[i]);
+    return varies;
+}
+
+/* A column passes, because the binder reports it as unknown. */
+static bool value_is_allowed(const struct ast_expr *expr) {
+    bool is_allowed = expr->kind == AST_EXPR_LITERAL || expr->kind == AST_EXPR_COLUMN ||
+                      expr->kind == AST_EXPR_EXTRACT || is_allowed_operator(expr->kind);
+    if (expr->kind == AST_EXPR_CALL)
+        is_allowed = allowed_function(expr) != NULL ||
+                     slice_equal_nocase(expr->call.name, SLICE_LITERAL("UNIX_TIMESTAMP"));
+    for (uint32_t i = 0; i < expr->arg_count && is_allowed; i++)
+        is_allowed = value_is_allowed(expr->args[i]);
+    return is_allowed;
+}
+
+enum status ddl_partition_check_value(const struct ddl_table *table, const struct ast_expr *value) {
+    if (value_varies(value)) return refuse_varying(table);
+    return value_is_allowed(value) ? STATUS_OK
+                                   : refuse(table, ER_PARTITION_FUNCTION_IS_NOT_ALLOWED);
 }
 
 /* Converts the expression's text to lower case outside quoted names and strings, because MySQL

@@ -73,16 +73,10 @@ static enum status take_column_value(const struct partition_builder *list, uint3
     return STATUS_OK;
 }
 
-static bool calls_routine(const struct ast_expr *expr) {
-    bool calls = expr->kind == AST_EXPR_CALL && ddl_call_builtin(expr) == NULL;
-    for (uint32_t i = 0; i < expr->arg_count && !calls; i++) calls = calls_routine(expr->args[i]);
-    return calls;
-}
-
 static enum status take_value(const struct partition_builder *list, const struct ast_expr *ast,
                               uint32_t column, struct value *out) {
-    if (calls_routine(ast)) return ddl_partition_refuse_routine(list->table);
-    enum status status = query_eval(list->table->session, ast, out);
+    enum status status = ddl_partition_check_value(list->table, ast);
+    if (status == STATUS_OK) status = query_eval(list->table->session, ast, out);
     if (status != STATUS_OK) return status;
     *out = value_copy(out, list->table->arena);
     if (value_is_null(out) && is_range(list))

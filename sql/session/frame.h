@@ -84,6 +84,7 @@ struct frame {
     /* The account on whose authority the statement runs. Read it with session_principal
      * (PRINCIPAL-1). */
     struct principal *principal;
+    bool loads_backup;              /* The statement inserts the rows of a backup (PRINCIPAL-3). */
     const struct value *parameters; /* The values of `?` or of a program's variables (FRAME-1). */
     uint32_t parameter_count;
     /* The declared types of a stored program's variables. If NULL, the values determine the types.

@@ -9,7 +9,8 @@
  *       behalf of a statement whose privileges were already checked. Their tables are not checked
  *       again. It holds no privileges, so any other check fails for it.
  *   (PRINCIPAL-3) The system principal never runs a stored program or reads a view. Its catalog
- *       resolves no name, only table ids, and routine_steps refuses to start under it.
+ *       resolves no name, only table ids, and routine_steps refuses to start under it. It also
+ *       refuses in DDL, in the replay of a binlog and in a restore (sql/routine/rights.c).
  *   (PRINCIPAL-4) A session belongs to the account that logged in, not to its name. After DROP USER
  *       or RENAME USER it holds nothing, even if another account takes the name.
  */

@@ -211,6 +211,7 @@ static enum status restore_chunks(struct restore *restore) {
                                 .is_lenient = 1,
                                 .is_own = 1};
     frame_push(session)->table = &restore->base;
+    session->frame->loads_backup = true;
     frame_take_arena(session);
     enum status status = STATUS_OK;
     while (status == STATUS_OK && restore->input != INPUT_ENDED) {
