@@ -142,13 +142,14 @@ static enum status check_kind(struct session *session, const struct ast_statemen
         "a statement-format binlog; set binlog_format = ROW on the source");
 }
 
-/* As in MySQL, an event runs only on the source, because its rows are replicated. */
-static void disable_event(struct ast_statement *ast) {
+/* An event runs only on the source, because the binlog has its rows. In a restored copy, its body
+ * may even name the original's tables. A channel gives it MySQL's status for a replica, and a
+ * restore gives it the status of the events from the backup. */
+static void disable_event(const struct session *session, struct ast_statement *ast) {
     if (ast->kind != AST_CREATE_EVENT && ast->kind != AST_ALTER_EVENT) return;
     enum ast_event_status *status = &ast->routine->schedule.status;
-    if (*status == AST_EVENT_ENABLED ||
-        (*status == AST_EVENT_STATUS_UNSET && ast->kind == AST_CREATE_EVENT))
-        *status = AST_EVENT_DISABLED_ON_REPLICA;
+    if (*status == AST_EVENT_ENABLED || *status == AST_EVENT_STATUS_UNSET)
+        *status = session->is_applier ? AST_EVENT_DISABLED_ON_REPLICA : AST_EVENT_DISABLED;
 }
 
 static enum status prepare(struct replicated *replicated) {
@@ -168,7 +169,7 @@ static enum status prepare(struct replicated *replicated) {
     if (status == STATUS_OK) status = filter_statement(filter, session, source, &text);
     if (status == STATUS_OK && text.data != source->text.data)
         status = parse(session, text, &replicated->ast);
-    if (status == STATUS_OK && session->is_applier) disable_event(replicated->ast);
+    if (status == STATUS_OK) disable_event(session, replicated->ast);
     /* The statement does not name the trigger's table, which may have been filtered out. */
     if (status == STATUS_OK && replicated->ast->kind == AST_DROP_TRIGGER)
         replicated->ast->routine->if_exists = true;

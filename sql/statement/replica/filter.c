@@ -171,6 +171,8 @@ static void note_statement(struct changed_names *names, const struct ast_stateme
     case AST_ALTER_DATABASE:
     case AST_DROP_DATABASE: note(names, ast->database->name, SLICE_EMPTY); return;
     }
+    if (ast->kind == AST_ALTER_EVENT && ast->routine->schedule.new_name.object.size > 0)
+        note(names, ast->routine->schedule.new_name.schema, SLICE_EMPTY);
     bool is_routine = ast->kind >= AST_CREATE_PROCEDURE && ast->kind <= AST_DROP_EVENT;
     if (is_routine)
         note(names, ast->routine->name.schema, SLICE_EMPTY);
