@@ -7,6 +7,7 @@ live_tests = {
     'binlog/schedule': ['extended'],
     'binlog/statements': [],
     'binlog/source': [],
+    'binlog/replay': [],
     'binlog/replica': [],
     'binlog/stream_hosts': ['extended', 'alone'],
     'binlog/stream_nodes': [],
