@@ -20,6 +20,8 @@
  *       column pause after each slice of rows. Short slices alone would not protect the clients:
  *       a daemon that never sleeps waits for the scheduler whenever it shares its core, and a
  *       commit passes through several daemons.
+ *   (SHARD-SERVICE-3) A repeated request appends no second record. If the change is still under
+ *       way, the request waits for it in place of the earlier one.
  *
  * Old row versions stay while a live snapshot needs them and memory allows. When memory is short,
  * the replica raises its history start above the oldest snapshot (V1) and frees the versions that
@@ -52,8 +54,7 @@ struct schema_wait {
     struct list_link link; /* in schema_waiting */
     struct log_waiter waiter;
     struct message_header header;
-    uint32_t table_id;
-    bool is_backfill;
+    struct record_schema change; /* without its definition */
 };
 
 /* The progress of a SCHEMA_ALTER or SCHEMA_AWAIT that waits for a table's writers. A version
@@ -161,6 +162,25 @@ static bool schema_stays_closed(struct shard *shard, const struct put_schema *sc
     return false;
 }
 
+/* Lets a repeated request take over the wait of an earlier one, if there is one (SHARD-SERVICE-3).
+ * The earlier one gets BUSY, in case the two were reordered and the controller awaits it. */
+static bool schema_wait_take_over(struct shard *shard, const struct message *message,
+                                  struct effects *out) {
+    const struct put_schema *schema = &message->put_schema;
+    LIST_EACH(link, &shard->service->schema_waiting) {
+        struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
+        const struct record_schema *change = &wait->change;
+        if (change->schema_change != schema->schema_change ||
+            change->table_id != schema->table_id || change->version != schema->version ||
+            change->index_id != schema->index_id)
+            continue;
+        schema_answer(shard, &wait->header, STATUS_BUSY, out);
+        wait->header = message->header;
+        return true;
+    }
+    return false;
+}
+
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(shard_is_primary(shard));
     const struct put_schema *schema = &message->put_schema;
@@ -178,6 +198,7 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
         schema_answer(shard, &message->header, schema_await(shard, schema), out);
         return;
     }
+    if (schema_wait_take_over(shard, message, out)) return;
     struct record record = {.kind = RECORD_SCHEMA,
                             .schema = {schema->schema_change, schema->table_id, schema->version,
                                        schema->index_id, schema->definition}};
@@ -186,6 +207,9 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
     if (status == STATUS_BUSY && schema->schema_change == SCHEMA_ALTER && table->is_closing)
         table->is_closing = schema_stays_closed(shard, schema);
     if (record_size(&record) > redo_record_bytes_max(shard->store->redo)) status = STATUS_TOO_LARGE;
+    /* After a failover, the new primary may still be filling the index. */
+    const bool is_logged = status == STATUS_END && schema->schema_change == SCHEMA_BACKFILL;
+    if (is_logged) status = STATUS_OK;
     struct schema_wait *wait =
         status == STATUS_OK ? pool_take(&shard->service->schema_waits) : NULL;
     if (status == STATUS_OK && wait == NULL) status = STATUS_BUSY;
@@ -194,10 +218,14 @@ void shard_on_schema(struct shard *shard, const struct message *message, struct 
         return;
     }
     wait->header = message->header;
-    wait->table_id = schema->table_id;
-    wait->is_backfill = schema->schema_change == SCHEMA_BACKFILL;
-    replica_append(shard, &record, out);
+    wait->change = record.schema;
+    wait->change.definition = SLICE_EMPTY;
     list_push_last(&shard->service->schema_waiting, &wait->link);
+    if (is_logged) {
+        store_want_turn_end(shard->store);
+        return;
+    }
+    replica_append(shard, &record, out);
     shard_wait_for_log(shard, &wait->waiter, WAITER_SCHEMA);
 }
 
@@ -214,7 +242,7 @@ void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter,
     struct schema_wait *wait = CONTAINER_OF(waiter, struct schema_wait, waiter);
     CHECK(!list_holds(&waiter->link));
     store_want_turn_end(shard->store);
-    if (!wait->is_backfill) schema_wait_end(shard, wait, STATUS_OK, out);
+    if (wait->change.schema_change != SCHEMA_BACKFILL) schema_wait_end(shard, wait, STATUS_OK, out);
 }
 
 void shard_service_step_down(struct shard *shard, struct effects *out) {
@@ -231,10 +259,10 @@ void shard_service_step_down(struct shard *shard, struct effects *out) {
 static void schema_waits_check(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
-        const struct shard_table *table = schema_peek(&shard->schema, wait->table_id);
+        const struct shard_table *table = schema_peek(&shard->schema, wait->change.table_id);
         bool is_open = list_holds(&wait->waiter.link);
         if (is_open) continue;
-        if (table == NULL || table->backfill_index_id == 0)
+        if (table == NULL || table->backfill_index_id != wait->change.index_id)
             schema_wait_end(shard, wait, STATUS_OK, out);
         else if (table->is_backfill_stuck)
             schema_wait_end(shard, wait, STATUS_FULL, out);

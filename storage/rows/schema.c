@@ -19,6 +19,7 @@
 #include "storage/rows/schema.h"
 
 #include "base/hash.h"
+#include "base/machine.h"
 #include "wire/meta.h"
 
 #define BACKFILL_ALL            UINT32_MAX
@@ -241,11 +242,22 @@ static enum status schema_check_definition(const struct shard_schema *schema,
     return has_to ? STATUS_BUSY : STATUS_FULL;
 }
 
-static bool table_has_index(const struct shard_table *table, uint32_t index_id) {
+static uint32_t table_ordinal_any(const struct shard_table *table, uint32_t index_id) {
     const struct table_definition *definition = table->layout->definition;
     for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].id == index_id) return true;
-    return false;
+        if (definition->indexes[i].id == index_id) return i;
+    return 0;
+}
+
+static_assert(TABLE_INDEX_COUNT_MAX - 1 <= 64,
+              "backfills_begun has a bit for each secondary index");
+
+/* Returns OK if the index needs a backfill, END if it has had one (ROWS-SCHEMA-7), or INVALID. */
+static enum status table_check_backfill(const struct shard_table *table, uint32_t index_id) {
+    const uint32_t ordinal = table_ordinal_any(table, index_id);
+    if (ordinal == 0) return STATUS_INVALID;
+    const bool is_public = table->layout->definition->indexes[ordinal].state == INDEX_PUBLIC;
+    return is_public || (table->backfills_begun & BIT(ordinal - 1)) != 0 ? STATUS_END : STATUS_OK;
 }
 
 /* Returns BUSY while open transactions have written to the table, and closes it to new writers
@@ -294,7 +306,7 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
     case SCHEMA_DROP: return table == NULL ? STATUS_END : schema_check_drop(table);
     case SCHEMA_BACKFILL:
         if (table == NULL) return STATUS_NOT_FOUND;
-        return table_has_index(table, change->index_id) ? STATUS_OK : STATUS_INVALID;
+        return table_check_backfill(table, change->index_id);
     case SCHEMA_RECLAIM:
         if (!table_awaits_reclaim(table, change)) return STATUS_END;
         return fragments_have_room(schema->fragments, MEMORY_APPLY, table->definition_bytes)
@@ -358,13 +370,6 @@ static const struct index_definition *definition_index(const struct table_defini
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (definition->indexes[i].id == index_id) return &definition->indexes[i];
     return NULL;
-}
-
-static uint32_t table_ordinal_any(const struct shard_table *table, uint32_t index_id) {
-    const struct table_definition *definition = table->layout->definition;
-    for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].id == index_id) return i;
-    return 0;
 }
 
 /* Keeps the table in schema->working exactly while it has background work. */
@@ -450,6 +455,18 @@ static enum status table_backfill_finish(struct shard_schema *schema, struct sha
     return STATUS_OK;
 }
 
+/* Returns backfills_begun for the positions that the indexes have in the definition `next`. */
+static uint64_t table_backfills_in(const struct shard_table *table,
+                                   const struct table_definition *next) {
+    uint64_t begun = 0;
+    for (uint32_t i = 1; i < next->index_count; i++) {
+        const uint32_t ordinal = table_ordinal_any(table, next->indexes[i].id);
+        if (ordinal == 0 || next->indexes[i].state == INDEX_DELETE_ONLY) continue;
+        if ((table->backfills_begun & BIT(ordinal - 1)) != 0) begun |= BIT(i - 1);
+    }
+    return begun;
+}
+
 /* Switches the table to `definition`, and takes ownership of the `arena` that holds it. If this
  * returns FULL, nothing has changed. */
 static enum status table_set_definition(struct shard_schema *schema, struct shard_table *table,
@@ -467,6 +484,7 @@ static enum status table_set_definition(struct shard_schema *schema, struct shar
     memory_give(schema->memory, table->definition_handle, table->definition_bytes);
     table->definition_handle = allocation;
     table->definition_bytes = (uint32_t)bytes.size;
+    table->backfills_begun = table_backfills_in(table, definition);
     table_reclaim_follow(schema, table, layout);
     table_forget_programs(table);
     arena_close(&table->layout_arena);
@@ -583,9 +601,11 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
         if (table != NULL) schema_drop(schema, table);
         return STATUS_OK;
     case SCHEMA_BACKFILL:
-        if (table == NULL || table->backfill_index_id == change->index_id) return STATUS_OK;
+        if (table == NULL || table_check_backfill(table, change->index_id) != STATUS_OK)
+            return STATUS_OK;
         if (table_backfill_finish(schema, table) != STATUS_OK) return STATUS_FULL;
         table_backfill_begin(schema, table, change->index_id);
+        table->backfills_begun |= BIT(table_ordinal_any(table, change->index_id) - 1);
         return STATUS_OK;
     case SCHEMA_RECLAIM:
         return table_awaits_reclaim(table, change) ? schema_reclaim(schema, table) : STATUS_OK;

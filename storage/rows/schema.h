@@ -21,6 +21,8 @@
  *   (ROWS-SCHEMA-6) Requests name columns by position. A definition that moves or drops columns
  *       therefore ends the previous version at once. The ALTER's table lock keeps statements away
  *       from the table meanwhile (V4).
+ *   (ROWS-SCHEMA-7) A replica backfills an index once, however often the request arrives or the log
+ *       has it. Writes keep the index complete from then on.
  */
 #ifndef STORAGE_ROWS_SCHEMA_H
 #define STORAGE_ROWS_SCHEMA_H
@@ -67,6 +69,8 @@ struct shard_table {
     bool is_backfill_stuck;        /* the backfill ran out of memory (ROWS-SCHEMA-4) */
     struct buffer backfill_resume; /* the primary key after which the backfill continues */
     struct arena backfill_arena;
+    /* Bit i - 1 is set once the backfill of the index at position i has begun (ROWS-SCHEMA-7). */
+    uint64_t backfills_begun;
     bool is_reclaiming;           /* a pass is freeing the space of dropped columns (V8) */
     struct buffer reclaim_resume; /* the primary key after which that pass continues */
     struct arena reclaim_arena;
@@ -120,7 +124,7 @@ MUST_USE enum status table_program_open(struct shard_schema *schema, struct shar
 
 /* Checks on the primary whether a schema change may be logged. Returns
  *     OK         it may
- *     END        it is in force already
+ *     END        it is in force already, although a backfill may still be running
  *     BUSY       retry: open transactions have written to the table (V3), which refuses new
  *                writers meanwhile; or a replacing table waits for dropped ones to be freed
  *     FULL       the shard has no memory or no slot for another table

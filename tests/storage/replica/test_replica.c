@@ -493,6 +493,70 @@ static enum status drop_table(struct shard_world *world) {
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->done.status;
 }
 
+/* Sends the request three times before the first is confirmed, and once afterwards. Returns the
+ * number of records that the shard has logged for it. */
+static uint64_t repeat_schema(struct shard_world *world, struct put_schema change) {
+    const struct shard *shard = world_shard(world, (uint32_t)world_primary(world, 1), 1);
+    const uint64_t before = shard->log.appended;
+    for (uint32_t i = 0; i < 4; i++) {
+        struct message *message = world_request(world, MESSAGE_SCHEMA, 1);
+        message->put_schema = change;
+        world_send(world, message);
+        if (i < 2) continue;
+        world_run_for(world, 50000);
+        cr_assert_eq(world_answer(world, message)->done.status, STATUS_OK);
+    }
+    return shard->log.appended - before;
+}
+
+static uint64_t backfilled_rows(struct shard_world *world, uint32_t node) {
+    return schema_peek(&world_shard(world, node, 1)->schema, WORLD_TABLE)->backfilled_rows;
+}
+
+/* Returns the change that gives the table two write-only indexes, with the ids 3 and 4. */
+static struct put_schema two_new_indexes(struct shard_world *world, uint32_t version) {
+    struct table_definition definition =
+        *schema_find(&world_shard(world, 0, 1)->schema, WORLD_TABLE)->layout->definition;
+    struct index_definition indexes[] = {definition.indexes[0], definition.indexes[1],
+                                         definition.indexes[1]};
+    struct buffer bytes = buffer_of(&world->arena);
+    indexes[1].id = 3;
+    indexes[2].id = 4;
+    indexes[1].state = indexes[2].state = INDEX_WRITE_ONLY;
+    indexes[2].name = SLICE_LITERAL("second");
+    definition.indexes = indexes;
+    definition.index_count = ARRAY_COUNT(indexes);
+    table_encode(&definition, &bytes);
+    return (struct put_schema){.schema_change = SCHEMA_ALTER,
+                               .table_id = WORLD_TABLE,
+                               .version = version,
+                               .definition = buffer_slice(&bytes)};
+}
+
+/* SHARD-SERVICE-3, ROWS-SCHEMA-7 */
+Test(replica, a_repeated_schema_request_repeats_no_work) {
+    struct shard_world *world = world_with_table(2);
+    struct put_schema change = {.schema_change = SCHEMA_BACKFILL, .table_id = WORLD_TABLE};
+    for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
+    world_run_for(world, 50000);
+    for (change.version = 2; change.version <= 3; change.version++) {
+        cr_expect_eq(repeat_schema(world, two_new_indexes(world, change.version)), 1);
+        for (change.index_id = 3; change.index_id <= 4; change.index_id++)
+            cr_expect_eq(repeat_schema(world, change), change.version == 2 ? 1 : 0);
+    }
+    world_kill(world, 0);
+    world_run_for(world, 2000000);
+    change.index_id = 3;
+    cr_expect_eq(repeat_schema(world, change), 0, "after a failover");
+    cr_expect_eq(backfilled_rows(world, 1), 2 * 20);
+    world_start(world, 0);
+    world_run_for(world, 2000000);
+    cr_expect_leq(backfilled_rows(world, 0), 2 * 20, "in the replay");
+    change.schema_change = SCHEMA_DROP;
+    cr_expect_eq(repeat_schema(world, change), 1);
+    world_close(world);
+}
+
 /* A backup that receives no further messages must still free the table's rows. */
 Test(replica, rows_of_a_dropped_table_are_freed_on_idle_backups_too) {
     struct shard_world *world = world_with_table(3);
