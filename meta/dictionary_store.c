@@ -158,8 +158,6 @@ static void request_send(struct controller *controller) {
     const struct configuration_shard *shard = system_shard(controller);
     if (!has_request(store) || shard == NULL) return;
     if (store->again_us > controller->now_us && store->term == shard->term) return;
-    /* The shard may have lost the earlier parts together with the unanswered one. */
-    if (store->request_id != 0) store->write.sent = (struct write_cursor){0};
     bool is_read = store->machine.state == READING;
     struct message *message = controller_message_to_shard(
         controller, is_read ? MESSAGE_DICTIONARY_READ : MESSAGE_DICTIONARY_WRITE, shard);
@@ -414,6 +412,7 @@ static void on_refused(struct controller *controller, enum status status) {
 
 static void on_done(struct controller *controller, enum status status) {
     struct dictionary_store *store = &controller->dictionary_store;
+    /* A shard that has lost the earlier parts answers WRONG_ORDER, and the write begins again. */
     store->write.sent = status == STATUS_END ? store->write.next : (struct write_cursor){0};
     if (status == STATUS_OK)
         on_committed(controller);

@@ -263,6 +263,15 @@ static enum status write_continue(struct run *run) {
     return is_next ? STATUS_END : STATUS_WRONG_ORDER;
 }
 
+/* Returns whether the open transaction has this part already, and awaits a later one. */
+static bool part_is_repeated(struct shard *shard, const struct dictionary_write *write) {
+    const struct shard_txn *txn = participant_find(shard, controller_id);
+    if (txn == NULL || txn->machine.state != TXN_ACTIVE || !write->has_more) return false;
+    const struct dictionary_txn *own = txn->dictionary;
+    return own->head.epoch == write->epoch && own->head.revision == write->revision &&
+           write->part < own->next_part;
+}
+
 /* Returns whether two thirds of the reserve for deletes are free (TXN-DICTIONARY-3). */
 static bool may_grow(const struct memory *memory) {
     const uint32_t *kept = memory->kept_page_count;
@@ -299,6 +308,10 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
         return;
     }
     participant_begin_step(shard);
+    if (part_is_repeated(shard, write)) {
+        participant_answer_done(&run, controller_id, STATUS_END, 0);
+        return;
+    }
     enum status status = write->part == 0 ? write_begin(&run) : write_continue(&run);
     if (status != STATUS_END) {
         participant_answer_done(&run, controller_id, status, 0);

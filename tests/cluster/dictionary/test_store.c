@@ -212,6 +212,34 @@ Test(dictionary_store, a_delayed_write_of_an_earlier_epoch_or_revision_changes_n
     }
 }
 
+struct part_counts {
+    uint32_t sent[3];
+    uint64_t unanswered_id;
+};
+
+static bool lose_reply_to_second_part(struct test_cluster *world, const struct message *message) {
+    struct part_counts *counts = world->drops_argument;
+    if (message->header.kind != MESSAGE_DICTIONARY_WRITE)
+        return message->header.kind == MESSAGE_DONE &&
+               message->header.request_id == counts->unanswered_id;
+    const uint32_t part = message->dictionary_write.part;
+    if (!message->dictionary_write.has_more || part >= ARRAY_COUNT(counts->sent)) return false;
+    if (counts->sent[part]++ == 0 && part == 1) counts->unanswered_id = message->header.request_id;
+    return false;
+}
+
+Test(dictionary_store, a_long_write_repeats_only_its_unanswered_part) {
+    struct test_cluster *world = world_open(&single);
+    struct part_counts counts = {.unanswered_id = UINT64_MAX};
+    world->drops = lose_reply_to_second_part;
+    world->drops_argument = &counts;
+    cr_assert_eq(put_now(world, "v", 2 * MIB), STATUS_OK);
+    cr_assert(counts.sent[0] == 1 && counts.sent[1] == 2 && counts.sent[2] == 1);
+    reload(world);
+    cr_assert_eq(object_size(world, "v"), 2 * MIB);
+    test_cluster_close(world);
+}
+
 Test(dictionary_store, a_request_does_not_wait_forever_for_the_system_shard) {
     struct test_cluster *world = world_open(&single);
     struct put first = {"v", 5, 0, STATUS_BUSY}, second = {"w", 5, 0, STATUS_BUSY};
