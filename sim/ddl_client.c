@@ -187,13 +187,44 @@ static void insert_pair(struct ddl_client *client) {
     count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
-static void truncate_pairs(struct ddl_client *client) {
+static void count_pairs(struct ddl_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     if (sql_run(&answer, "SELECT COUNT(*) FROM pairs") && answer.numbers[0] % 2 != 0)
         history_violation(history_of(client), FOUND_TABLE_LOCK,
                           "ddl: `pairs` has %ld rows, so TRUNCATE split a transaction",
                           (long)answer.numbers[0]);
-    history_of(client)->changes += sql_run(&answer, "TRUNCATE TABLE pairs");
+}
+
+static void truncate_pairs(struct ddl_client *client) {
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    const uint64_t action = client->history->begun_count;
+    if (random_chance(&client->sql_client.random, 0.5)) count_pairs(client);
+    if (!sql_run(&answer, "TRUNCATE TABLE pairs")) return;
+    history_of(client)->changes++;
+    if (client->history->overtaken == action)
+        history_violation(history_of(client), FOUND_TABLE_LOCK,
+                          "ddl: a statement overtook a TRUNCATE that waited for LOCK TABLES");
+}
+
+/* Inserts a pair under LOCK TABLES, which a waiting TRUNCATE must remove at once (DDL-CLIENT-5). */
+static void hand_over_pairs(struct ddl_client *client) {
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    struct ddl_history *history = client->history;
+    if (!sql_run(&answer, "LOCK TABLES pairs WRITE")) return;
+    const uint64_t before = history->begun_count;
+    const uint32_t id = history->row_count += 2;
+    bool is_awaited = sql_run(&answer, "INSERT INTO pairs VALUES (%u), (%u)", id - 1, id);
+    hold(client);
+    const uint64_t action = history->begun_count;
+    is_awaited =
+        is_awaited && action > before && action == history->ended_count + 2 &&
+        sql_run(&answer, "SELECT 1 FROM information_schema.processlist WHERE "
+                         "info = 'TRUNCATE TABLE pairs' AND state LIKE '%%metadata lock'") &&
+        answer.row_count == 1;
+    if (!sql_run(&answer, "UNLOCK TABLES") || !is_awaited) return;
+    if (sql_run(&answer, "SELECT id FROM pairs WHERE id = %u", id) && answer.row_count > 0 &&
+        history->begun_count == action)
+        history->overtaken = action;
 }
 
 /* ---- The client ---- */
@@ -212,17 +243,27 @@ static void make_tables(struct ddl_client *client) {
     client->sql_client.has_tables = answer.error == 0 || answer.error == ER_DUP_ENTRY;
 }
 
+static void lock_turn(struct ddl_client *client) {
+    static void (*const lockers[])(struct ddl_client * client) = {increment_under_table_lock,
+                                                                  increment_under_table_lock,
+                                                                  read_twice,
+                                                                  copy_tally,
+                                                                  truncate_pairs,
+                                                                  truncate_pairs,
+                                                                  hand_over_pairs};
+    client->history->begun_count++;
+    lockers[random_below(&client->sql_client.random, ARRAY_COUNT(lockers))](client);
+    client->history->ended_count++;
+}
+
 static void ddl_turn(struct sql_client *sql_client) {
-    static void (*const lockers[])(struct ddl_client * client) = {
-        increment_under_table_lock, increment_under_table_lock, read_twice, copy_tally,
-        truncate_pairs};
     struct ddl_client *client = CONTAINER_OF(sql_client, struct ddl_client, sql_client);
     const struct workload_options *options = &sql_client->options.common;
     if (*options->phase == WORKLOAD_AUDIT) return;
     if (!sql_client->has_tables)
         make_tables(client);
     else if (client->role == DDL_ROLE_LOCKS)
-        lockers[random_below(&sql_client->random, ARRAY_COUNT(lockers))](client);
+        lock_turn(client);
     else if (client->role == DDL_ROLE_TRANSACTIONS)
         (random_chance(&sql_client->random, 0.6) ? increment_under_row_lock : insert_pair)(client);
     else

@@ -15,6 +15,8 @@
  *   (DDL-CLIENT-3) The tally does not change under LOCK TABLES .. READ or FLUSH TABLES WITH READ
  *       LOCK, provided that UNLOCK TABLES succeeds.
  *   (DDL-CLIENT-4) The number of rows in `pairs` is even.
+ *   (DDL-CLIENT-5) A TRUNCATE that shows as waiting for LOCK TABLES runs before the first statement
+ *       after UNLOCK TABLES, unless it fails or a third session requests a lock meanwhile.
  */
 #ifndef SIM_DDL_CLIENT_H
 #define SIM_DDL_CLIENT_H
@@ -36,6 +38,9 @@ struct ddl_history {
     const struct sql_client *inserter;
     uint64_t insert_since_us;
     uint32_t row_count; /* The number of row ids used so far. */
+    /* The actions of DDL_ROLE_LOCKS. One that a crash has interrupted never ends. */
+    uint64_t begun_count, ended_count;
+    uint64_t overtaken; /* The number of the last action that was an overtaken TRUNCATE, or 0. */
 };
 
 struct ddl_client {

@@ -46,6 +46,7 @@ static const struct {
     [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE, ""},
     [FAULT_KEEP_PLAN] = {"keep-plan", FOUND_CONSTRAINT, "daemon-pause -faults"},
     [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, "ddl"},
+    [FAULT_SKIP_RESERVATION] = {"skip-reservation", FOUND_TABLE_LOCK, "ddl"},
     [FAULT_OMIT_ROW_WAITS] = {"omit-row-waits", FOUND_PROGRESS, "cycles -faults"},
     [FAULT_SPLIT_STATEMENT] = {"split-statement", FOUND_ATOMICITY, "ddl"},
     [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, "oltp -faults"},

@@ -318,6 +318,7 @@ static void plant_sql_fault(const struct sim_cluster_options *options,
     server->skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
     server->splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
     server->ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
+    server->skips_reservations = options->fault == FAULT_SKIP_RESERVATION;
     server->omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
     server->commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
     server->splits_key_reads = options->fault == FAULT_SPLIT_KEY_READS;

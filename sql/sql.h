@@ -78,6 +78,9 @@ struct sql_server_options {
      * the open transactions that use the table, so a schema change can overtake such a transaction.
      * That breaks rule V4 of docs/internals/protocol.md. */
     uint8_t ignores_table_uses;
+    /* Enables a deliberate bug that the simulator must detect: DDL that waits for LOCK TABLES does
+     * not reserve its tables (V4). */
+    uint8_t skips_reservations;
     /* Enables a deliberate bug that the simulator must detect: an online rebuild switches to the
      * new table without comparing the row counts (V10). */
     uint8_t skips_row_counts;

@@ -32,6 +32,7 @@ enum planted_fault {
     FAULT_RAISE_TO_COMMIT,    /* a commit raises the max read timestamp (T3) */
     FAULT_KEEP_PLAN,          /* a SQL daemon runs old plans in its next incarnation (V5) */
     FAULT_IGNORE_USERS,       /* a table lock does not wait for open transactions (V4) */
+    FAULT_SKIP_RESERVATION,   /* statements overtake DDL that waits for LOCK TABLES (V4) */
     FAULT_OMIT_ROW_WAITS,     /* deadlocks through metadata locks omit row locks (X10) */
     FAULT_SPLIT_STATEMENT,    /* each part of a DDL statement is a change of its own (V9) */
     FAULT_OPEN_RANGES,        /* a locking read takes no range locks (X12) */

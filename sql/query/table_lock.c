@@ -139,7 +139,28 @@ static enum status pass_name(struct session *session, const struct ast_name *nam
     return table_lock_pass(session, &access);
 }
 
+/* Waits for the locks of other sessions on all names of a DROP, TRUNCATE or RENAME, before the
+ * statement looks the names up. It then goes before the waiting statements (TABLE-LOCK-TAKE-4). */
+static enum status await_turn(struct session *session, const struct ast_names *lists,
+                              uint32_t count) {
+    struct wanted_locks wanted = {0};
+    for (const struct ast_names *names = lists; names < lists + count; names++)
+        for (uint32_t i = 0; i < names->count; i++) {
+            const struct table_access access =
+                access_of_name(session, &names->items[i], TABLE_LOCK_WRITE);
+            if (!is_temporary(session, &names->items[i])) list_add(session, &wanted, &access);
+        }
+    if (wanted.count == 0) return STATUS_OK;
+    const struct table_lock_request request = {.tables = wanted.items,
+                                               .table_count =
+                                                   table_accesses_sort(wanted.items, wanted.count),
+                                               .kind = METADATA_DDL};
+    enum status status = table_lock_await_turn(session, &request);
+    return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
+}
+
 static enum status pass_names(struct session *session, const struct ast_names *names) {
+    if (!session->table_locks->has_locks) return await_turn(session, names, 1);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++)
         status = pass_name(session, &names->items[i], TABLE_LOCK_WRITE);
@@ -153,9 +174,11 @@ static enum status pass_create(struct session *session, const struct ast_create_
     return pass_name(session, &create->like, TABLE_LOCK_READ);
 }
 
-/* Checks the source tables of RENAME TABLE against the locks. A source that is the target of an
- * earlier pair in the same statement needs no check. */
+/* Checks the names of RENAME TABLE against the locks. Under LOCK TABLES, a source that is the
+ * target of an earlier pair in the same statement needs no check. */
 static enum status pass_rename(struct session *session, const struct ast_rename *rename) {
+    const struct ast_names lists[] = {rename->from, rename->to};
+    if (!session->table_locks->has_locks) return await_turn(session, lists, ARRAY_COUNT(lists));
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < rename->from.count && status == STATUS_OK; i++) {
         const struct ast_name *from = &rename->from.items[i];
@@ -166,8 +189,24 @@ static enum status pass_rename(struct session *session, const struct ast_rename 
     return status == STATUS_OK ? own_widen(session, &rename->to) : status;
 }
 
+/* Checks a table that is to be altered. Behind another session's LOCK TABLES .. READ, the statement
+ * goes before the waiting writers (TABLE-LOCK-TAKE-4). */
+static enum status pass_altered(struct session *session, const struct ast_name *name) {
+    if (is_temporary(session, name)) return STATUS_OK;
+    const struct table_access access = access_of_name(session, name, TABLE_LOCK_WRITE);
+    struct table_lock_search search = table_lock_search(session, &access);
+    bool has_reader = false;
+    for (struct table_lock lock; !has_reader && table_lock_next(session, &search, &lock);)
+        has_reader = table_lock_is_of_reader(&lock);
+    if (!has_reader || session->table_locks->has_locks) return table_lock_pass(session, &access);
+    const struct table_lock_request request = {
+        .tables = &access, .table_count = 1, .kind = METADATA_DDL, .is_online = 1};
+    enum status status = table_lock_await_turn(session, &request);
+    return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
+}
+
 static enum status pass_alter(struct session *session, const struct ast_alter_table *alter) {
-    enum status status = pass_name(session, &alter->table, TABLE_LOCK_WRITE);
+    enum status status = pass_altered(session, &alter->table);
     struct ast_names to = {0}; /* Only the last RENAME TO takes effect. */
     for (uint32_t i = 0; i < alter->actions.count && status == STATUS_OK; i++) {
         struct ast_alter *action = &alter->actions.items[i];
@@ -203,11 +242,13 @@ static enum status pass_statement(struct session *session, const struct ast_stat
     case AST_CREATE_VIEW:
     case AST_ALTER_VIEW: return pass_name(session, &statement->create_view->name, TABLE_LOCK_WRITE);
     case AST_ALTER_TABLE: return pass_alter(session, statement->alter_table);
-    case AST_CREATE_INDEX:
-        return pass_name(session, &statement->create_index->table, TABLE_LOCK_WRITE);
-    case AST_DROP_INDEX: return pass_name(session, &statement->drop_index->table, TABLE_LOCK_WRITE);
+    case AST_CREATE_INDEX: return pass_altered(session, &statement->create_index->table);
+    case AST_DROP_INDEX: return pass_altered(session, &statement->drop_index->table);
     case AST_DROP_TABLE:
-    case AST_TRUNCATE: return pass_names(session, &statement->drop->names);
+    case AST_TRUNCATE:
+        /* DROP TEMPORARY TABLE needs no privilege, so it must not reserve a stored table. */
+        return statement->drop->is_temporary ? STATUS_OK
+                                             : pass_names(session, &statement->drop->names);
     case AST_RENAME_TABLE: return pass_rename(session, statement->rename);
     case AST_DROP_VIEW:
         status = pass_other(session);

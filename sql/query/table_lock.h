@@ -85,7 +85,7 @@ MUST_USE enum status table_lock_change(struct session *session, const struct ddl
 /* Takes the lock again for a later step of the statement's own schema change. It fails as
  * table_lock_change does, but never with OLD_SCHEMA. */
 MUST_USE enum status table_lock_take_again(struct session *session, const struct ddl_lock *lock);
-/* Releases the lock of table_lock_take_again. The locks of LOCK TABLES stay. */
+/* Releases the lock of the running DDL statement. The locks of LOCK TABLES stay. */
 void table_lock_give_back(struct session *session);
 /* Runs before a DDL statement. Waits for the locks of other sessions, and fails if the session's
  * own locks forbid the statement. If the statement replaces or drops a view or stored routine, this

@@ -121,7 +121,11 @@ static void gate_check(struct gate *gate, const struct table_access *access, uin
     struct table_lock_search search = table_lock_search(session, access);
     for (struct table_lock lock; table_lock_next(session, &search, &lock);) {
         bool has_lapsed = lock.has_lapsed && !(lock.is_copying && access->mode == TABLE_LOCK_WRITE);
-        if (has_lapsed || !(lock.is_sealed || holds_nothing)) continue;
+        /* DDL whose turn has come does not wait for the reservations behind it. */
+        if (lock.stage == LOCK_RESERVED && session->table_locks->incarnation != 0 &&
+            !session->table_locks->has_locks)
+            continue;
+        if (has_lapsed || (lock.stage == LOCK_QUEUED && !holds_nothing)) continue;
         /* The lock's owner is waiting for this transaction to end, because it has already used the
          * table. Blocking the transaction would be a deadlock (TABLE-LOCK-GATE-2). */
         bool is_awaited =
@@ -457,7 +461,7 @@ static bool global_lock_find(struct session *session, struct table_lock *lock_ou
     struct table_lock_search search =
         table_lock_search(session, &(struct table_access){.mode = TABLE_LOCK_WRITE});
     while (table_lock_next(session, &search, lock_out))
-        if (lock_out->is_sealed) return true;
+        if (lock_out->stage != LOCK_QUEUED) return true;
     return false;
 }
 

@@ -23,7 +23,7 @@ struct lock_object {
     struct table_lock_owner owner;
     uint8_t stage, has_lapsed;
     uint64_t changed_table_id;
-    uint32_t changed_version;
+    uint32_t changed_version, ticket;
     struct table_access *items; /* A result of table_accesses_sort. */
     uint32_t count, database_count;
     uint32_t *database_starts;        /* The index of the first item of each database. */
@@ -85,6 +85,7 @@ static struct reader head_read(struct slice bytes, struct lock_object *object) {
         object->changed_table_id = reader_u64(&reader);
         object->changed_version = reader_u32(&reader);
     }
+    if (object->stage == LOCK_RESERVED) object->ticket = reader_u32(&reader);
     return reader;
 }
 
@@ -238,7 +239,8 @@ bool table_lock_next(const struct session *session, struct table_lock_search *se
         if (access == NULL || owners_are_equal(object->owner, own)) continue;
         *lock_out = (struct table_lock){.owner = object->owner,
                                         .access = *access,
-                                        .is_sealed = object->stage != LOCK_QUEUED,
+                                        .stage = (enum lock_stage)object->stage,
+                                        .ticket = object->ticket,
                                         .has_lapsed = object->has_lapsed,
                                         .is_copying = object->has_lapsed &&
                                                       is_frozen(search->schema, access)};
@@ -252,8 +254,8 @@ bool table_lock_remains(struct session *session, const struct table_lock *like,
     struct table_lock_search search = table_lock_search(session, wanted);
     for (struct table_lock lock; table_lock_next(session, &search, &lock);)
         if (owners_are_equal(lock.owner, like->owner))
-            return lock.is_sealed == like->is_sealed && lock.has_lapsed == like->has_lapsed &&
-                   lock.is_copying == like->is_copying;
+            return lock.stage == like->stage && lock.ticket == like->ticket &&
+                   lock.has_lapsed == like->has_lapsed && lock.is_copying == like->is_copying;
     return false;
 }
 
@@ -274,7 +276,7 @@ struct metadata_objects table_lock_own_list(struct session *session) {
 
 uint8_t table_lock_own_mode(struct session *session, const struct table_access *access) {
     const struct lock_object *object = own_object(session);
-    if (object == NULL || object->has_lapsed) return 0;
+    if (object == NULL || object->has_lapsed || object->stage == LOCK_RESERVED) return 0;
     const struct table_access *found = table_accesses_find(object->items, object->count, access);
     return found == NULL || found->mode == TABLE_LOCK_ALL_READ ? 0 : (uint8_t)found->mode;
 }

@@ -4,7 +4,7 @@
  * a message. While there are none, the search is a comparison of two version numbers.
  *
  *   name:   tablelock/<incarnation>-<session>
- *   bytes:  | incarnation | session | stage | table id and version, if the stage has them |
+ *   bytes:  | incarnation | session | stage | table id and version, or ticket, by stage |
  *           then for each table | mode | database | table |
  *
  *   (TABLE-LOCK-OBJECT-1) The lock of a dead SQL daemon stays in force until a session that waits
@@ -56,7 +56,7 @@ static struct slice encode_names(const struct table_lock_request *request, struc
 }
 
 static struct slice encode(struct table_lock_owner owner, const struct table_lock_request *request,
-                           struct arena *arena) {
+                           uint32_t ticket, struct arena *arena) {
     size_t size = 25;
     for (uint32_t i = 0; i < request->table_count; i++)
         size += 21 + request->tables[i].database.size + request->tables[i].table.size;
@@ -68,6 +68,7 @@ static struct slice encode(struct table_lock_owner owner, const struct table_loc
         writer_u64(&writer, request->changed_table_id);
         writer_u32(&writer, request->changed_version);
     }
+    if (request->stage == LOCK_RESERVED) writer_u32(&writer, ticket);
     for (uint32_t i = 0; i < request->table_count; i++) {
         writer_u8(&writer, (uint8_t)request->tables[i].mode);
         writer_slice(&writer, request->tables[i].database);
@@ -85,11 +86,15 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
     if (owner.incarnation == 0 || (had_object && holder->incarnation != owner.incarnation))
         return STATUS_UNAVAILABLE;
     struct ddl_change change = change_of(session, DDL_PUT_OBJECT, owner);
-    change.object = encode(owner, request, &holder->scratch);
-    /* A lock waits for the jobs on its tables, unless it is a step of the session's own job. */
-    if (!session->has_job) change.locked_names = encode_names(request, &holder->scratch);
+    const bool reserves = request->stage == LOCK_RESERVED, was_reserved = holder->ticket != 0;
+    holder->ticket = reserves ? schema_version(session->schema) : 0;
+    change.object = encode(owner, request, holder->ticket, &holder->scratch);
+    /* A lock waits for the jobs on its tables, unless it is a step of the session's own job. A
+     * reservation grants nothing, so it need not wait either. */
+    if (!session->has_job && !reserves)
+        change.locked_names = encode_names(request, &holder->scratch);
     change.wait_s = session->settings->table_lock_wait_s;
-    change.holds_lock = request->holds_lock;
+    change.holds_lock = request->holds_lock || was_reserved;
     /* Wait for the controller's reply instead of giving up, because an abandoned request might
      * still store the lock. */
     change.waits_for_controller = 1;
@@ -127,7 +132,7 @@ bool table_lock_drop(struct session *session) {
         status = cluster_ddl(cluster, session->waiter, &change);
         arena_reset(&holder->scratch);
     }
-    holder->incarnation = 0;
+    holder->incarnation = holder->ticket = 0;
     metadata_wait_hold(session, &(struct metadata_objects){0});
     if (session->schema != NULL && owner.incarnation != 0) session_renew_schema(session);
     return owner.incarnation == 0 || status == STATUS_OK || status == STATUS_NOT_FOUND;

@@ -24,6 +24,9 @@ enum lock_stage {
      * owner is waiting. */
     LOCK_SEALED,
     LOCK_SEALED_UNTIL_CHANGE, /* Like LOCK_SEALED, until the definition of a given table changes. */
+    /* The place of a DDL statement that waits for other table locks (TABLE-LOCK-TAKE-4). It blocks
+     * transactions like LOCK_SEALED, but cannot be granted. */
+    LOCK_RESERVED,
 };
 
 /* The owner of a table lock. A session stores all of its locks in one dictionary object, which is
@@ -57,13 +60,18 @@ struct table_lock_request {
 struct table_lock {
     struct table_lock_owner owner;
     struct table_access access;
-    uint8_t is_sealed;
+    enum lock_stage stage;
+    uint32_t ticket; /* With LOCK_RESERVED, the ticket of its owner. */
     /* The lock was LOCK_SEALED_UNTIL_CHANGE and its table's definition has changed. It still blocks
      * other table locks, but no statement. */
     uint8_t has_lapsed;
     /* The lock has lapsed, but its owner is copying the table, so it still blocks writes. */
     uint8_t is_copying;
 };
+
+static inline bool table_lock_is_of_reader(const struct table_lock *lock) {
+    return lock->stage == LOCK_SEALED && lock->access.mode == TABLE_LOCK_READ;
+}
 
 /* The table lock state of one session. */
 struct table_lock_holder {
@@ -73,6 +81,9 @@ struct table_lock_holder {
     /* The SQL daemon's incarnation (the number of its current run) under which the session stored
      * its locks in the dictionary, or 0 if it has stored none. */
     uint32_t incarnation;
+    /* While the stored locks are LOCK_RESERVED, the dictionary version at which the session asked
+     * for them, which orders the reservations. Otherwise 0. */
+    uint32_t ticket;
     bool has_locks;     /* The session holds LOCK TABLES or FLUSH TABLES WITH READ LOCK. */
     bool has_read_lock; /* The session holds FLUSH TABLES WITH READ LOCK. */
     bool has_waited;    /* The session had to wait for the last lock that it took. */
@@ -140,6 +151,10 @@ MUST_USE enum status table_lock_refused(struct session *session, enum status sta
 /* Takes the lock, or fails as table_wait_sleep and dictionary_change do. */
 MUST_USE enum status table_lock_take(struct session *session,
                                      const struct table_lock_request *request);
+/* Waits until the request conflicts with no lock of another session, and fails as table_lock_take
+ * does. The session may keep a reservation, which lasts until it takes or drops its lock. */
+MUST_USE enum status table_lock_await_turn(struct session *session,
+                                           const struct table_lock_request *request);
 /* Takes the lock of a DDL statement, unless the statement has it. Returns OLD_SCHEMA if it had to
  * wait. The lock lasts until table_lock_follow. */
 MUST_USE enum status table_lock_take_for_ddl(struct session *session, const struct ddl_lock *lock);

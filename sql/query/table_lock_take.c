@@ -22,6 +22,11 @@
  *       transaction over from its session to the shards.
  *   (TABLE-LOCK-TAKE-3) A statement whose schema change job has begun does not queue behind
  *       waiting requests. They cannot be granted before that job ends, so it would deadlock.
+ *   (TABLE-LOCK-TAKE-4) DDL that is not online goes before the statements that wait for the same
+ *       LOCK TABLES, as in MySQL. It reserves the locked tables before it shows as waiting, and its
+ *       seal replaces the reservation in one dictionary change. Reservations are served in order.
+ *       A reservation, and the seal after it, back off if they close a cycle. Online DDL goes
+ *       first only behind a READ lock, as in MySQL, and its reservation stops only writers.
  */
 #include "sql/query/table_lock_private.h"
 
@@ -45,7 +50,20 @@ struct acquisition {
     uint32_t failed_count;
     /* The prepared XA branch that last blocked the lock. Its txn_number is 0 if none did. */
     struct branch_table branch;
+    bool may_reserve; /* TABLE-LOCK-TAKE-4 */
 };
+
+static struct acquisition acquisition_begin(struct session *session,
+                                            const struct table_lock_request *request) {
+    metadata_wait_begin(
+        session, METADATA_WAIT_TAKE,
+        &(struct metadata_objects){request->kind, request->tables, request->table_count});
+    return (struct acquisition){.session = session,
+                                .request = request,
+                                .wait = table_wait_open(session),
+                                .may_reserve = request->kind == METADATA_DDL && !request->has_job &&
+                                               !session->server->options.skips_reservations};
+}
 
 static const char *state_of(const struct acquisition *acquisition) {
     return table_wait_state(&acquisition->request->tables[0]);
@@ -62,27 +80,43 @@ static bool owner_is_lower(struct table_lock_owner a, struct table_lock_owner b)
 struct conflict {
     const struct table_access *wanted; /* NULL if there is no conflict. */
     struct table_lock lock;            /* It has the names of `wanted`, which outlast a wait. */
+    uint32_t stages;             /* A bit for the stage of each conflicting lock on a table. */
+    bool has_global, has_reader; /* FLUSH TABLES WITH READ LOCK, LOCK TABLES .. READ */
 };
 
+/* Returns whether the request may ignore a conflicting request that is only waiting. */
+static bool overtakes(const struct acquisition *acquisition, const struct table_lock *lock) {
+    const struct table_lock_holder *holder = acquisition->session->table_locks;
+    const struct table_lock_owner own = {holder->incarnation, acquisition->session->id};
+    if (lock->stage != LOCK_QUEUED && lock->stage != LOCK_RESERVED) return false;
+    if (holder->ticket == 0) return holder->incarnation != 0 || acquisition->request->has_job;
+    if (lock->stage == LOCK_QUEUED) return false;
+    return holder->ticket != lock->ticket ? holder->ticket < lock->ticket
+                                          : owner_is_lower(own, lock->owner);
+}
+
 /* Finds the lock of another session that conflicts with the request. Of several, it finds the one
- * whose owner sorts first. Once the session has stored its own request in the dictionary, it
- * ignores other requests that are only waiting (LOCK_QUEUED). A long search yields, and then
+ * whose owner sorts first. A long search yields, and then
  * continues in a newer dictionary. That version still has every earlier lock that is in force. */
 static struct conflict conflict_find(const struct acquisition *acquisition) {
     struct session *session = acquisition->session;
-    const bool passes_queue =
-        session->table_locks->incarnation != 0 || acquisition->request->has_job;
     struct conflict conflict = {0};
     for (uint32_t i = 0; i < acquisition->request->table_count; i++) {
         const struct table_access *wanted = &acquisition->request->tables[i];
         if (i > 0) waiter_count(session->waiter, SEARCH_WORK);
         struct table_lock_search search = table_lock_search(session, wanted);
         for (struct table_lock lock; table_lock_next(session, &search, &lock);) {
-            if (!lock.is_sealed && passes_queue) continue;
+            if (overtakes(acquisition, &lock)) continue;
+            if (lock.access.mode == TABLE_LOCK_ALL_READ)
+                conflict.has_global = true;
+            else
+                conflict.stages |= 1u << lock.stage;
+            conflict.has_reader |= table_lock_is_of_reader(&lock);
             if (conflict.wanted != NULL && !owner_is_lower(lock.owner, conflict.lock.owner))
                 continue;
             lock.access = (struct table_access){wanted->database, wanted->table, lock.access.mode};
-            conflict = (struct conflict){wanted, lock};
+            conflict.wanted = wanted;
+            conflict.lock = lock;
         }
     }
     return conflict;
@@ -164,14 +198,73 @@ static enum status poll_shards(struct acquisition *acquisition, enum branch_sear
 
 /* ---- the steps ---- */
 
+/* A reservation must not stop the statements that another lock lets pass on purpose, as a request
+ * that has backed off does. For the same reason, none begins behind a running ALTER TABLE. */
+static bool wants_reservation(const struct acquisition *acquisition,
+                              const struct conflict *conflict) {
+    if (!acquisition->may_reserve) return false;
+    if (acquisition->request->is_online) return conflict->has_reader;
+    if (conflict->stages & 1u << LOCK_SEALED) return true;
+    if (conflict->has_global || conflict->stages & 1u << LOCK_QUEUED) return false;
+    return conflict->stages & 1u << LOCK_RESERVED || acquisition->session->table_locks->ticket != 0;
+}
+
+/* Reserves those requested tables for which statements may be waiting. The others stay usable. */
+static enum status reserve(struct acquisition *acquisition) {
+    struct session *session = acquisition->session;
+    const struct table_lock_request *request = acquisition->request;
+    struct table_access *tables =
+        arena_array(&session->table_locks->scratch, struct table_access, request->table_count);
+    struct table_lock_request reserved = {
+        .tables = tables, .kind = request->kind, .stage = LOCK_RESERVED};
+    for (uint32_t i = 0; i < request->table_count; i++) {
+        if (i > 0) waiter_count(session->waiter, SEARCH_WORK);
+        struct table_lock_search search = table_lock_search(session, &request->tables[i]);
+        bool is_locked = false;
+        for (struct table_lock lock; !is_locked && table_lock_next(session, &search, &lock);)
+            is_locked = lock.access.mode != TABLE_LOCK_ALL_READ &&
+                        (lock.stage == LOCK_SEALED || lock.stage == LOCK_RESERVED);
+        if (!is_locked) continue;
+        tables[reserved.table_count] = request->tables[i];
+        if (request->is_online) tables[reserved.table_count].mode = TABLE_LOCK_READ;
+        reserved.table_count++;
+    }
+    if (session->metadata_wait->verdict == VERDICT_BACK_OFF)
+        session->metadata_wait->verdict = VERDICT_NONE;
+    session_renew_schema(session);
+    return table_lock_put(session, &reserved);
+}
+
+/* Waits until the conflicting lock changes, or until the session's reservation closes a cycle. */
+static enum status wait_for_conflict(struct acquisition *acquisition,
+                                     const struct conflict *conflict) {
+    struct session *session = acquisition->session;
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && table_lock_remains(session, &conflict->lock, conflict->wanted)) {
+        if (session->table_locks->ticket != 0 &&
+            session->metadata_wait->verdict == VERDICT_BACK_OFF) {
+            acquisition->may_reserve = false;
+            break;
+        }
+        status = table_wait_for(session, &acquisition->wait, &conflict->lock);
+    }
+    return status;
+}
+
 static enum status wait_for_conflicting_locks(struct acquisition *acquisition) {
     struct session *session = acquisition->session;
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
         const struct conflict conflict = conflict_find(acquisition);
         if (conflict.wanted == NULL) break;
-        while (status == STATUS_OK && table_lock_remains(session, &conflict.lock, conflict.wanted))
-            status = table_wait_for(session, &acquisition->wait, &conflict.lock);
+        const bool is_reserved = session->table_locks->ticket != 0;
+        const bool reserves = wants_reservation(acquisition, &conflict);
+        if (reserves == is_reserved)
+            status = wait_for_conflict(acquisition, &conflict);
+        else if (reserves)
+            status = reserve(acquisition);
+        else
+            table_lock_drop(session);
     }
     metadata_wait_set_blocker(session, 0);
     return status;
@@ -185,6 +278,7 @@ static enum status seal(struct acquisition *acquisition) {
     struct session *session = acquisition->session;
     if (session->metadata_wait->verdict == VERDICT_BACK_OFF)
         session->metadata_wait->verdict = VERDICT_NONE;
+    const bool has_turn = session->table_locks->ticket != 0 && !acquisition->request->is_online;
     enum status status = table_lock_put(session, acquisition->request);
     const struct table_lock_owner own = {session->table_locks->incarnation, session->id};
     uint32_t doublings =
@@ -205,7 +299,9 @@ static enum status seal(struct acquisition *acquisition) {
         if (status == STATUS_OK) status = poll_shards(acquisition, ANY_BRANCH);
         bool is_in_the_way = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT;
         bool closes_cycle = session->metadata_wait->verdict == VERDICT_BACK_OFF;
-        if (!is_in_the_way || closes_cycle || session->waiter->now_us >= until_us) return status;
+        bool keeps_turn = has_turn && status == STATUS_BUSY; /* TABLE-LOCK-TAKE-4 */
+        bool is_over = !keeps_turn && session->waiter->now_us >= until_us;
+        if (!is_in_the_way || closes_cycle || is_over) return status;
         status = table_wait_sleep(session, &acquisition->wait, state_of(acquisition));
     }
     return status;
@@ -235,12 +331,18 @@ static enum status back_off(struct acquisition *acquisition) {
     }
 }
 
+enum status table_lock_await_turn(struct session *session,
+                                  const struct table_lock_request *request) {
+    struct acquisition acquisition = acquisition_begin(session, request);
+    enum status status = wait_for_conflicting_locks(&acquisition);
+    (void)metadata_wait_end(session);
+    if (status != STATUS_OK) table_lock_drop(session);
+    return status;
+}
+
 enum status table_lock_take(struct session *session, const struct table_lock_request *request) {
-    struct acquisition acquisition = {session, request, table_wait_open(session), 0, {0}};
+    struct acquisition acquisition = acquisition_begin(session, request);
     enum status status;
-    metadata_wait_begin(
-        session, METADATA_WAIT_TAKE,
-        &(struct metadata_objects){request->kind, request->tables, request->table_count});
     do {
         status = wait_for_conflicting_locks(&acquisition);
         if (status == STATUS_OK) status = seal(&acquisition);
@@ -297,7 +399,7 @@ static enum status ddl_lock_take(struct session *session, const struct ddl_lock 
         request.changed_table_id = table->definition->id;
         request.changed_version = (uint32_t)table->definition->schema_version;
     }
-    table_lock_drop(session);
+    if (session->table_locks->ticket == 0) table_lock_drop(session);
     enum status status = table_lock_take(session, &request);
     if (status != STATUS_OK) return status;
     bool is_checked = !session->table_locks->has_waited && holds_all(session, lock);

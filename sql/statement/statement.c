@@ -442,6 +442,7 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (status == STATUS_OK && (rule->flags & RULE_COMMITS))
         status = table_lock_pass_ddl(session, statement);
     if (status == STATUS_OK && statement_is_ddl(statement)) status = read_only_check(session);
+    if (status != STATUS_OK && (rule->flags & RULE_COMMITS)) table_lock_give_back(session);
     if (status != STATUS_OK) return status;
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */

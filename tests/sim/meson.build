@@ -81,6 +81,7 @@ foreach fault : [
     'raise-to-commit',
     'keep-plan',
     'ignore-users',
+    'skip-reservation',
     'omit-row-waits',
     'split-statement',
     'open-ranges',

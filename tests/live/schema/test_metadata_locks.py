@@ -75,6 +75,81 @@ def test_no_update_is_lost(ports):
     assert watcher.rows("SELECT v FROM t") == [(16,)], "an update is lost"
 
 
+def start_waiting(watcher, port, *statements):
+    session = Session(port)
+    started = session.start(*statements)
+    watcher.await_state(session, WAITING)
+    return started
+
+
+@pytest.mark.parametrize("old, new", [("_t_del", "_t_gho"), ("u_del", "u_gho")])
+def test_the_cut_over_of_gh_ost_loses_no_write(ports, old, new):
+    holder, _, watcher = fresh(ports)
+    holder.do(f"CREATE TABLE {new} LIKE t", f"CREATE TABLE {old} (a INT)", "CREATE TABLE moved (a INT)", f"LOCK TABLES t WRITE, {old} WRITE")
+    waiting = [start_waiting(watcher, ports[0], "INSERT INTO t VALUES (2, 0)"),
+               start_waiting(watcher, ports[1], "BEGIN", "SELECT * FROM moved", "INSERT INTO t VALUES (3, 0)", "COMMIT"),
+               start_waiting(watcher, ports[0], "LOCK TABLES t WRITE", "INSERT INTO t VALUES (4, 0)", "UNLOCK TABLES"),
+               start_waiting(watcher, ports[1], f"RENAME TABLE t TO {old}, {new} TO t"),
+               start_waiting(watcher, ports[1], "INSERT INTO t VALUES (5, 0)")]
+    holder.do(f"DROP TABLE {old}", "UNLOCK TABLES")
+    assert [started.result() for started in waiting] == [None] * 5
+    assert watcher.rows("SELECT id FROM t ORDER BY id") == [(2,), (3,), (4,), (5,)]
+    holder.do(f"DROP TABLE {old}")
+
+
+@pytest.mark.parametrize("mode", ["READ", "WRITE"])
+def test_waiting_ddl_runs_in_order_and_before_waiting_writers(ports, mode):
+    for changes, error, rows in [(["TRUNCATE t"], None, [(2, 0)]), (["DROP TABLE t"], 1146, None),
+                                 (["CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.v = 7", "TRUNCATE t"], None, [(2, 7)]),
+                                 (["TRUNCATE t", "RENAME TABLE t TO moved"], 1146, None)]:
+        holder, _, watcher = fresh(ports)
+        holder.do(f"LOCK TABLES t {mode}")
+        inserted = start_waiting(watcher, ports[0], "INSERT INTO t VALUES (2, 0)")
+        changed = [start_waiting(watcher, ports[1 - i], change) for i, change in enumerate(changes)]
+        holder.do("SELECT * FROM t", "UNLOCK TABLES")
+        assert inserted.result() == error and not any(started.result() for started in changed), changes
+        assert error or watcher.rows("SELECT * FROM t") == rows, changes
+
+
+def test_alter_table_behind_a_read_lock_goes_before_writers_and_stops_no_reader(ports):
+    for action, error in (("ADD w INT", 1136), ("ADD w INT, ALGORITHM = COPY", 1136), ("RENAME TO moved", 1146)):
+        holder, _, watcher = fresh(ports)
+        holder.do("LOCK TABLES t READ")
+        waiting = [start_waiting(watcher, ports[0], "INSERT INTO t VALUES (2, 0)"), start_waiting(watcher, ports[1], f"ALTER TABLE t {action}")]
+        watcher.do("SELECT * FROM t")
+        holder.do("UNLOCK TABLES")
+        assert [started.result() for started in waiting] == [error, None], action
+
+
+def test_a_copy_does_not_wait_for_the_ddl_behind_it(ports):
+    holder, _, watcher = fresh(ports)
+    holder.do("LOCK TABLES t READ")
+    waiting = [start_waiting(watcher, ports[0], change) for change in ("ALTER TABLE t ADD w INT, ALGORITHM = COPY", "RENAME TABLE t TO moved")]
+    holder.do("UNLOCK TABLES")
+    assert [started.result() for started in waiting] == [None, None] and watcher.rows("SELECT * FROM moved") == [(1, 10, None)]
+
+
+def test_ddl_that_fails_leaves_no_reservation(ports):
+    holder, changer, watcher = fresh(ports)
+    for ending, error in ((f"KILL QUERY {changer.id}", 1317), ("UNLOCK TABLES", 1146)):
+        holder.do("LOCK TABLES t READ")
+        changed = changer.start("RENAME TABLE t TO moved, missing TO t")
+        watcher.await_state(changer, WAITING)
+        holder.do(ending)
+        assert changed.result() == error and watcher.rows("SELECT id FROM t") == [(1,)]
+
+
+def test_a_reservation_that_closes_a_cycle_backs_off(ports):
+    holder, reader, watcher = fresh(ports)
+    holder.do("LOCK TABLES t READ")
+    reader.do("DO GET_LOCK('turn', 0)")
+    changed = start_waiting(watcher, ports[0], "TRUNCATE t")
+    read = reader.start("SELECT * FROM t", "DO RELEASE_LOCK('turn')")
+    watcher.await_state(reader, WAITING)
+    holder.do("DO GET_LOCK('turn', -1)", "DO RELEASE_LOCK('turn')", "UNLOCK TABLES")
+    assert read.result() is None and changed.result() is None
+
+
 def test_transactions_stay_whole(ports):
     for change, count, expected in [("TRUNCATE t", "t", 0), ("RENAME TABLE t TO moved", "moved", 21), ("DROP INDEX k ON t", "t", 21),
                                     ("LOCK TABLES t WRITE", "t", 21)]:
