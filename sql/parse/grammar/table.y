@@ -295,6 +295,7 @@ bound(A) ::= MAXVALUE. { A = NULL; }
 %type bound_expr {struct ast_expr *}
 bound_expr(A) ::= signed_literal(A).
 bound_expr(A) ::= plain_call(A).
+bound_expr(A) ::= EXISTS(T) query_parens(Q). { A = build_subquery(p, AST_EXPR_EXISTS, &T, Q); }
 bound_expr(A) ::= query_parens(Q). [SUBQUERY] { A = build_subquery(p, AST_EXPR_SUBQUERY, NULL, Q); }
 bound_expr(A) ::= bound_expr(L) PLUS bound_expr(R). { A = build_chain(p, AST_EXPR_ADD, L, R); }
 bound_expr(A) ::= bound_expr(L) MINUS bound_expr(R). { A = build_binary(p, AST_EXPR_SUBTRACT, L, R); }
