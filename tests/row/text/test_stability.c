@@ -11,7 +11,7 @@ Test(stability, character_properties_do_not_depend_on_the_version_of_icu) {
         sum = hash_pair(sum, (uint64_t)unicode_upper(point) << 32 | unicode_lower(point));
         sum = hash_pair(sum, unicode_is_alphanumeric(point));
     }
-    cr_assert_eq(sum, , "the checksum is %#lx", (unsigned long)sum);
+    cr_assert_eq(sum, 0x32cbc66e46bdc1c3, "the checksum is %#lx", (unsigned long)sum);
 }
 
 /* Returns the alphabets completely, and a sample of the other characters. */
@@ -42,6 +42,6 @@ Test(stability, sort_keys_and_hashes_do_not_depend_on_the_build) {
         sum = collation_hash(collation->id, text, hash_bytes_seeded(buffer_slice(&key), sum));
         arena_release(arena, &mark);
     }
-    cr_assert_eq(sum, , "the checksum is %#lx", (unsigned long)sum);
+    cr_assert_eq(sum, 0x900e93d34211f96f, "the checksum is %#lx", (unsigned long)sum);
     fixture_close(&fixture);
 }
