@@ -50,7 +50,7 @@ def share_of(name, names):
 
 def report(options, name, runner, number, fault):
     print(f"\n{fault.kind}\n  tests/live/fuzz.py --seed {options.seed} --generator {name} --case {number}", flush=True)
-    for statement in runner.variation:
+    for statement in runner.variants + runner.settings:
         print("  ", statement, flush=True)
     if fault.steps:
         for step in runner.shortest(fault) or ["(the fault did not recur)"]:
@@ -68,7 +68,8 @@ def run_generator(name, options, seconds):
         period = CASES_PER_VARIATION.get(name)
         while time.monotonic() < until:
             if period and (number % period == 0 or number == options.case):
-                runner.vary(f"{options.seed} {name} {number // period}")
+                # `places` passes statements to PREPARE as strings, whose meaning some settings change.
+                runner.vary(f"{options.seed} {name} {number // period}", only_neutral=name == "places")
             try:
                 generator.case(runner, number)
             except Fault as fault:

@@ -55,14 +55,14 @@ class CaseRunner:
     def __init__(self, watched, schema):
         self.watched, self.schema, self.connection = watched, schema, None
         self.history = collections.deque(maxlen=HISTORY_STEPS)
-        self.variation = []
+        self.variants, self.settings = [], []
         self.prepare()
 
-    def vary(self, seed):
+    def vary(self, seed, only_neutral):
         """Recreates the schema with other variants of the tables t and u, and with other settings."""
         rng = random.Random(seed)
-        self.variation = [*variants.draw_variants(rng, "t", "id", "a"), *variants.draw_variants(rng, "u", "id", "a"),
-                          *variants.draw_settings(rng, only_neutral=False)]
+        self.variants = [*variants.draw_variants(rng, "t", "id", "a"), *variants.draw_variants(rng, "u", "id", "a")]
+        self.settings = [variants.reset_settings(), *variants.draw_settings(rng, only_neutral)]
         self.history.clear()
         self.prepare()
 
@@ -74,7 +74,7 @@ class CaseRunner:
             cursor.execute("DROP DATABASE IF EXISTS f")
             for statement in self.schema:
                 cursor.execute(statement)
-            variants.apply(cursor, self.variation)
+            variants.apply(cursor, self.variants)
 
     def close(self):
         if self.connection is not None and self.connection.open:
@@ -90,6 +90,8 @@ class CaseRunner:
         """Returns the rows or the error number of each step. Raises Fault."""
         answers = []
         try:
+            for setting in self.settings:  # The previous steps may have changed them.
+                self.step(Step("text", setting))
             for step in steps:
                 self.history.append(step)
                 answers.append(self.step(step))
