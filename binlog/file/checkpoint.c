@@ -60,7 +60,9 @@ static void checkpoint_encode(struct binlog_files *files, uint32_t generation, s
     const struct file_table *table = &files->table;
     size_t size = HEAD_BYTES + (size_t)table->count * FILE_BYTES + state.size + CHECKSUM_BYTES;
     arena_reset(&checkpoints->arena);
-    struct writer writer = writer_of(arena_alloc(&checkpoints->arena, size), size);
+    uint8_t *bytes = arena_alloc(&checkpoints->arena, size);
+    CHECK(bytes != NULL); /* Without this fact, gcc 14 warns of a write to address 0. */
+    struct writer writer = writer_of(bytes, size);
     writer_u64(&writer, size);
     writer_u8(&writer, FORMAT);
     writer_u32(&writer, generation);
