@@ -62,6 +62,17 @@ static enum status tls_context_finish(SSL_CTX *ssl, enum status status,
     return STATUS_OK;
 }
 
+/* Lets OpenSSL send ca.pem after a certificate that this CA has signed, as MySQL does. MariaDB's
+ * clients from 11.4 on verify by default. On the local host they accept a chain that ends in an
+ * unknown CA, but not one that lacks its CA. */
+static void ssl_offer_authority(SSL_CTX *ssl, const char *directory) {
+    struct key_pair authority = {0};
+    if (key_pair_read(&authority, KEY_PAIR_CERTIFICATE, directory, CERTIFICATE_AUTHORITY_FILE) ==
+        STATUS_OK)
+        (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(ssl), authority.certificate);
+    key_pair_free(&authority);
+}
+
 enum status tls_context_open(const char *directory, const char *host_directory,
                              struct tls_context **context_out) {
     char certificate[PATH_MAX], key[PATH_MAX], no_password[] = "";
@@ -81,6 +92,7 @@ enum status tls_context_open(const char *directory, const char *host_directory,
                    SSL_CTX_use_PrivateKey_file(ssl, key, SSL_FILETYPE_PEM) == 1 &&
                    SSL_CTX_check_private_key(ssl) == 1;
     SSL_CTX_set_default_passwd_cb_userdata(ssl, NULL);
+    ssl_offer_authority(ssl, directory);
     return tls_context_finish(ssl, is_pair ? STATUS_OK : STATUS_INVALID, context_out);
 }
 

@@ -121,6 +121,8 @@ enum status sql_link_open(struct sql_link *link, const struct sql_servers *serve
     mysql_options(connection, MYSQL_SET_CHARSET_NAME, "utf8mb4");
     mysql_set_local_infile_handler(connection, upload_open, upload_read, upload_close,
                                    upload_describe, link);
+    /* From version 3.4 on, the library demands TLS with a verified certificate by default. */
+    mysql_options(connection, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &(my_bool){0});
     if (is_tcp) connection_set_tls(connection, servers);
     if (servers->client != NULL) connection_set_client(connection, servers->client, header);
     enum status status = STATUS_OK;

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from live import Cluster
+from live import CLIENT_OPTIONS, Cluster
 
 PATIENCE = 30
 
@@ -20,7 +20,7 @@ def cluster():
 
 
 def run_sql(port, sql, user="root"):
-    command = ["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{port}", f"-u{user}", "-N", "--batch"]
+    command = ["mariadb", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{port}", f"-u{user}", "-N", "--batch"]
     return subprocess.run(command, input=sql, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60).stdout.strip()
 
 
@@ -64,7 +64,7 @@ def test_concurrent_grants_on_both_daemons_are_all_kept(ports):
     grant."""
     first, second = ports
     same(first, "CREATE USER bob; " + "".join(f"CREATE TABLE d.a{n} (a INT); CREATE TABLE d.b{n} (a INT);" for n in range(20)), "")
-    grants = [subprocess.Popen(["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{port}", "-uroot", "-e",
+    grants = [subprocess.Popen(["mariadb", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{port}", "-uroot", "-e",
                                 "".join(f"GRANT SELECT ON d.{name}{n} TO bob;" for n in range(20))])
               for port, name in ((first, "a"), (second, "b"))]
     assert [grant.wait(60) for grant in grants] == [0, 0], "a GRANT failed"

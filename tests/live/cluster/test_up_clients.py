@@ -69,7 +69,7 @@ def test_a_password_that_is_set_through_one_sql_daemon_admits_remote_clients_to_
     script = f"""ip link set lo up; ip address add 192.0.2.1/32 dev lo
                  trap '{TOOL} down' EXIT
                  {TOOL} up --background --sql 2 --storage 2 --memory 512M --bind-address 0.0.0.0
-                 remote() {{ mariadb --no-defaults -h192.0.2.1 -P3308 -uapp -pword -BN -e "SELECT 'admitted'"; }}
+                 remote() {{ mariadb --no-defaults --skip-ssl-verify-server-cert -h192.0.2.1 -P3308 -uapp -pword -BN -e "SELECT 'admitted'"; }}
                  remote || true
                  {TOOL} sql -e "CREATE USER app IDENTIFIED BY 'word'"
                  remote"""

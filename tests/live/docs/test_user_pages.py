@@ -93,7 +93,7 @@ class Reader:
         (home / "bin").mkdir()
         for name, program in (("mysql", "mariadb"), ("mysqldump", "mariadb-dump")):
             wrapper = home / "bin" / name
-            wrapper.write_text(f'#!/bin/sh\nexec {shutil.which(program)} --no-defaults "$@"\n')
+            wrapper.write_text(f'#!/bin/sh\nexec {shutil.which(program)} {" ".join(live.CLIENT_OPTIONS)} "$@"\n')
             wrapper.chmod(0o700)
         self.environment = dict(os.environ, PATH=f"{home}/bin:{live.BUILD}/server:{os.environ['PATH']}")
         self.shell(f"mysql -h127.0.0.1 -P3306 -uroot --default-character-set=utf8mb4 "

@@ -12,7 +12,7 @@ import threading
 import pymysql
 import pytest
 
-from live import EMBEDDED, ROOT, Cluster, output_of, wait_until
+from live import CLIENT_OPTIONS, EMBEDDED, ROOT, Cluster, output_of, wait_until
 from old_directory import old_cluster
 
 RUNS = "SELECT id FROM information_schema.processlist WHERE info LIKE 'IF %'"
@@ -200,7 +200,7 @@ def test_a_damaged_system_table_is_replaced(damaged):
 def test_a_dump_of_all_databases_can_be_restored(damaged):
     """The dump includes a system table that was set aside as damaged."""
     replace_damaged_table(damaged)
-    dump = output_of(["mysqldump", "--no-defaults", "-h127.0.0.1", f"-P{damaged.port}", "-uroot", "--all-databases", "--events"])
+    dump = output_of(["mysqldump", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{damaged.port}", "-uroot", "--all-databases", "--events"])
     run_sql(damaged, "DROP DATABASE d")
     damaged.mysql(dump)
     assert run_sql(damaged, status_of("often")) == (("ENABLED",),), "the event is not back"

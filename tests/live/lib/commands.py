@@ -2,7 +2,7 @@
 import re
 import subprocess
 
-from live import expect
+from live import CLIENT_OPTIONS, expect
 
 
 def attempt(*command, **options):
@@ -30,7 +30,7 @@ def fails(*command, saying="", **options):
 
 def at(port, user="root"):
     """Returns the options with which a MySQL client program reaches a local server."""
-    return ["--no-defaults", "-h127.0.0.1", f"-P{port}", f"-u{user}"]
+    return [*CLIENT_OPTIONS, "-h127.0.0.1", f"-P{port}", f"-u{user}"]
 
 
 def sql(port, text, *options):

@@ -4,7 +4,7 @@ import subprocess
 
 import pymysql
 
-from live import expect
+from live import CLIENT_OPTIONS, expect
 
 PARTS = {
     "triggers": """SELECT trigger_name, event_manipulation, event_object_table, action_order, action_timing, action_statement
@@ -22,7 +22,7 @@ PARTS = {
 
 class Server:
     def __init__(self, port):
-        self.port, self.options = port, ["--no-defaults", "-h127.0.0.1", f"-P{port}", "-uroot", "--default-character-set=utf8mb4"]
+        self.port, self.options = port, [*CLIENT_OPTIONS, "-h127.0.0.1", f"-P{port}", "-uroot", "--default-character-set=utf8mb4"]
 
     def sql(self, text, *options, timeout=120):
         data = text.encode() if isinstance(text, str) else text

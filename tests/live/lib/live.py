@@ -28,6 +28,9 @@ TOOL = os.path.join(BUILD, "server", "tessera")
 # The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster.
 HEALTHY, DEGRADED, UNAVAILABLE = VERDICTS = (0, 5, 6)
 
+# The first options of MariaDB's clients. From version 11.4 on, they would warn at each login without a password.
+CLIENT_OPTIONS = ("--no-defaults", "--skip-ssl-verify-server-cert")
+
 EMBEDDED = ("--embedded",)
 REPLICATED = ("--storage", "2", "--replicas", "2")
 
@@ -150,7 +153,7 @@ class Cluster:
 
     def mysql(self, sql, *options, check=True):
         """Runs the SQL text in the command-line client as root, and returns the output."""
-        command = ["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{self.port}", "-uroot", "--batch", *options]
+        command = ["mariadb", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{self.port}", "-uroot", "--batch", *options]
         run = subprocess.run(command, input=sql, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
         if check and run.returncode != 0:
             raise AssertionError(f"mysql: {run.stdout}")

@@ -9,7 +9,7 @@ import threading
 import pytest
 
 import longs
-from live import REPLICATED, Cluster, wait_until
+from live import CLIENT_OPTIONS, REPLICATED, Cluster, wait_until
 from longs import Value, answers, digest_of
 from queries import error_of, run
 
@@ -62,7 +62,7 @@ def test_the_statement_budget_follows_max_allowed_packet(cluster, long_row):
 
 def test_a_dump_can_be_restored(cluster, connection, long_row):
     (before,) = run(connection, "SELECT CRC32(bytes) FROM t")
-    options = ["--no-defaults", "-h127.0.0.1", f"-P{cluster.port}", "-uroot", "--max-allowed-packet=1G", "d"]
+    options = [*CLIENT_OPTIONS, "-h127.0.0.1", f"-P{cluster.port}", "-uroot", "--max-allowed-packet=1G", "d"]
     dump = subprocess.run(["mariadb-dump", *options, "t"], stdout=subprocess.PIPE, check=True, timeout=120).stdout
     subprocess.run(["mariadb", *options], input=dump, check=True, timeout=120)
     answers(connection, "SELECT CRC32(bytes) FROM t", before)

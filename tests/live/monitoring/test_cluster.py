@@ -8,7 +8,7 @@ import pymysql
 import pytest
 
 from bucket_mover import Controller
-from live import EMBEDDED, TOOL, Cluster, output_of, wait_until
+from live import CLIENT_OPTIONS, EMBEDDED, TOOL, Cluster, output_of, wait_until
 from queries import error_of, run
 
 pytestmark = pytest.mark.usefixtures("tessera_only")
@@ -50,7 +50,7 @@ def test_a_database_of_the_same_name_keeps_its_objects_and_its_dump(scene):
     root = scene.connect()
 
     def dump():
-        return output_of(["mariadb-dump", "--no-defaults", "-h127.0.0.1", f"-P{scene.ports[0]}", "-uroot", "--all-databases", "--no-data"])
+        return output_of(["mariadb-dump", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{scene.ports[0]}", "-uroot", "--all-databases", "--no-data"])
 
     assert "`tessera`" not in dump() and "`sys`" not in dump()
     for statement in ("CREATE DATABASE tessera", "CREATE TABLE tessera.nodes (a INT)", "INSERT INTO tessera.nodes VALUES (7)",

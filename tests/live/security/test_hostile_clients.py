@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from live import EMBEDDED, Cluster, Stopwatch, cpu_seconds, resident_kb, wait_until, wait_until_idle
+from live import CLIENT_OPTIONS, EMBEDDED, Cluster, Stopwatch, cpu_seconds, resident_kb, wait_until, wait_until_idle
 
 IDLE_CONNECTIONS = 5000
 RESERVED_CONNECTIONS = 8  # Administrators may exceed max_connections by this many.
@@ -80,7 +80,7 @@ def exchange(address, data, timeout=60):
 
 
 def selects_one(port):
-    run = subprocess.run(["mariadb", "--no-defaults", "-h", "127.0.0.1", "-P", str(port), "-u", "root", "-N",
+    run = subprocess.run(["mariadb", *CLIENT_OPTIONS, "-h", "127.0.0.1", "-P", str(port), "-u", "root", "-N",
                           "-B", "-e", "SELECT 1"], capture_output=True, text=True, timeout=120)
     return run.stdout.strip() == "1"
 
@@ -214,7 +214,7 @@ def test_thousands_of_unfinished_handshakes(cluster, port, address, pid, check):
 
 
 def test_thousands_of_idle_connections(port, address, pid, check):
-    subprocess.run(["mariadb", "--no-defaults", "-h", "127.0.0.1", "-P", str(port), "-u", "root", "-e",
+    subprocess.run(["mariadb", *CLIENT_OPTIONS, "-h", "127.0.0.1", "-P", str(port), "-u", "root", "-e",
                     f"SET GLOBAL max_connections = {IDLE_CONNECTIONS - RESERVED_CONNECTIONS}"], check=True, timeout=120)
     before = resident_kb(pid)
     idle = []

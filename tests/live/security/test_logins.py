@@ -35,6 +35,13 @@ def test_a_login_over_the_unix_socket(cluster, port, options, account):
     succeeds("mariadb", "--no-defaults", "-S", f"{cluster.data}/sql1/mysql.sock", "-N", *options, "-e", WHO, saying=account)
 
 
+def test_the_server_sends_its_certificate_authority(port):
+    """Without it, the client of Debian 13 refuses every login with a password."""
+    chain = attempt("openssl", "s_client", "-starttls", "mysql", "-showcerts", "-connect", f"127.0.0.1:{port}").stdout
+    assert chain.count("BEGIN CERTIFICATE") == 2
+    succeeds("mariadb", "--no-defaults", "-h127.0.0.1", f"-P{port}", "-uada", "-plovelace", "-e", WHO, saying="ada@%")
+
+
 @pytest.mark.parametrize("option", ["skip-ssl", "ssl"])
 def test_caching_sha2_password(port, option, check):
     sql(port, f"CREATE USER '{option}' IDENTIFIED BY 'secret'")

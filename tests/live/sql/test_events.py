@@ -9,7 +9,7 @@ import time
 import pymysql
 import pytest
 
-from live import Cluster, Stopwatch
+from live import CLIENT_OPTIONS, Cluster, Stopwatch
 
 RUNS = 5
 OFTEN = "CREATE EVENT often ON SCHEDULE EVERY 1 SECOND DO INSERT INTO runs (who) VALUES (CONNECTION_ID() >> 24)"
@@ -113,7 +113,7 @@ def test_events_survive_a_dump_and_restore(cluster):
             "CREATE EVENT e.b ON SCHEDULE AT '2037-01-01 00:00:00' ON COMPLETION PRESERVE DISABLE DO DELETE FROM e.runs")
     show = "SHOW CREATE EVENT e.a; SHOW CREATE EVENT e.b"
     before = cluster.mysql(show)
-    dump = subprocess.run(["mysqldump", "--no-defaults", "-h127.0.0.1", f"-P{cluster.port}", "-uroot", "--events", "e"],
+    dump = subprocess.run(["mysqldump", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{cluster.port}", "-uroot", "--events", "e"],
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=60)
     assert dump.returncode == 0, dump.stderr
     cluster.mysql("DROP EVENT e.a; DROP EVENT e.b")

@@ -13,7 +13,7 @@ import time
 import pymysql
 import pytest
 
-from live import EMBEDDED, REPLICATED, Cluster, wait_until
+from live import CLIENT_OPTIONS, EMBEDDED, REPLICATED, Cluster, wait_until
 
 WORDS = ["apple", "banana", "cherry", "damson", "elder", "feijoa", "grape", "hazel", "ilama", "jujube"]
 WRITERS, ROWS = 4, 200
@@ -132,7 +132,7 @@ def test_the_index_survives_a_crash_of_all_daemons(cluster):
 
 
 def test_the_index_survives_a_dump_and_restore(cluster):
-    dumped = subprocess.run(["mariadb-dump", "--no-defaults", "-h127.0.0.1", f"-P{cluster.port}", "-uroot", "d", "t"],
+    dumped = subprocess.run(["mariadb-dump", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{cluster.port}", "-uroot", "d", "t"],
                             stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
     assert "FULLTEXT KEY `words` (`title`,`body`)" in dumped, "the dump has no FULLTEXT KEY"
     before = run_with_retries(cluster, "SELECT * FROM t ORDER BY id")

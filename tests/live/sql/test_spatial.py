@@ -5,7 +5,7 @@ import tempfile
 import pymysql
 import pytest
 
-from live import output_of
+from live import CLIENT_OPTIONS, output_of
 
 # The coordinates contain bytes that are not UTF-8 and bytes that dumps and data files escape.
 POINT = struct.pack("<IBI", 3857, 1, 1) + b"\\\n\t'\0\xff\xf0\x3f" + b"\xc3\"\r\x1a\x80\x00\x00\x40"
@@ -55,7 +55,7 @@ def test_results_have_the_geometry_type(cursor):
 
 
 def test_a_dump_loads_again(cluster, cursor):
-    client = ["--no-defaults", "-h127.0.0.1", f"-P{cluster.port}", "-uroot"]
+    client = [*CLIENT_OPTIONS, "-h127.0.0.1", f"-P{cluster.port}", "-uroot"]
     cursor.execute("CREATE DATABASE restored")
     with tempfile.NamedTemporaryFile() as dump:
         output_of(["mysqldump", *client, f"--result-file={dump.name}", "original"])
