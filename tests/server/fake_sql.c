@@ -81,6 +81,13 @@ struct sql_counters *sql_server_counters(struct sql_server *server) {
     return &server->counters;
 }
 
+const char *sql_server_running_statement(const struct sql_server *server,
+                                         uint64_t *connection_id_out) {
+    (void)server;
+    *connection_id_out = 0;
+    return NULL;
+}
+
 void sql_server_describe(const struct sql_server *server, struct json_builder *json) {
     (void)server;
     (void)json;
