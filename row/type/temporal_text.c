@@ -203,6 +203,7 @@ enum status temporal_parse_date_time(struct slice text, uint8_t fsp, uint32_t fl
 static bool looks_like_date_time(struct slice text) {
     size_t digits = digits_at(text, 0);
     if (digits >= 12) return true;
+    if (text.size < 12) return false; /* As in MySQL, a date alone is not a valid time. */
     if (digits == 0 || digits > 4 || digits >= text.size) return false;
     uint8_t mark = text.data[digits];
     if (mark == ':' || mark == '.' || !is_punctuation(mark)) return false;

@@ -13,6 +13,7 @@
 #include "sql/expr/bits.h"
 #include "sql/expr/geometry/args.h"
 #include "sql/expr/in_set.h"
+#include "sql/expr/operand.h"
 
 #define NEGATED_DIGITS 20 /* decimal digits of 2^64 */
 
@@ -402,11 +403,13 @@ static enum arithmetic_op arithmetic_of(const struct binder *binder, enum ast_ex
     UNREACHABLE();
 }
 
-/* Casts a string operand to a number. The cast warns if the string is not numeric. */
-static struct expr *operand_of(struct binder *binder, struct expr *arg) {
-    if (!coerce_is_text(arg)) return arg;
-    struct column_type number = coerce_number_type(arg);
-    return coerce_cast_with_warning(binder->arena, arg, &number);
+/* Casts an operand to the kind of number that the operator reads. */
+static struct expr *operand_of(struct binder *binder, enum arithmetic_op op, struct expr *arg) {
+    const struct column_type exact = column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
+    if (is_bit_op(op)) return coerce_bits(binder->arena, arg);
+    if (op == ARITHMETIC_INT_DIV && operand_is_parsed(arg))
+        return coerce_cast(binder->arena, arg, &exact);
+    return expr_all_places(binder->arena, coerce_number(binder->arena, arg));
 }
 
 /* Sets the type of a bit operation on binary strings. The result is as long as the longest operand,
@@ -434,8 +437,7 @@ struct expr *bind_arithmetic_of(struct binder *binder, enum arithmetic_op op, st
     bool has_more = op == ARITHMETIC_DIV;
     uint32_t places = has_more ? bind_quotient_places(binder) : 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (!is_bit_op(op)) expr->args[i] = coerce_member_number(binder->arena, expr->args[i]);
-        expr->args[i] = expr_all_places(binder->arena, operand_of(binder, expr->args[i]));
+        expr->args[i] = operand_of(binder, op, expr->args[i]);
         has_more |= expr->args[i]->places == PLACES_ALL;
         struct column_type type = coerce_number_type(expr->args[i]);
         expr->type = i == 0 ? type : result_of(op, &expr->type, &type, places);
@@ -490,9 +492,9 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
         *out = bits_of_strings(expr);
         return STATUS_OK;
     }
-    expr->args[0] = expr_all_places(binder->arena, operand_of(binder, expr->args[0]));
-    if (!is_bits)
-        expr->args[0] = negatable(binder, coerce_member_number(binder->arena, expr->args[0]));
+    expr->args[0] =
+        operand_of(binder, is_bits ? ARITHMETIC_BIT_XOR : ARITHMETIC_SUB, expr->args[0]);
+    if (!is_bits) expr->args[0] = negatable(binder, expr->args[0]);
     expr->type = is_bits ? column_type_bigint(COLUMN_UNSIGNED) : coerce_number_type(expr->args[0]);
     if (is_real(&expr->type)) expr->type = column_type_real(expr->type.scale);
     if (!is_bits) expr->type.flags &= (uint8_t)~COLUMN_UNSIGNED;
@@ -508,11 +510,13 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
 
 /* ---- CASE ---- */
 
-/* Casts a JSON operand of a simple CASE to a string or a number, to match the WHEN value. */
+/* Casts the operand of a simple CASE to match the WHEN value: JSON to a string or a number, and a
+ * date to a number. */
 static struct expr *when_operand(struct binder *binder, struct expr *operand,
                                  const struct expr *value) {
-    static const struct column_type number = {
-        .kind = COLUMN_DOUBLE, .scale = SCALE_NOT_FIXED, .collation = COLLATION_BINARY};
+    const struct column_type number = coerce_number_type(operand);
+    if (column_kind_is_temporal(operand->type.kind) && column_kind_is_numeric(value->type.kind))
+        return coerce_cast(binder->arena, operand, &number);
     if (operand->type.kind != COLUMN_JSON || value->type.kind == COLUMN_JSON) return operand;
     if (coerce_is_text(value)) return coerce_text(binder->arena, operand, COLLATION_UTF8MB4_BIN);
     return coerce_cast(binder->arena, operand, &number);
@@ -528,7 +532,7 @@ static enum status bind_when(struct binder *binder, const struct ast_expr *when,
         struct expr *left = when_operand(binder, operand, value);
         return bind_compare(binder, PROGRAM_EQ, left, value, out);
     }
-    *out = value;
+    *out = coerce_branch_condition(binder->arena, value);
     return bind_scalar(binder, value);
 }
 

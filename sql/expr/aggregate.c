@@ -1,7 +1,7 @@
 /* aggregate.c: accumulation, merging and results of aggregate functions.
  *
  * Integers are summed exactly in 128 bits, and decimals in 65 digits. Doubles are summed in the
- * order of arrival.
+ * order of arrival. Strings and JSON arrive as numbers, because sql/function/aggregates.c casts them.
  *
  * STD and VARIANCE update the mean and the sum of squared deviations with each value, which avoids
  * catastrophic cancellation (Welford, "Note on a Method for Calculating Corrected Sums of Squares
@@ -25,6 +25,7 @@
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 
 enum aggregate_kind aggregate_kind_of(const struct bound_aggregate *aggregate) {
     CHECK(aggregate->function->class == FUNCTION_AGGREGATE);
@@ -97,9 +98,8 @@ static void add_decimal(const struct bound_aggregate *aggregate, struct aggregat
         state->whole += value->i;
         return;
     }
-    struct decimal d;
-    enum status status = value_to_decimal(value, &d);
-    if (status != STATUS_UNSUPPORTED) status = decimal_add(&state->decimal, &d, &state->decimal);
+    const struct decimal d = operand_to_decimal_quiet(value);
+    enum status status = decimal_add(&state->decimal, &d, &state->decimal);
     CHECK(status == STATUS_OK || status == STATUS_OUT_OF_RANGE || status == STATUS_TRUNCATED);
 }
 
@@ -107,8 +107,7 @@ static void add_number(const struct bound_aggregate *aggregate, struct aggregate
                        const struct value *value) {
     uint8_t kind = aggregate->args[0]->type.kind;
     if (aggregate->type.kind == COLUMN_DOUBLE) {
-        double d;
-        if (value_to_double(value, &d) != STATUS_UNSUPPORTED) state->sum += d;
+        state->sum += operand_to_double_quiet(value);
     } else if (column_kind_is_integer(kind)) {
         state->whole += value->kind == VALUE_UINT ? (__int128)value->u : (__int128)value->i;
     } else {
@@ -117,8 +116,7 @@ static void add_number(const struct bound_aggregate *aggregate, struct aggregate
 }
 
 static void add_variance(struct aggregate_state *state, const struct value *value) {
-    double d;
-    if (value_to_double(value, &d) == STATUS_UNSUPPORTED) return;
+    const double d = operand_to_double_quiet(value);
     double distance = d - state->sum;
     state->sum += distance / (double)state->count;
     state->squares += distance * (d - state->sum);
@@ -157,7 +155,7 @@ static void add_extreme(const struct bound_aggregate *aggregate, struct aggregat
 
 static void add_bits(const struct bound_aggregate *aggregate, struct aggregate_state *state,
                      const struct value *value) {
-    uint64_t bits = value_bits(value);
+    uint64_t bits = operand_to_bits_quiet(value);
     switch (aggregate_kind_of(aggregate)) {
     case AGGREGATE_KIND_BIT_AND: state->bits &= bits; return;
     case AGGREGATE_KIND_BIT_OR: state->bits |= bits; return;
@@ -494,15 +492,13 @@ static uint64_t concat_bytes_max(const struct eval_context *context) {
 
 /* Truncates GROUP_CONCAT's result to its limit at a character boundary, with the warning
  * ER_CUT_VALUE_GROUP_CONCAT (1260). */
-static struct slice concat_cut(const struct bound_aggregate *aggregate, struct buffer *text,
-                               uint32_t row, struct eval_context *context) {
+static enum status concat_cut(const struct bound_aggregate *aggregate, struct buffer *text,
+                              uint32_t row, struct eval_context *context) {
     uint8_t charset = collation_charset(aggregate->type.collation)->id;
-    struct slice whole = buffer_slice(text);
-    if (whole.size <= concat_bytes_max(context)) return whole;
-    whole.size = concat_bytes_max(context);
-    diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_CUT_VALUE_GROUP_CONCAT,
-                     (unsigned)row, "GROUP_CONCAT(");
-    return slice_part(whole, 0, charset_check(charset, whole));
+    if (text->size <= concat_bytes_max(context)) return STATUS_OK;
+    text->size =
+        charset_check(charset, slice_part(buffer_slice(text), 0, concat_bytes_max(context)));
+    return expr_warn_or_fail(context, ER_CUT_VALUE_GROUP_CONCAT, (unsigned)row, "GROUP_CONCAT(");
 }
 
 #define CONCAT_BYTES_PER_YIELD (1 * MIB)
@@ -536,8 +532,9 @@ static enum status concat_result(const struct bound_aggregate *aggregate,
         if (status != STATUS_OK) return status;
         if (is_due) paused_at = text.size;
     }
-    *out = value_of_string(concat_cut(aggregate, &text, row, context), aggregate->type.collation);
-    return STATUS_OK;
+    const enum status cut = concat_cut(aggregate, &text, row, context);
+    *out = value_of_string(buffer_slice(&text), aggregate->type.collation);
+    return cut;
 }
 
 /* Raises ER_DATA_OUT_OF_RANGE (1690) for a result that overflowed to infinity, which is not an SQL

@@ -11,10 +11,8 @@
  *     COMPARED   the prefix, warning            -              see CAST-2, warning
  *     CHECKED    the prefix, warning            -              ER_WRONG_VALUE (1525)
  *
- * In arithmetic and comparisons, an empty string is 0 without a warning.
- *
- * In a writing statement under strict mode, these warnings are errors. Evaluation may still
- * continue, because the executor writes no row once the diagnostics hold an error.
+ * operand.c has the exceptions for numbers. In a writing statement under strict mode, these
+ * warnings are errors.
  *
  *   (CAST-1) CAST(.. AS UNSIGNED) of a negative integer gives its two's complement, as in C, and
  *       CAST(.. AS SIGNED) reverses that. A string gives its leading digits, so '1.9' and '1e3' are
@@ -23,8 +21,8 @@
  *       number that is not a date must compare with the date's digits (YYYYMMDDhhmmss). It becomes
  *       the last datetime whose digits are smaller, so the column needs no cast and its index stays
  *       usable.
- *   - A comparison accepts any date that a column can hold, including zero parts, whatever sql_mode
- *     is.
+ *   - A comparison accepts a zero month or day whatever sql_mode is. NO_ZERO_DATE makes the string
+ *     '0000-00-00' invalid.
  */
 #include "base/yielding_copy.h"
 #include "row/json/json.h"
@@ -43,38 +41,6 @@ static struct slice text_of(const struct expr *expr, struct eval_context *contex
                     (type->flags & COLUMN_ZEROFILL) != 0;
     if (is_typed) return value_text_typed(value, type, context->arena);
     return value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
-}
-
-void expr_report_truncated(struct eval_context *context, const char *what,
-                           const struct value *value) {
-    struct slice text = value->kind == VALUE_STRING
-                            ? value_slice(value)
-                            : value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
-    const char *shown = expr_text_shown(context->arena, text);
-    enum status status = STATUS_OK;
-    if (expr_is_strict(context))
-        status = diagnostics_error(context->diagnostics, ER_TRUNCATED_WRONG_VALUE, what, shown);
-    else
-        diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_TRUNCATED_WRONG_VALUE, what,
-                         shown);
-    (void)status;
-}
-
-static enum status report_json_cast(const struct expr *cast, struct eval_context *context) {
-    if (mode_of(cast) == CAST_QUIET) return STATUS_OK;
-    const struct expr *arg = cast->args[0];
-    const char *source =
-        arg->kind == EXPR_CALL ? function_name_lower(arg, context->arena) : "cast_as_json";
-    if (arg->kind == EXPR_COLUMN && arg->column_name != NULL)
-        source = arena_text(context->arena, arg->column_name->column);
-    const char *target = json_cast_target_name(&cast->type);
-    long row = (long)MAX(context->diagnostics->row_number, 1u);
-    if (expr_is_strict(context))
-        return diagnostics_error(context->diagnostics, ER_INVALID_JSON_VALUE_FOR_CAST, target,
-                                 source, row);
-    diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_INVALID_JSON_VALUE_FOR_CAST,
-                     target, source, row);
-    return STATUS_OK;
 }
 
 /* ---- strings ---- */
@@ -117,35 +83,34 @@ static uint8_t charset_of(const struct expr *arg, const struct value *value) {
 
 /* Applies the length of CAST(.. AS CHAR(n)) or BINARY(n). A longer value is truncated with a
  * warning, and a shorter binary one is padded with zeros. */
-static struct slice fit_length(const struct expr *expr, struct eval_context *context,
-                               struct slice text) {
+static enum status fit_length(const struct expr *expr, struct eval_context *context,
+                              struct slice *text_io) {
+    const struct slice text = *text_io;
     uint8_t charset = collation_charset(expr->type.collation)->id;
-    if (mode_of(expr) != CAST_EXPLICIT || expr->ordinal == CAST_NO_LENGTH) return text;
+    if (mode_of(expr) != CAST_EXPLICIT || expr->ordinal == CAST_NO_LENGTH) return STATUS_OK;
     size_t kept = function_offset(context, charset, text, expr->ordinal);
     if (kept < text.size) {
         const char *what =
             arena_printf(context->arena, "%s(%u)", charset == CHARSET_BINARY ? "BINARY" : "CHAR",
                          (unsigned)expr->ordinal);
         struct value whole = value_of_string(text, expr->type.collation);
-        expr_report_truncated(context, what, &whole);
         /* The kept prefix is copied here, so that it counts against the memory budget. An executor
          * operator might otherwise copy it later without checking the budget. */
-        return yielding_arena_copy(context->waiter, context->arena, slice_part(text, 0, kept));
+        *text_io = yielding_arena_copy(context->waiter, context->arena, slice_part(text, 0, kept));
+        return expr_report_truncated(context, what, &whole);
     }
-    if (charset != CHARSET_BINARY || text.size >= expr->ordinal) return text;
+    if (charset != CHARSET_BINARY || text.size >= expr->ordinal) return STATUS_OK;
     uint8_t *padded = arena_alloc_zeroed(context->arena, expr->ordinal);
     if (text.size > 0) memcpy(padded, text.data, text.size);
-    return slice_of(padded, expr->ordinal);
+    *text_io = slice_of(padded, expr->ordinal);
+    return STATUS_OK;
 }
 
-/* Returns false, with a warning, if padding to BINARY(n) would exceed max_allowed_packet. */
+/* Returns false if padding to BINARY(n) would exceed max_allowed_packet. */
 static bool fits_packet(const struct expr *expr, struct eval_context *context) {
     bool is_padded = expr->type.collation == COLLATION_BINARY && mode_of(expr) == CAST_EXPLICIT &&
                      expr->ordinal != CAST_NO_LENGTH;
-    if (!is_padded || expr->ordinal <= context->packet_bytes_max) return true;
-    diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
-                     "cast_as_binary", (long)context->packet_bytes_max);
-    return false;
+    return !is_padded || expr->ordinal <= context->packet_bytes_max;
 }
 
 /* Converts a string to another character set, and yields during a long one. *status_out is
@@ -200,37 +165,16 @@ static enum status cast_to_text(const struct expr *expr, struct eval_context *co
         *out = value_null();
         return STATUS_OK;
     }
-    *out = fits_packet(expr, context)
-               ? value_of_string(fit_length(expr, context, text), expr->type.collation)
-               : value_null();
-    return STATUS_OK;
+    *out = value_null();
+    if (!fits_packet(expr, context))
+        return expr_warn_or_fail(context, ER_WARN_ALLOWED_PACKET_OVERFLOWED, "cast_as_binary",
+                                 (long)context->packet_bytes_max);
+    status = fit_length(expr, context, &text);
+    *out = value_of_string(text, expr->type.collation);
+    return status;
 }
 
 /* ---- integers ---- */
-
-/* Parses the leading integer of a string into 64 bits, with a negative number in two's complement
- * (CAST-1). An overflow gives UINT64_MAX or INT64_MIN. Returns STATUS_TRUNCATED for an overflow or
- * for garbage. */
-static enum status integer_of_text(struct slice text, uint64_t *out) {
-    const uint8_t *at = text.data, *end = text.data + text.size;
-    while (at < end && (*at == ' ' || (*at >= '\t' && *at <= '\r'))) at++;
-    bool is_negative = at < end && *at == '-';
-    if (at < end && (*at == '-' || *at == '+')) at++;
-    const uint8_t *digits = at;
-    bool is_over = false;
-    for (*out = 0; at < end && *at >= '0' && *at <= '9'; at++) {
-        is_over |= __builtin_mul_overflow(*out, UINT64_C(10), out);
-        is_over |= __builtin_add_overflow(*out, (uint64_t)(*at - '0'), out);
-    }
-    bool is_number = at > digits;
-    if (is_negative) is_over |= *out > (uint64_t)INT64_MAX + 1;
-    if (is_over)
-        *out = is_negative ? (uint64_t)INT64_MIN : UINT64_MAX;
-    else if (is_negative)
-        *out = 0 - *out;
-    while (at < end && *at == ' ') at++;
-    return is_over || !is_number || at < end ? STATUS_TRUNCATED : STATUS_OK;
-}
 
 /* Converts a value to a signed or unsigned BIGINT. An integer of the other signedness keeps its
  * bits (CAST-1). */
@@ -246,7 +190,7 @@ static enum status integer_of(const struct value *value, const struct column_typ
         u = value->u;
     } else if (value->kind == VALUE_STRING ||
                (value->kind == VALUE_JSON && json_root_kind(value_slice(value)) == JSON_STRING)) {
-        status = integer_of_text(value_scalar_text(value), &u);
+        status = operand_parse_integer(value_scalar_text(value), &u);
     } else {
         status = value_to_int(value, &i);
         u = (uint64_t)i;
@@ -259,51 +203,78 @@ static enum status integer_of(const struct value *value, const struct column_typ
 
 static enum status cast_to_integer(const struct expr *expr, struct eval_context *context,
                                    const struct value *value, struct value *out) {
+    if (mode_of(expr) == CAST_WARNING) {
+        *out = column_type_zero(&expr->type);
+        return operand_to_bits(expr->args[0], context, value, &out->u);
+    }
     enum status status = integer_of(value, &expr->type, out);
-    bool warns = status != STATUS_OK && mode_of(expr) != CAST_QUIET;
-    if (warns && value->kind == VALUE_JSON) return report_json_cast(expr, context);
-    if (warns) expr_report_truncated(context, "INTEGER", value);
-    return STATUS_OK;
+    if (status == STATUS_OK || mode_of(expr) == CAST_QUIET) return STATUS_OK;
+    if (value->kind == VALUE_JSON)
+        return operand_report_json(expr->args[0], context, COLUMN_BIGINT);
+    return expr_report_truncated(context, "INTEGER", value);
+}
+
+/* ---- DECIMAL, FLOAT and DOUBLE ---- */
+
+/* Replaces a string or a JSON document by the number that it holds. */
+static enum status parse_number(const struct expr *expr, struct eval_context *context,
+                                struct value *value_io) {
+    const struct value text = *value_io;
+    *value_io = value_of_double(0);
+    if (mode_of(expr) == CAST_COMPARED && operand_is_blank(&text)) return STATUS_OK;
+    if (expr->type.kind != COLUMN_DECIMAL)
+        return operand_to_double(expr->args[0], context, &text, &value_io->d);
+    struct decimal number;
+    enum status status = operand_to_decimal(expr->args[0], context, &text, &number);
+    *value_io = value_of_decimal(&number, context->arena);
+    return status;
+}
+
+static enum status cast_to_number(const struct expr *expr, struct eval_context *context,
+                                  const struct value *value, struct value *out) {
+    struct value number = *value;
+    bool is_parsed = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
+    enum status status = is_parsed ? parse_number(expr, context, &number) : STATUS_OK;
+    if (status != STATUS_OK) return status;
+    const struct column_type type = expr_cast_target(expr);
+    status = value_convert(&number, &type, NULL, context->arena, out);
+    if (status != STATUS_OUT_OF_RANGE || mode_of(expr) == CAST_QUIET) return STATUS_OK;
+    if (mode_of(expr) != CAST_EXPLICIT) {
+        *out = number; /* An operand need not fit the type, so it keeps its own scale. */
+        return STATUS_OK;
+    }
+    if (type.kind == COLUMN_FLOAT) return expr_report_overflow(expr, context);
+    return expr_warn_or_fail(context, ER_WARN_DATA_OUT_OF_RANGE, "CAST", 1L);
 }
 
 /* ---- other types ---- */
 
 static const char *type_word(const struct expr *expr) {
     switch (expr->type.kind) {
-    case COLUMN_DATE:
-    case COLUMN_DATETIME: return "datetime";
     case COLUMN_TIME: return "time";
-    case COLUMN_DECIMAL: return "DECIMAL";
     case COLUMN_YEAR: return "YEAR";
-    default: return "DOUBLE";
+    default: return "datetime";
     }
 }
 
 static enum status report_no_date(const struct expr *expr, struct eval_context *context,
                                   struct slice text) {
     const char *shown = expr_text_shown(context->arena, text);
-    if (mode_of(expr) == CAST_CHECKED) {
+    if (mode_of(expr) == CAST_CHECKED && !expr_is_strict(context)) {
         const char *word = expr->ordinal == COLUMN_DATE ? "DATE" : "DATETIME";
         return diagnostics_error(context->diagnostics, ER_WRONG_VALUE, word, shown);
     }
-    if (mode_of(expr) == CAST_QUIET) return STATUS_OK;
-    if (expr_is_strict(context))
-        return diagnostics_error_text(context->diagnostics, ER_TRUNCATED_WRONG_VALUE,
-                                      "Incorrect %s value: '%s'", type_word(expr), shown);
-    diagnostics_warn_text(context->diagnostics, ER_TRUNCATED_WRONG_VALUE,
-                          "Incorrect %s value: '%s'", type_word(expr), shown);
-    return STATUS_OK;
+    return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE, type_word(expr), text);
 }
 
 /* Returns the date or time that stands in for an invalid value in a comparison. A string becomes
  * the zero date, and a number the last datetime whose digits (YYYYMMDDhhmmss) are smaller (CAST-2).
  */
 static struct value place_among_dates(const struct expr *expr, const struct value *value) {
-    int64_t digits = 0, packed = 0;
+    int64_t packed = 0;
     if (expr->type.kind == COLUMN_TIME) return value_of_temporal(VALUE_TIME, 0, FSP_MAX);
     if (value_is_number(value)) {
-        enum status status = value_to_int(value, &digits);
-        (void)status; /* An overflow is clamped, which is good enough. */
+        const int64_t digits = operand_to_int_quiet(value);
         bool is_day = expr->ordinal == COLUMN_DATE && digits > 0 && digits < INT64_MAX / 1000000;
         packed = temporal_below_digits(is_day ? digits * 1000000 : digits);
     }
@@ -322,33 +293,34 @@ static enum status report_converted(const struct expr *expr, struct eval_context
                                     struct value *out) {
     bool is_temporal = column_kind_is_temporal(expr->type.kind);
     if (status == STATUS_OK) return STATUS_OK;
-    bool is_lost = is_temporal && (status == STATUS_INVALID || (status == STATUS_OUT_OF_RANGE &&
-                                                                expr->type.kind != COLUMN_TIME));
-    if (is_lost) {
+    bool is_clamped = expr->type.kind == COLUMN_TIME &&
+                      !(value_is_number(value) && mode_of(expr) == CAST_EXPLICIT);
+    bool is_lost =
+        is_temporal && (status == STATUS_INVALID || (status == STATUS_OUT_OF_RANGE && !is_clamped));
+    if (is_lost)
         *out = mode_of(expr) == CAST_COMPARED ? place_among_dates(expr, value) : value_null();
-        if (is_computed_number(expr, value)) return STATUS_OK;
-        if (value->kind == VALUE_JSON) return report_json_cast(expr, context);
-        return report_no_date(expr, context, text_of(expr, context, value));
-    }
-    bool is_empty = value->kind == VALUE_STRING && value->size == 0;
-    if (mode_of(expr) == CAST_QUIET || (is_empty && mode_of(expr) == CAST_WARNING))
+    if (mode_of(expr) == CAST_QUIET || (is_lost && is_computed_number(expr, value)))
         return STATUS_OK;
-    if (status == STATUS_OUT_OF_RANGE && !is_temporal) {
-        diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WARN_DATA_OUT_OF_RANGE, "CAST",
-                         1L);
-    } else if (value->kind == VALUE_JSON) {
-        return report_json_cast(expr, context);
-    } else {
-        struct value text = value_of_string(text_of(expr, context, value), COLLATION_BINARY);
-        expr_report_truncated(context, type_word(expr), &text);
-    }
-    return STATUS_OK;
+    if (value->kind == VALUE_JSON)
+        return operand_report_json(expr->args[0], context, expr->type.kind);
+    if (is_lost) return report_no_date(expr, context, text_of(expr, context, value));
+    return expr_report_truncated(context, type_word(expr), value);
+}
+
+/* Returns the SQL modes for dates that apply to the cast. */
+static uint32_t flags_of(const struct expr *expr, const struct eval_context *context,
+                         const struct value *value) {
+    const uint32_t flags = context->temporal_flags;
+    bool is_compared = mode_of(expr) >= CAST_WARNING && mode_of(expr) <= CAST_CHECKED;
+    if (is_compared && value->kind == VALUE_STRING) return flags & TEMPORAL_NO_ZERO_DATE;
+    if (mode_of(expr) != CAST_EXPLICIT) return 0;
+    bool is_date = value->kind == VALUE_DATE || value->kind == VALUE_DATETIME;
+    return is_date ? flags & ~(uint32_t)TEMPORAL_NO_ZERO_DATE : flags;
 }
 
 static struct convert_options
 options_of(const struct expr *expr, const struct eval_context *context, const struct value *value) {
-    bool is_explicit = mode_of(expr) == CAST_EXPLICIT;
-    struct convert_options options = {.temporal_flags = is_explicit ? context->temporal_flags : 0};
+    struct convert_options options = {.temporal_flags = flags_of(expr, context, value)};
     if (value->kind == VALUE_TIME) { /* A TIME becomes a time of today's date. */
         options.now_epoch_us = time_zone_from_utc(context->zone, context->now_epoch_us);
     }
@@ -385,7 +357,7 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     struct convert_options options = options_of(expr, context, value);
     struct value source = *value;
     bool is_named = value->kind == VALUE_ENUM || value->kind == VALUE_SET;
-    if (is_named && column_kind_is_temporal(expr->type.kind)) {
+    if (is_named && column_kind_is_temporal(expr->type.kind) && expr->type.kind != COLUMN_YEAR) {
         source = value_of_string(text_of(expr, context, value), COLLATION_UTF8MB4_BIN);
     }
     bool has_offset = value->kind == VALUE_STRING && timezone_text_has_offset(value_slice(value)) &&
@@ -394,23 +366,28 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
      * none, so this cast is left for execution. */
     if (has_offset && context->zone == NULL) return STATUS_UNSUPPORTED;
     if (has_offset) (void)timezone_of_text(context->zone, value_slice(value), &source);
-    const struct column_type type = expr_cast_target(expr);
-    enum status status = value_convert(&source, &type, &options, context->arena, out);
+    enum status status = value_convert(&source, &expr->type, &options, context->arena, out);
     if (status == STATUS_UNSUPPORTED) {
         return diagnostics_unsupported(context->diagnostics, "this CAST");
     }
-    if (status == STATUS_OUT_OF_RANGE && type.kind == COLUMN_FLOAT &&
-        mode_of(expr) == CAST_EXPLICIT)
-        return expr_report_overflow(expr, context);
-    bool is_number = type.kind == COLUMN_DECIMAL && mode_of(expr) == CAST_WARNING;
-    if (status == STATUS_OUT_OF_RANGE && is_number && source.kind == VALUE_STRING) {
-        /* The number has too many integer digits for the type. It is only compared, so parse it
-         * with its own scale. */
-        struct decimal whole;
-        status = decimal_from_text(value_slice(&source), &whole);
-        *out = value_of_decimal(&whole, context->arena);
-    }
     return report_converted(expr, context, &source, status, out);
+}
+
+/* Evaluates CAST(string AS YEAR), which reads the leading digits. As in MySQL, a string without any
+ * gives NULL with a warning that even strict mode tolerates. */
+static enum status cast_text_to_year(const struct expr *expr, struct eval_context *context,
+                                     const struct value *text, struct value *out) {
+    struct value year = value_of_uint(0);
+    enum status status = operand_parse_integer(value_slice(text), &year.u);
+    *out = value_null();
+    if (status == STATUS_INVALID) {
+        diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WRONG_VALUE, "YEAR",
+                         expr_text_shown(context->arena, value_slice(text)));
+        return STATUS_OK;
+    }
+    if (status != STATUS_OK) status = expr_report_truncated(context, "YEAR", text);
+    if (year.u == 0) year.u = 2000;
+    return status == STATUS_OK ? cast_to_other(expr, context, &year, out) : status;
 }
 
 static enum status report_unstored(const struct expr *expr, struct eval_context *context,
@@ -462,6 +439,10 @@ enum status expr_eval_cast(const struct expr *expr, struct eval_context *context
     if (column_kind_is_integer(expr->type.kind)) {
         return cast_to_integer(expr, context, &value, out);
     }
+    if (column_kind_is_numeric(expr->type.kind)) return cast_to_number(expr, context, &value, out);
+    if (expr->type.kind == COLUMN_YEAR && value.kind == VALUE_STRING &&
+        mode_of(expr) == CAST_EXPLICIT)
+        return cast_text_to_year(expr, context, &value, out);
     if (expr->type.kind == COLUMN_JSON) return function_json_cast(expr, context, &value, out);
     if (expr->type.kind == COLUMN_TIMESTAMP) return cast_to_utc(expr, context, &value, out);
     return cast_to_other(expr, context, &value, out);

@@ -3,6 +3,7 @@
 
 #include "row/type/temporal.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 
 #define DIGITS_OF_BIGINT 20 /* including the sign */
 
@@ -37,11 +38,6 @@ static struct expr *cast_of(struct arena *arena, struct expr *arg, const struct 
     cast->operation = (uint16_t)mode;
     expr_inherit(cast);
     return cast;
-}
-
-struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type) {
-    if (needs_no_cast(arg, type)) return arg;
-    return expr_fold(arena, cast_of(arena, arg, type, CAST_QUIET));
 }
 
 struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct column_type *type,
@@ -88,26 +84,42 @@ static struct expr *choice_of_numbers(struct arena *arena, struct expr *arg,
     for (uint32_t i = 0; i < arg->arg_count; i++) {
         struct expr *value = arg->args[i];
         if (is_value_of(arg, i) && is_member_text(value)) value = value->args[0];
-        choice->args[i] =
-            is_value_of(arg, i) ? coerce_cast_with_warning(arena, value, type) : value;
+        choice->args[i] = is_value_of(arg, i) ? coerce_cast(arena, value, type) : value;
     }
     return choice;
 }
 
-struct expr *coerce_cast_with_warning(struct arena *arena, struct expr *arg,
-                                      const struct column_type *type) {
-    arg = choice_of_numbers(arena, arg, type);
-    if (needs_no_cast(arg, type)) return arg;
-    struct expr *cast = cast_of(arena, arg, type, CAST_WARNING);
-    bool may_warn = coerce_is_text(arg) || column_kind_is_temporal(type->kind);
-    if (may_warn) cast->flags |= EXPR_WARNS;
+static struct expr *reporting_cast(struct arena *arena, struct expr *arg,
+                                   const struct column_type *type, enum cast_mode mode) {
+    struct expr *cast = cast_of(arena, arg, type, mode);
+    cast->flags |= EXPR_WARNS;
     if (column_kind_is_temporal(type->kind)) cast->flags |= EXPR_NULLABLE;
     return expr_fold(arena, cast);
 }
 
-struct expr *coerce_member_number(struct arena *arena, struct expr *arg) {
+struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type) {
+    arg = choice_of_numbers(arena, arg, type);
+    if (needs_no_cast(arg, type)) return arg;
+    bool may_fail = operand_is_parsed(arg) &&
+                    (column_kind_is_numeric(type->kind) || column_kind_is_temporal(type->kind));
+    if (may_fail) return reporting_cast(arena, arg, type, CAST_WARNING);
+    return expr_fold(arena, cast_of(arena, arg, type, CAST_QUIET));
+}
+
+struct expr *coerce_number(struct arena *arena, struct expr *arg) {
     const struct column_type real = column_type_double();
-    return arg->type.member_count > 0 ? coerce_cast(arena, arg, &real) : arg;
+    return operand_is_parsed(arg) || arg->type.member_count > 0 ? coerce_cast(arena, arg, &real)
+                                                                : arg;
+}
+
+struct expr *coerce_bits(struct arena *arena, struct expr *arg) {
+    const struct column_type bits = column_type_bigint(COLUMN_UNSIGNED);
+    if (arg->type.kind == COLUMN_DECIMAL) return reporting_cast(arena, arg, &bits, CAST_WARNING);
+    return operand_is_parsed(arg) ? coerce_cast(arena, arg, &bits) : arg;
+}
+
+struct expr *coerce_branch_condition(struct arena *arena, struct expr *arg) {
+    return arg->type.kind == COLUMN_JSON ? coerce_number(arena, arg) : arg;
 }
 
 struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collation) {
@@ -293,13 +305,20 @@ static bool are_exact(struct expr *const *args, uint32_t count) {
 
 static void all_to_numbers(struct function_call *call, struct expr **args, uint32_t count) {
     bool is_exact = are_exact(args, count);
+    /* As in MySQL, '' equals the integer 0 without a warning, but is not a valid DECIMAL. */
+    enum cast_mode mode = CAST_COMPARED;
+    for (uint32_t i = 0; i < count; i++)
+        if (args[i]->type.kind == COLUMN_DECIMAL && args[i]->kind == EXPR_COLUMN &&
+            call->expr->kind == EXPR_COMPARE)
+            mode = CAST_WARNING;
     for (uint32_t i = 0; i < count; i++) {
         enum family family = family_of(args[i]);
         if (family == FAMILY_NUMBER || family == FAMILY_NULL) continue;
         struct column_type type = coerce_number_type(args[i]);
         bool is_text = is_exact && family == FAMILY_TEXT && type.kind == COLUMN_DOUBLE;
         if (is_text) type = column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
-        args[i] = coerce_cast_with_warning(call->arena, args[i], &type);
+        args[i] = is_text ? reporting_cast(call->arena, args[i], &type, mode)
+                          : coerce_cast(call->arena, args[i], &type);
     }
 }
 
@@ -371,7 +390,7 @@ static enum status all_to_texts(struct function_call *call, uint32_t from, uint3
 }
 
 /* Casts JSON arguments to strings. Only the comparison operators and IN compare JSON as JSON, while
- * BETWEEN and the others compare its text. */
+ * BETWEEN and the others compare its text, unless it meets a number. */
 static void json_to_texts(struct function_call *call, struct expr **args, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         if (args[i]->type.kind != COLUMN_JSON) continue;
@@ -448,7 +467,7 @@ static struct expr *year_or_number(struct arena *arena, struct expr *constant) {
     either->type = coerce_number_type(constant);
     either->coercibility = COERCE_NUMERIC;
     either->args[0] = coerce_cast(arena, stored, &either->type);
-    either->args[1] = coerce_cast_with_warning(arena, constant, &either->type);
+    either->args[1] = coerce_cast(arena, constant, &either->type);
     expr_inherit(either);
     return expr_fold(arena, either);
 }
@@ -478,7 +497,7 @@ enum status coerce_comparison(struct function_call *call, uint32_t from, uint32_
         all_to_json(call, args, count);
         return STATUS_OK;
     }
-    if (has_json) {
+    if (has_json && (set & FAMILY_BIT(FAMILY_NUMBER)) == 0) {
         json_to_texts(call, args, count);
         set = families_of(args, count);
     }

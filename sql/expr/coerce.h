@@ -15,22 +15,23 @@
 
 #include "sql/expr/function.h"
 
-/* Returns `arg` cast to `type`, without warnings and without truncating strings. Returns `arg`
- * itself if it needs no conversion. */
+/* Returns `arg` cast to `type`, without truncating strings, or `arg` itself if it needs no
+ * conversion. A cast that parses a number or a date always reports failures (CAST_WARNING). */
 struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct column_type *type);
 /* Returns `arg` converted as if it were stored in a column of this type and name. `mode` is
  * CAST_STORED or CAST_STORED_STRICT. */
 struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct column_type *type,
                           struct slice column, enum cast_mode mode);
-/* Works like coerce_cast, but the cast warns about invalid values (CAST_WARNING). */
-struct expr *coerce_cast_with_warning(struct arena *arena, struct expr *arg,
-                                      const struct column_type *type);
 /* Returns a cast of a local date or datetime to the UTC value that a TIMESTAMP column would store.
  */
 struct expr *coerce_to_utc(struct arena *arena, struct expr *arg);
-/* Casts an ENUM or SET to its numeric value, a DOUBLE, for arithmetic. Other types are unchanged.
- */
-struct expr *coerce_member_number(struct arena *arena, struct expr *arg);
+/* Casts a string, JSON, ENUM or SET to DOUBLE, for arithmetic. Other types are unchanged. */
+struct expr *coerce_number(struct arena *arena, struct expr *arg);
+/* Casts a string, JSON or DECIMAL to BIGINT UNSIGNED, for a bit operation. */
+struct expr *coerce_bits(struct arena *arena, struct expr *arg);
+/* Prepares the condition of IF or WHEN. These read JSON as a number, while WHERE and the logical
+ * operators compare it with the JSON number 0. */
+struct expr *coerce_branch_condition(struct arena *arena, struct expr *arg);
 /* Returns `arg` cast to a string in this collation. A string of the same character set is returned
  * unchanged. */
 struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collation);

@@ -13,6 +13,7 @@
 #include "sql/expr/bits.h"
 #include "sql/expr/in_set.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 #include "sql/expr/timezone.h"
 
 static const struct value value_true = {.kind = VALUE_INT, .i = 1};
@@ -36,7 +37,8 @@ enum status expr_truth(const struct expr *expr, struct eval_context *context, in
     struct value value;
     enum status status = expr_eval(expr, context, &value);
     if (status != STATUS_OK) return status;
-    *truth_out = value.kind == VALUE_INT ? value.i != 0 : value_truth(&value);
+    if (value.kind != VALUE_INT) return operand_to_truth(expr, context, &value, truth_out);
+    *truth_out = value.i != 0;
     return STATUS_OK;
 }
 
@@ -338,19 +340,25 @@ enum status expr_eval_like(const struct expr *expr, struct eval_context *context
 /* ---- numbers ---- */
 
 /* Turns the status of an arithmetic operation into a warning or an error, as sql_mode requires
- * (EVAL-1). */
+ * (EVAL-1). The binder has cast strings and JSON to numbers, so TRUNCATED only means rounding. */
 static enum status report_arithmetic(const struct expr *expr, struct eval_context *context,
                                      enum status status) {
-    if (status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID) {
-        return STATUS_OK;
-    }
+    if (status == STATUS_OK || status == STATUS_TRUNCATED) return STATUS_OK;
     if (status == STATUS_DIVISION_BY_ZERO) return expr_report_division_by_zero(context);
-    CHECK(status == STATUS_OUT_OF_RANGE);
-    return expr_report_overflow(expr, context);
+    if (status == STATUS_OUT_OF_RANGE) return expr_report_overflow(expr, context);
+    return diagnostics_status(context->diagnostics, status);
 }
 
 const char *expr_text_shown(struct arena *arena, struct slice text) {
     return arena_text(arena, slice_part(text, 0, MYSQL_ERROR_TEXT_MAX));
+}
+
+static enum status warn_or_fail(struct eval_context *context, enum mysql_error number,
+                                const char *message) {
+    if (expr_is_strict(context))
+        return diagnostics_error_text(context->diagnostics, number, "%s", message);
+    diagnostics_warn_text(context->diagnostics, number, "%s", message);
+    return STATUS_OK;
 }
 
 enum status expr_warn_or_fail(struct eval_context *context, enum mysql_error number, ...) {
@@ -359,12 +367,21 @@ enum status expr_warn_or_fail(struct eval_context *context, enum mysql_error num
     va_start(args, number);
     struct slice message = mysql_error_print_list(number, text, sizeof text, args);
     va_end(args);
-    if (expr_is_strict(context))
-        return diagnostics_error_text(context->diagnostics, number, "%.*s", (int)message.size,
-                                      (const char *)message.data);
-    diagnostics_warn_text(context->diagnostics, number, "%.*s", (int)message.size,
-                          (const char *)message.data);
-    return STATUS_OK;
+    return warn_or_fail(context, number, arena_text(context->arena, message));
+}
+
+enum status expr_report_truncated(struct eval_context *context, const char *what,
+                                  const struct value *value) {
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    return expr_warn_or_fail(context, ER_TRUNCATED_WRONG_VALUE, what,
+                             expr_text_shown(context->arena, value_text(value, memory)));
+}
+
+enum status expr_report_incorrect(struct eval_context *context, enum mysql_error number,
+                                  const char *what, struct slice text) {
+    const char *shown = expr_text_shown(context->arena, text);
+    return warn_or_fail(context, number,
+                        arena_printf(context->arena, "Incorrect %s value: '%s'", what, shown));
 }
 
 enum status expr_report_division_by_zero(struct eval_context *context) {
@@ -387,12 +404,10 @@ static bool has_long_quotient(const struct expr *expr, const struct eval_context
 
 static enum status divide_long(struct eval_context *context, const struct value *a,
                                const struct value *b, struct value *out) {
-    struct decimal x, y;
     *out = value_null();
     if (value_is_null(a) || value_is_null(b)) return STATUS_OK;
-    enum status status = value_to_decimal(a, &x);
-    if (status == STATUS_OK) status = value_to_decimal(b, &y);
-    if (status == STATUS_OK) status = decimal_div(&x, &y, context->division_scale_increment, &x);
+    struct decimal x = operand_to_decimal_quiet(a), y = operand_to_decimal_quiet(b);
+    enum status status = decimal_div(&x, &y, context->division_scale_increment, &x);
     if (status == STATUS_OK || status == STATUS_TRUNCATED)
         *out = value_of_decimal(&x, context->arena);
     return status;

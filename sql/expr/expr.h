@@ -95,7 +95,8 @@ enum cast_mode {
      * NULL. */
     CAST_WARNING,
     /* A cast for comparison with a date or time. An invalid value is replaced by a nearby or zero
-     * date, so that it can still be compared (CAST-2). */
+     * date, so that it can still be compared (CAST-2). For comparison with an integer, '' is 0
+     * without a warning. */
     CAST_COMPARED,
     /* A cast of a constant string for comparison with a date. An invalid date raises ER_WRONG_VALUE
      * (1525). */
@@ -347,19 +348,20 @@ const char *expr_overflow_type_name(const struct column_type *type);
 
 /* ---- pushdown: compiling expressions into programs that shards run ---- */
 
-/* The most entries in struct expr_patterns, which lists the pushed LIKE tests on long strings. A
- * shard cannot yield within a row, so a slow pattern (collation_like_is_slow) must not be pushed.
- * The patterns can be parameters, so they are checked again for each execution. */
-#define EXPR_PATTERNS_MAX 8
-struct expr_patterns {
-    const struct expr *items[EXPR_PATTERNS_MAX];
+/* The most entries in struct expr_guards, which lists the operations that are pushed down only for
+ * some values of their constant operands. A shard cannot yield within a row, so it must not get a
+ * slow LIKE pattern (collation_like_is_slow) for long strings. It cannot report a division by zero
+ * either. The operands can be parameters, so they are checked again for each execution. */
+#define EXPR_GUARDS_MAX 8
+struct expr_guards {
+    const struct expr *items[EXPR_GUARDS_MAX];
     uint32_t count;
-    /* supplies the patterns' values, or NULL if they are not known yet */
+    /* supplies the operands' values, or NULL if they are not known yet */
     struct eval_context *eval;
 };
-/* Returns whether LIKE with this pattern is too slow for a shard. Returns false if `eval` is NULL
- * or the pattern cannot be evaluated. */
-bool expr_pattern_is_slow(const struct expr *like, struct eval_context *eval);
+/* Returns whether the present operands keep a LIKE or a division from being pushed down. Returns
+ * false if `eval` is NULL or an operand cannot be evaluated. */
+bool expr_guard_fails(const struct expr *expr, struct eval_context *eval);
 
 /* The state for compiling expressions over one table into a program, the bytecode that a shard runs
  * on each row. */
@@ -373,7 +375,7 @@ struct expr_program {
     /* bit set of the slots that are constant for the whole execution, or NULL */
     const uint64_t *filled;
     struct arena *arena;
-    struct expr_patterns *patterns; /* receives pushed LIKE tests; if NULL, any pattern is pushed */
+    struct expr_guards *guards; /* receives guarded operations; if NULL, all of them are pushed */
 };
 /* Compiles an expression into the program that a shard runs on each row. Subexpressions that are
  * constant during one execution become the program's parameters. Returns STATUS_UNSUPPORTED if any

@@ -47,32 +47,6 @@ enum status function_text(struct eval_context *context, const struct value *arg,
     return STATUS_OK;
 }
 
-/* Warns if a string argument was not a valid number. The caller still uses the converted value. */
-static enum status report_number(struct eval_context *context, const char *what,
-                                 const struct value *arg, enum status status) {
-    if (status == STATUS_OK) return STATUS_OK;
-    CHECK(status == STATUS_TRUNCATED || status == STATUS_INVALID || status == STATUS_OUT_OF_RANGE);
-    if (arg->kind == VALUE_STRING) expr_report_truncated(context, what, arg);
-    return STATUS_OK;
-}
-
-enum status function_int(struct eval_context *context, const struct value *arg, int64_t *out) {
-    if (arg->kind == VALUE_UINT) {
-        *out = (int64_t)MIN(arg->u, (uint64_t)INT64_MAX);
-        return STATUS_OK;
-    }
-    return report_number(context, "INTEGER", arg, value_to_int(arg, out));
-}
-
-enum status function_double(struct eval_context *context, const struct value *arg, double *out) {
-    return report_number(context, "DOUBLE", arg, value_to_double(arg, out));
-}
-
-enum status function_decimal(struct eval_context *context, const struct value *arg,
-                             struct decimal *out) {
-    return report_number(context, "DECIMAL", arg, value_to_decimal(arg, out));
-}
-
 struct value function_text_result(const struct expr *expr, struct slice bytes) {
     return value_of_string(bytes, expr->type.collation);
 }

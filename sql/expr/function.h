@@ -58,16 +58,10 @@ const char *function_lower_case(const struct function *function, struct arena *a
  * first NULL unless the function has FUNCTION_TAKES_NULL. */
 MUST_USE enum status function_args(const struct expr *expr, struct eval_context *context,
                                    struct value *args, bool *is_null_out);
-/* These four convert an evaluated, non-NULL argument with MySQL's rules and warnings. The bytes of
- * a string are in the context's arena, or are borrowed from the value. */
+/* Converts an evaluated, non-NULL argument to a string, whose bytes are in the context's arena or
+ * are borrowed from the value. sql/expr/operand.h converts to numbers. */
 MUST_USE enum status function_text(struct eval_context *context, const struct value *arg,
                                    struct slice *out);
-MUST_USE enum status function_int(struct eval_context *context, const struct value *arg,
-                                  int64_t *out);
-MUST_USE enum status function_double(struct eval_context *context, const struct value *arg,
-                                     double *out);
-MUST_USE enum status function_decimal(struct eval_context *context, const struct value *arg,
-                                      struct decimal *out);
 /* Returns a string value in the collation of the expression's type. */
 struct value function_text_result(const struct expr *expr, struct slice bytes);
 

@@ -6,11 +6,12 @@
  */
 #include "sql/expr/function_read.h"
 
-static enum status arg_convert(struct eval_context *context, char shape, struct function_arg *arg) {
+static enum status arg_convert(const struct expr *source, struct eval_context *context, char shape,
+                               struct function_arg *arg) {
     switch (shape) {
     case 't': return function_text(context, &arg->value, &arg->text);
-    case 'i': return function_int(context, &arg->value, &arg->i);
-    case 'd': return function_double(context, &arg->value, &arg->d);
+    case 'i': return operand_to_int(source, context, &arg->value, &arg->i);
+    case 'd': return operand_to_double(source, context, &arg->value, &arg->d);
     default: return STATUS_OK;
     }
 }
@@ -26,7 +27,8 @@ enum status function_read(const struct expr *expr, struct eval_context *context,
     input->is_null = has_null && !takes_null;
     for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK && !input->is_null; i++) {
         input->args[i].value = values[i];
-        if (!value_is_null(&values[i])) status = arg_convert(context, *shape, &input->args[i]);
+        if (!value_is_null(&values[i]))
+            status = arg_convert(expr->args[i], context, *shape, &input->args[i]);
         if (shape[1] != '\0') shape++;
     }
     return status;
@@ -49,7 +51,7 @@ enum status function_read_int(const struct expr *arg, struct eval_context *conte
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     *out = 0;
-    return *is_null_out ? STATUS_OK : function_int(context, &value, out);
+    return *is_null_out ? STATUS_OK : operand_to_int(arg, context, &value, out);
 }
 
 const char *function_name_lower(const struct expr *expr, struct arena *arena) {
@@ -61,8 +63,9 @@ bool function_fits_packet(const struct expr *expr, struct eval_context *context,
     /* If the arena has no room for the result, the statement ends with ER_OUT_OF_SORTMEMORY (1038).
      */
     if (bytes <= bytes_max) return arena_has_room(context->arena, bytes);
-    diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
-                     function_name_lower(expr, context->arena), (long)bytes_max);
+    /* An error stays in the diagnostics, where exec_has_deferred_error finds it. */
+    (void)!expr_warn_or_fail(context, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
+                             function_name_lower(expr, context->arena), (long)bytes_max);
     return false;
 }
 
@@ -120,7 +123,8 @@ size_t function_char_size(uint8_t charset, struct slice text) {
 
 bool function_constant_int(const struct expr *arg, int64_t *out) {
     if (arg->kind != EXPR_CONSTANT || value_is_null(&arg->value)) return false;
-    return value_to_int(&arg->value, out) == STATUS_OK;
+    *out = operand_to_int_quiet(&arg->value);
+    return true;
 }
 
 void function_type_derived(struct function_call *call, uint64_t length_chars) {

@@ -13,6 +13,7 @@
 #include "row/text/collation.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 
 #define FUNCTION_READ_MAX 6
 #define CHARS_PER_YIELD   196608 /* characters that a loop handles between yields */
@@ -42,8 +43,8 @@ MUST_USE enum status function_read_text(const struct expr *arg, struct eval_cont
 MUST_USE enum status function_read_int(const struct expr *arg, struct eval_context *context,
                                        int64_t *out, bool *is_null_out);
 /* Returns whether a result of this size fits into max_allowed_packet and the statement's memory
- * budget. If not, the calling function must return NULL. The warning or the exhausted budget has
- * then been recorded (FUNCTION-READ-2). */
+ * budget. If not, the calling function must return NULL. The warning, strict mode's error or the
+ * exhausted budget has then been recorded (FUNCTION-READ-2). */
 bool function_fits_packet(const struct expr *expr, struct eval_context *context, uint64_t bytes);
 
 /* Returns the next chunk of a long string from *at, in whole characters, and advances *at. The
@@ -70,7 +71,7 @@ size_t function_find_bytes(struct eval_context *context, struct slice text, stru
 /* Returns the size of the first character in bytes, or 0 for an empty string. */
 size_t function_char_size(uint8_t charset, struct slice text);
 
-/* Returns whether the argument is a constant that converts to an integer, and if so its value. */
+/* Returns whether the argument is a constant other than NULL, and if so its integer value. */
 bool function_constant_int(const struct expr *arg, int64_t *out);
 /* These set the result type, in this order: a string in the collation that coerce_texts derived, a
  * string in the connection's collation, a binary string, and a BIGINT of so many digits. */

@@ -31,6 +31,7 @@ sources = files(
     'locale.c',
     'match.c',
     'match_rank.c',
+    'operand.c',
     'program.c',
     'timezone.c',
     'value_table.c',

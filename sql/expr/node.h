@@ -46,8 +46,11 @@ const char *expr_bytes_shown(struct arena *arena, uint8_t charset, struct slice 
 struct slice expr_bytes_escaped(struct arena *arena, struct slice bytes);
 /* Reports ER_TRUNCATED_WRONG_VALUE (1292), "Truncated incorrect <what> value", as a warning, or as
  * an error if expr_is_strict. */
-void expr_report_truncated(struct eval_context *context, const char *what,
-                           const struct value *value);
+MUST_USE enum status expr_report_truncated(struct eval_context *context, const char *what,
+                                           const struct value *value);
+/* Works like expr_report_truncated with the message "Incorrect <what> value". */
+MUST_USE enum status expr_report_incorrect(struct eval_context *context, enum mysql_error number,
+                                           const char *what, struct slice text);
 /* Reports ER_DIVISION_BY_ZERO (1365) as a warning, as an error or not at all, as sql_mode requires.
  */
 MUST_USE enum status expr_report_division_by_zero(struct eval_context *context);

@@ -14,6 +14,7 @@
 #include "base/grow.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/function.h"
+#include "sql/expr/operand.h"
 
 /* The longest IN list that is pushed down. A longer one would enlarge every request, so the SQL
  * daemon hashes it (in_set.c). */
@@ -76,6 +77,12 @@ static enum status emit_column(const struct expr *expr, struct expr_program *pro
     return STATUS_OK;
 }
 
+/* Compiles an operand whose truth value is needed. Parsing a string may fail (OPERAND-2). */
+static enum status emit_truth(const struct expr *expr, struct expr_program *program,
+                              program_operand *operand_out) {
+    return coerce_is_text(expr) ? STATUS_UNSUPPORTED : emit(expr, program, operand_out);
+}
+
 /* Compiles AND or OR with short-circuit jumps (EXPR-PROGRAM-1). A register holds the truth value so
  * far, and each further operand is skipped once that value decides the result. */
 static enum status emit_logic(const struct expr *expr, struct expr_program *program,
@@ -84,13 +91,13 @@ static enum status emit_logic(const struct expr *expr, struct expr_program *prog
     bool is_and = expr->kind == EXPR_AND;
     uint32_t *jumps = arena_array(program->arena, uint32_t, expr->arg_count);
     program_operand result = program_new_register(builder), operand;
-    enum status status = emit(expr->args[0], program, &operand);
+    enum status status = emit_truth(expr->args[0], program, &operand);
     if (status != STATUS_OK) return status;
     program_emit_move(builder, result, program_emit_logic(builder, PROGRAM_AND, operand, operand));
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         jumps[i] = program_emit_jump(builder, is_and ? PROGRAM_JUMP_IF_FALSE : PROGRAM_JUMP_IF_TRUE,
                                      result);
-        status = emit(expr->args[i], program, &operand);
+        status = emit_truth(expr->args[i], program, &operand);
         if (status != STATUS_OK) return status;
         operand = program_emit_logic(builder, is_and ? PROGRAM_AND : PROGRAM_OR, result, operand);
         program_emit_move(builder, result, operand);
@@ -113,17 +120,6 @@ static program_operand negated_if(const struct expr *expr, struct program_builde
     return is_negated ? program_emit_unary(builder, PROGRAM_NOT, truth) : truth;
 }
 
-/* Returns whether the node divides by a value that depends on the row. Shards do not report a
- * division by zero, which must give a warning, or an error in a strict statement. */
-static bool has_varying_divisor(const struct expr *expr, const struct expr_program *program) {
-    if (expr->kind != EXPR_ARITHMETIC) return false;
-    enum arithmetic_op op = (enum arithmetic_op)expr->operation;
-    if (op != ARITHMETIC_DIV && op != ARITHMETIC_INT_DIV && op != ARITHMETIC_MOD) return false;
-    for (uint32_t i = 1; i < expr->arg_count; i++)
-        if (!is_parameter(expr->args[i], program)) return true;
-    return false;
-}
-
 /* Compiles a chain of arithmetic from left to right. The caller has compiled the first two
  * operands. */
 static enum status emit_arithmetic(const struct expr *expr, struct expr_program *program,
@@ -141,34 +137,62 @@ static enum status emit_arithmetic(const struct expr *expr, struct expr_program 
     return STATUS_OK;
 }
 
-/* ---- LIKE ---- */
+/* ---- operations that depend on the values of parameters ---- */
 
-bool expr_pattern_is_slow(const struct expr *like, struct eval_context *eval) {
-    struct value pattern;
-    if (eval == NULL || expr_eval(like->args[1], eval, &pattern) != STATUS_OK) return false;
-    return pattern.kind == VALUE_STRING &&
-           collation_like_is_slow(like->collation, value_slice(&pattern), like->operation);
+static bool is_zero(const struct value *value) {
+    return !value_is_null(value) && operand_to_double_quiet(value) == 0;
+}
+
+bool expr_guard_fails(const struct expr *expr, struct eval_context *eval) {
+    for (uint32_t i = 1; i < expr->arg_count && eval != NULL; i++) {
+        struct value operand;
+        if (expr_eval(expr->args[i], eval, &operand) != STATUS_OK) return false;
+        if (expr->kind == EXPR_LIKE)
+            return operand.kind == VALUE_STRING &&
+                   collation_like_is_slow(expr->collation, value_slice(&operand), expr->operation);
+        if (is_zero(&operand)) return true;
+    }
+    return false;
+}
+
+/* Adds the operation to the guards, and returns whether it may be pushed down now. */
+static bool guard_passes(const struct expr *expr, struct expr_guards *guards) {
+    bool is_known = false;
+    for (uint32_t i = 0; i < guards->count; i++) is_known |= guards->items[i] == expr;
+    if (!is_known && guards->count == EXPR_GUARDS_MAX) return false;
+    if (!is_known) guards->items[guards->count++] = expr;
+    return !expr_guard_fails(expr, guards->eval);
 }
 
 static bool is_like_pushed(const struct expr *like, const struct expr_program *program) {
-    struct expr_patterns *patterns = program->patterns;
-    if (patterns == NULL || column_type_bytes_max(&like->args[0]->type) <= TEXT_BYTES_SHORT)
+    if (program->guards == NULL || column_type_bytes_max(&like->args[0]->type) <= TEXT_BYTES_SHORT)
         return true;
-    bool is_known = false;
-    for (uint32_t i = 0; i < patterns->count; i++) is_known |= patterns->items[i] == like;
-    if (!is_parameter(like->args[1], program) ||
-        (!is_known && patterns->count == EXPR_PATTERNS_MAX))
-        return false;
-    if (!is_known) patterns->items[patterns->count++] = like;
-    return !expr_pattern_is_slow(like, patterns->eval);
+    return is_parameter(like->args[1], program) && guard_passes(like, program->guards);
 }
+
+/* Returns whether the node may divide by zero. Shards do not report that, but it must give a
+ * warning, or an error in a strict statement. */
+static bool may_divide_by_zero(const struct expr *expr, const struct expr_program *program) {
+    if (expr->kind != EXPR_ARITHMETIC) return false;
+    enum arithmetic_op op = (enum arithmetic_op)expr->operation;
+    if (op != ARITHMETIC_DIV && op != ARITHMETIC_INT_DIV && op != ARITHMETIC_MOD) return false;
+    bool needs_guard = false;
+    for (uint32_t i = 1; i < expr->arg_count; i++) {
+        const struct expr *divisor = expr->args[i];
+        if (!is_parameter(divisor, program) || divisor->kind == EXPR_SLOT) return true;
+        needs_guard |= divisor->kind != EXPR_CONSTANT || is_zero(&divisor->value);
+    }
+    return needs_guard && program->guards != NULL && !guard_passes(expr, program->guards);
+}
+
+/* ---- other operations ---- */
 
 static enum status emit_binary(const struct expr *expr, struct expr_program *program,
                                program_operand *operand_out) {
     struct program_builder *builder = program->builder;
     program_operand operands[2];
     if (expr->places != PLACES_OF_TYPE) return STATUS_UNSUPPORTED;
-    if (has_varying_divisor(expr, program)) return STATUS_UNSUPPORTED;
+    if (may_divide_by_zero(expr, program)) return STATUS_UNSUPPORTED;
     /* Shards need the escape character as a constant. */
     if (expr->kind == EXPR_LIKE && expr->arg_count > 2) return STATUS_UNSUPPORTED;
     if (expr->kind == EXPR_LIKE && !is_like_pushed(expr, program)) return STATUS_UNSUPPORTED;
@@ -239,7 +263,8 @@ static enum program_op unary_op(const struct expr *expr) {
 static enum status emit_unary(const struct expr *expr, struct expr_program *program,
                               program_operand *operand_out) {
     program_operand operand;
-    enum status status = emit(expr->args[0], program, &operand);
+    enum status status = expr->kind == EXPR_IS_NULL ? emit(expr->args[0], program, &operand)
+                                                    : emit_truth(expr->args[0], program, &operand);
     if (status != STATUS_OK) return status;
     operand = program_emit_unary(program->builder, unary_op(expr), operand);
     bool is_test = expr->kind == EXPR_IS_TRUE || expr->kind == EXPR_IS_FALSE;
@@ -252,7 +277,7 @@ static enum status emit_unary(const struct expr *expr, struct expr_program *prog
  * neither ENUM member names nor the session's time settings. */
 static bool is_cast_pushable(const struct expr *expr) {
     const struct column_type *from = &expr->args[0]->type;
-    if ((expr->flags & EXPR_WARNS) != 0 && expr->operation != CAST_WARNING) return false;
+    if ((expr->flags & EXPR_WARNS) != 0) return false; /* OPERAND-2 */
     if (expr->type.kind == COLUMN_DOUBLE || expr->type.kind == COLUMN_DECIMAL) {
         return column_kind_is_numeric(from->kind);
     }
@@ -307,7 +332,7 @@ static enum status emit_case(const struct expr *expr, struct expr_program *progr
     enum status status;
     CHECK(expr->arg_count % 2 == 1); /* The binder gives every CASE an ELSE. */
     for (uint32_t i = 0; i < branch_count; i++) {
-        status = emit(expr->args[2 * i], program, &when);
+        status = emit_truth(expr->args[2 * i], program, &when);
         if (status != STATUS_OK) return status;
         uint32_t next = program_emit_jump(builder, PROGRAM_JUMP_UNLESS_TRUE, when);
         status = emit_choice(expr->args[2 * i + 1], program, result);
@@ -374,7 +399,8 @@ static enum status emit_operation(const struct expr *expr, struct expr_program *
     case EXPR_AND:
     case EXPR_OR: return emit_logic(expr, program, operand_out);
     case EXPR_XOR:
-        if (expr->arg_count != 2) return STATUS_UNSUPPORTED;
+        if (expr->arg_count != 2 || coerce_is_text(expr->args[0]) || coerce_is_text(expr->args[1]))
+            return STATUS_UNSUPPORTED;
         return emit_binary(expr, program, operand_out);
     case EXPR_COMPARE:
     case EXPR_LIKE:
@@ -431,7 +457,7 @@ static enum status emit_jumps(const struct expr *expr, struct expr_program *prog
     enum status status = STATUS_OK;
     if (!is_branched(expr, program)) {
         program_operand operand;
-        status = emit(expr, program, &operand);
+        status = emit_truth(expr, program, &operand);
         if (status != STATUS_OK) return status;
         jumps->items = array_grow(program->arena, jumps->items, jumps->count, &jumps->capacity,
                                   sizeof *jumps->items);
@@ -451,7 +477,7 @@ static enum status emit_jumps(const struct expr *expr, struct expr_program *prog
 enum status expr_to_condition(const struct expr *expr, struct expr_program *program,
                               program_operand *operand_out) {
     struct program_builder *builder = program->builder;
-    if (!is_branched(expr, program)) return emit(expr, program, operand_out);
+    if (!is_branched(expr, program)) return emit_truth(expr, program, operand_out);
     struct jumps refused = {.op = PROGRAM_JUMP_UNLESS_TRUE};
     enum status status = emit_jumps(expr, program, &refused);
     /* The filter's result is `x IS NULL` for a register x that is never written and so holds NULL.

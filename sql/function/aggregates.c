@@ -16,7 +16,7 @@ static enum status resolve_count(struct function_call *call) { return function_r
 
 static enum status resolve_sum(struct function_call *call) {
     struct expr *expr = call->expr;
-    expr->args[0] = coerce_member_number(call->arena, expr->args[0]);
+    expr->args[0] = coerce_number(call->arena, expr->args[0]);
     struct column_type type = coerce_number_type(expr->args[0]);
     expr->coercibility = COERCE_NUMERIC;
     if (column_kind_is_real(type.kind)) {
@@ -49,6 +49,11 @@ static enum status resolve_avg(struct function_call *call) {
     return status;
 }
 
+static enum status resolve_variance(struct function_call *call) {
+    call->expr->args[0] = coerce_number(call->arena, call->expr->args[0]);
+    return function_resolve_double(call);
+}
+
 /* Gives the result the type and collation of the first argument, but allows NULL. */
 static enum status resolve_like_arg(struct function_call *call) {
     struct expr *expr = call->expr, *arg = expr->args[0];
@@ -77,6 +82,7 @@ static enum status resolve_bits(struct function_call *call) {
         call->expr->coercibility = COERCE_IMPLICIT;
         return STATUS_OK;
     }
+    if (arg != NULL) call->expr->args[0] = coerce_bits(call->arena, arg);
     call->expr->type = column_type_bigint(COLUMN_UNSIGNED);
     call->expr->coercibility = COERCE_NUMERIC;
     return STATUS_OK;
@@ -126,14 +132,14 @@ static const struct function aggregates[] = {
     AGGREGATE("JSON_OBJECTAGG", 2, 2, resolve_json_object, AGGREGATE_KIND_JSON_OBJECT),
     AGGREGATE("MAX", 1, 1, resolve_extreme, AGGREGATE_KIND_MAX),
     AGGREGATE("MIN", 1, 1, resolve_extreme, AGGREGATE_KIND_MIN),
-    AGGREGATE("STD", 1, 1, function_resolve_double, AGGREGATE_KIND_STD_POP),
-    AGGREGATE("STDDEV", 1, 1, function_resolve_double, AGGREGATE_KIND_STD_POP),
-    AGGREGATE("STDDEV_POP", 1, 1, function_resolve_double, AGGREGATE_KIND_STD_POP),
-    AGGREGATE("STDDEV_SAMP", 1, 1, function_resolve_double, AGGREGATE_KIND_STD_SAMP),
+    AGGREGATE("STD", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
+    AGGREGATE("STDDEV", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
+    AGGREGATE("STDDEV_POP", 1, 1, resolve_variance, AGGREGATE_KIND_STD_POP),
+    AGGREGATE("STDDEV_SAMP", 1, 1, resolve_variance, AGGREGATE_KIND_STD_SAMP),
     AGGREGATE("SUM", 1, 1, resolve_sum, AGGREGATE_KIND_SUM),
-    AGGREGATE("VARIANCE", 1, 1, function_resolve_double, AGGREGATE_KIND_VAR_POP),
-    AGGREGATE("VAR_POP", 1, 1, function_resolve_double, AGGREGATE_KIND_VAR_POP),
-    AGGREGATE("VAR_SAMP", 1, 1, function_resolve_double, AGGREGATE_KIND_VAR_SAMP),
+    AGGREGATE("VARIANCE", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_POP),
+    AGGREGATE("VAR_POP", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_POP),
+    AGGREGATE("VAR_SAMP", 1, 1, resolve_variance, AGGREGATE_KIND_VAR_SAMP),
 };
 const struct function_list function_aggregates = {aggregates, ARRAY_COUNT(aggregates)};
 

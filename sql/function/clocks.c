@@ -37,7 +37,7 @@ static enum status clock_value(const struct expr *expr, struct eval_context *con
     enum status status = temporal_from_epoch_us(local_us, &packed);
     CHECK(status == STATUS_OK); /* The system clock is before the year 10000. */
     if (expr->type.kind == COLUMN_TIME)
-        *out = function_time_result(expr, context, local_us % US_PER_DAY);
+        return function_time_result(expr, context, local_us % US_PER_DAY, out);
     else
         *out = function_date_time_result(expr, packed);
     return STATUS_OK;

@@ -6,6 +6,7 @@
  */
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 
 /* Turns a call node into an operator node of the given kind, keeping its arguments. */
 static void rewrite_as(struct expr *expr, enum expr_kind kind, expr_eval_function *eval) {
@@ -28,6 +29,7 @@ static enum status resolve_coalesce(struct function_call *call) {
  */
 static enum status resolve_if(struct function_call *call) {
     struct expr *expr = call->expr;
+    expr->args[0] = coerce_branch_condition(call->arena, expr->args[0]);
     enum status status = coerce_common(call, expr->args + 1, 2);
     rewrite_as(expr, EXPR_CASE, expr_eval_case);
     bool is_nullable = ((expr->args[1]->flags | expr->args[2]->flags) & EXPR_NULLABLE) != 0;
@@ -77,13 +79,13 @@ static enum status eval_interval(const struct expr *expr, struct eval_context *c
     if (status != STATUS_OK) return status;
     *out = value_of_int(-1);
     if (value_is_null(&needle)) return STATUS_OK;
-    status = function_double(context, &needle, &n);
+    status = operand_to_double(expr->args[0], context, &needle, &n);
     uint32_t i = 1;
     for (; i < expr->arg_count && status == STATUS_OK; i++) {
         status = expr_eval(expr->args[i], context, &item);
         if (status != STATUS_OK) break;
         if (value_is_null(&item)) continue;
-        status = function_double(context, &item, &bound);
+        status = operand_to_double(expr->args[i], context, &item, &bound);
         if (status == STATUS_OK && bound > n) break;
     }
     *out = value_of_int((int64_t)i - 1);

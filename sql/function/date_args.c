@@ -9,12 +9,13 @@
  *
  *   (DATE-ARGS-1) An argument that is not a date gives NULL and the warning
  *       ER_TRUNCATED_WRONG_VALUE (1292). A date with trailing garbage is accepted, with the same
- *       warning.
+ *       warning. In a strict statement both are errors.
  *   (DATE-ARGS-2) A value of a temporal type was validated when it was created. If a
  *       function rejects its zero month or day, the result is NULL without a warning.
  */
 #include "sql/function/private.h"
 
+#include "row/json/json.h"
 #include "sql/expr/timezone.h"
 
 /* ---- warnings (DATE-ARGS-1) ---- */
@@ -23,6 +24,8 @@
 /* A number of at least this size is read as a date-time, such as 20240131235959. A TIME has at most
  * 7 digits. */
 #define DATE_TIME_NUMBER_MIN 1e10
+/* As in MySQL, a shorter string is read as a time, so '2024-01-31' is 00:20:24 and garbage. */
+#define DATE_TIME_BYTES_MIN 12
 
 static struct slice shown(struct eval_context *context, const struct value *value) {
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
@@ -32,10 +35,9 @@ static struct slice shown(struct eval_context *context, const struct value *valu
     return value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
 }
 
-static void warn_invalid_date(struct eval_context *context, const struct value *value) {
-    diagnostics_warn_text(context->diagnostics, ER_TRUNCATED_WRONG_VALUE,
-                          "Incorrect datetime value: '%s'",
-                          arena_text(context->arena, shown(context, value)));
+/* Returns whether the value is a JSON number or literal, which is never a date or time. */
+static bool is_json_number(const struct value *value) {
+    return value->kind == VALUE_JSON && json_root_kind(value_slice(value)) < JSON_STRING;
 }
 
 /* Returns whether the date has a nonzero month and day. */
@@ -90,14 +92,13 @@ static enum status to_session_zone(const struct eval_context *context,
 static enum status moment_of_text(struct eval_context *context, const struct value *value,
                                   uint32_t flags, struct temporal_arg *out) {
     struct temporal_parsed parsed;
+    if (is_json_number(value)) return STATUS_INVALID;
+    flags |= context->temporal_flags & TEMPORAL_NO_ZERO_DATE;
     enum status status = temporal_parse_date_time(shown(context, value), FSP_MAX, flags, &parsed);
     if (status == STATUS_INVALID) return status;
-    if (status == STATUS_TRUNCATED) {
-        expr_report_truncated(context, parsed.has_time ? "datetime" : "date", value);
-    }
     out->has_time = parsed.has_time;
     out->fsp = parsed.fsp;
-    return to_session_zone(context, &parsed, &out->packed);
+    return to_session_zone(context, &parsed, &out->packed) == STATUS_OK ? status : STATUS_INVALID;
 }
 
 static enum status moment_of_number(const struct value *value, uint32_t flags,
@@ -122,6 +123,7 @@ static enum status moment_of_today(const struct eval_context *context, int64_t u
     return temporal_from_epoch_us(today + us, packed_out);
 }
 
+/* Converts any value to a date-time. Returns TRUNCATED if garbage follows a valid date. */
 static enum status moment_of(struct eval_context *context, const struct value *value,
                              enum function_zero_dates need, struct temporal_arg *out) {
     uint32_t flags = flags_of(context, need);
@@ -142,15 +144,25 @@ static enum status moment_of(struct eval_context *context, const struct value *v
     }
 }
 
-bool function_to_date_time(struct eval_context *context, const struct value *value,
-                           enum function_zero_dates need, struct temporal_arg *out) {
-    bool is_value = value->kind >= VALUE_DATE && value->kind <= VALUE_TIMESTAMP;
-    enum status status = moment_of(context, value, need, out);
-    bool is_refused =
-        status != STATUS_OK || (need == ZERO_DATES_REJECTED && !has_month_and_day(out->packed));
+static enum status report_garbage(struct eval_context *context, const struct value *value,
+                                  const struct temporal_arg *moment) {
+    return expr_report_truncated(context, moment->has_time ? "datetime" : "date", value);
+}
+
+enum status function_to_date_time(const struct expr *arg, struct eval_context *context,
+                                  struct value *value_io, enum function_zero_dates need,
+                                  struct temporal_arg *out) {
+    const struct value value = *value_io;
+    enum status status = moment_of(context, &value, need, out);
+    if (need == ZERO_DATES_REJECTED && !has_month_and_day(out->packed)) status = STATUS_INVALID;
+    if (status == STATUS_OK) return STATUS_OK;
+    if (status == STATUS_TRUNCATED) return report_garbage(context, &value, out);
+    *value_io = value_null();
     /* A temporal value was already validated, so it gets no warning (DATE-ARGS-2). */
-    if (is_refused && !is_value) warn_invalid_date(context, value);
-    return !is_refused;
+    if (value.kind >= VALUE_DATE && value.kind <= VALUE_TIMESTAMP) return STATUS_OK;
+    if (value.kind == VALUE_JSON) return operand_report_json(arg, context, COLUMN_DATETIME);
+    return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE, "datetime",
+                                 shown(context, &value));
 }
 
 enum status function_read_date_time(const struct expr *arg, struct eval_context *context,
@@ -159,8 +171,9 @@ enum status function_read_date_time(const struct expr *arg, struct eval_context 
     struct value value;
     enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
-    *is_null_out = value_is_null(&value) || !function_to_date_time(context, &value, need, out);
-    return STATUS_OK;
+    if (!value_is_null(&value)) status = function_to_date_time(arg, context, &value, need, out);
+    *is_null_out = value_is_null(&value);
+    return status;
 }
 
 /* ---- times ---- */
@@ -174,11 +187,9 @@ static enum status time_of_number(const struct value *value, int64_t *us_out) {
     int64_t number;
     uint32_t us;
     if (!split_number(value, &number, &us)) return STATUS_INVALID;
-    enum status status = temporal_time_from_number(number, us_out);
-    bool is_negative = number < 0 || (value->kind != VALUE_INT && value_truth(value) != 0 &&
-                                      number == 0 && value->kind == VALUE_DOUBLE && value->d < 0);
-    if (status == STATUS_OK) *us_out += is_negative ? -(int64_t)us : us;
-    return status;
+    if (temporal_time_from_number(number, us_out) != STATUS_OK) return STATUS_INVALID;
+    *us_out += operand_to_double_quiet(value) < 0 ? -(int64_t)us : us;
+    return STATUS_OK;
 }
 
 static enum status time_of(struct eval_context *context, const struct value *value,
@@ -194,16 +205,20 @@ static enum status time_of(struct eval_context *context, const struct value *val
     case VALUE_JSON:
     case VALUE_ENUM:
     case VALUE_SET:
+        if (is_json_number(value)) return STATUS_INVALID;
         return temporal_parse_time(shown(context, value), FSP_MAX,
                                    flags_of(context, ZERO_DATES_ALLOWED), us_out);
     default: return time_of_number(value, us_out);
     }
 }
 
-static void report_time_status(struct eval_context *context, const struct value *value,
-                               enum status status, bool *is_null_out) {
+static enum status to_time(const struct expr *arg, struct eval_context *context,
+                           const struct value *value, int64_t *us_out, bool *is_null_out) {
+    enum status status = time_of(context, value, us_out);
     *is_null_out = status == STATUS_INVALID;
-    if (status != STATUS_OK) expr_report_truncated(context, "time", value);
+    if (status == STATUS_OK) return STATUS_OK;
+    if (value->kind == VALUE_JSON) return operand_report_json(arg, context, COLUMN_TIME);
+    return expr_report_truncated(context, "time", value);
 }
 
 enum status function_read_time(const struct expr *arg, struct eval_context *context,
@@ -212,9 +227,7 @@ enum status function_read_time(const struct expr *arg, struct eval_context *cont
     enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
-    if (!*is_null_out)
-        report_time_status(context, &value, time_of(context, &value, us_out), is_null_out);
-    return STATUS_OK;
+    return *is_null_out ? STATUS_OK : to_time(arg, context, &value, us_out, is_null_out);
 }
 
 /* Returns whether a string should be parsed as a date and not as a time. It must begin with at
@@ -237,8 +250,9 @@ static bool is_date_like(const struct value *value) {
     case VALUE_DATE:
     case VALUE_DATETIME:
     case VALUE_TIMESTAMP: return true;
-    case VALUE_JSON:
-    case VALUE_STRING: return looks_like_date(value_scalar_text(value));
+    case VALUE_JSON: return looks_like_date(value_scalar_text(value));
+    case VALUE_STRING:
+        return value->size >= DATE_TIME_BYTES_MIN && looks_like_date(value_slice(value));
     case VALUE_INT:
     case VALUE_UINT:
     case VALUE_DOUBLE:
@@ -251,17 +265,18 @@ static bool is_date_like(const struct value *value) {
 enum status function_read_temporal(const struct expr *arg, struct eval_context *context,
                                    struct temporal_arg *out, bool *is_null_out) {
     struct value value;
-    enum status status = expr_eval(arg, context, &value);
+    enum status status = expr_eval_named(arg, context, &value);
     if (status != STATUS_OK) return status;
     *is_null_out = value_is_null(&value);
     if (*is_null_out) return STATUS_OK;
-    if (is_date_like(&value) && moment_of(context, &value, ZERO_DATES_ALLOWED, out) == STATUS_OK) {
+    status =
+        is_date_like(&value) ? moment_of(context, &value, ZERO_DATES_ALLOWED, out) : STATUS_INVALID;
+    if (status == STATUS_OK || status == STATUS_TRUNCATED) {
         out->us = time_of_packed(out->packed);
-        return STATUS_OK;
+        return status == STATUS_OK ? STATUS_OK : report_garbage(context, &value, out);
     }
     *out = (struct temporal_arg){.has_time = true, .is_time = true};
-    report_time_status(context, &value, time_of(context, &value, &out->us), is_null_out);
-    return STATUS_OK;
+    return to_time(arg, context, &value, &out->us, is_null_out);
 }
 
 /* ---- types and results ---- */
@@ -287,9 +302,15 @@ uint8_t function_fsp_of(const struct expr *arg) {
     case COLUMN_TIME:
     case COLUMN_DATETIME:
     case COLUMN_TIMESTAMP:
+    case COLUMN_FLOAT:
+    case COLUMN_DOUBLE:
     case COLUMN_DECIMAL: return (uint8_t)MIN(type->scale, FSP_MAX);
     default: return FSP_MAX;
     }
+}
+
+uint8_t function_fsp_of_seconds(const struct expr *arg) {
+    return coerce_is_text(arg) ? FSP_MAX : function_fsp_of(arg);
 }
 
 void function_type_temporal(struct function_call *call, enum column_kind kind, uint8_t fsp) {
@@ -308,15 +329,23 @@ struct value function_date_time_result(const struct expr *expr, int64_t packed) 
     return value_of_temporal(VALUE_DATETIME, packed, fsp);
 }
 
-struct value function_time_result(const struct expr *expr, struct eval_context *context,
-                                  int64_t us) {
+enum status function_time_result(const struct expr *expr, struct eval_context *context, int64_t us,
+                                 struct value *out) {
     uint8_t fsp = expr->type.scale;
     if (us > TIME_US_MAX || us < -TIME_US_MAX) {
         struct value told =
             value_of_temporal(VALUE_TIME, us, us % US_PER_SECOND != 0 ? FSP_MAX : 0);
-        expr_report_truncated(context, "time", &told);
+        enum status status = expr_report_truncated(context, "time", &told);
+        if (status != STATUS_OK) return status;
         us = us < 0 ? -TIME_US_MAX : TIME_US_MAX;
     }
+    if (coerce_is_text(expr)) {
+        uint8_t *text = arena_alloc(context->arena, TEMPORAL_TEXT_BYTES_MAX);
+        size_t size = temporal_format_time(us, us % US_PER_SECOND != 0 ? FSP_MAX : 0, text);
+        *out = function_text_result(expr, slice_of(text, size));
+        return STATUS_OK;
+    }
     us = temporal_round_time(us, fsp, TEMPORAL_TRUNCATE_FRACTION);
-    return value_of_temporal(VALUE_TIME, us, fsp);
+    *out = value_of_temporal(VALUE_TIME, us, fsp);
+    return STATUS_OK;
 }

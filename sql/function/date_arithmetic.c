@@ -32,7 +32,7 @@ static bool unit_has_fraction(enum interval_unit unit) {
 static uint8_t fsp_of_interval(enum interval_unit unit, const struct expr *amount) {
     if (unit_has_fraction(unit)) return FSP_MAX;
     if (unit != INTERVAL_SECOND) return 0;
-    return function_fsp_of(amount);
+    return function_fsp_of_seconds(amount);
 }
 
 /* Returns whether the unit involves only hours or less, so that adding it to a TIME gives a TIME.
@@ -77,8 +77,7 @@ static enum status shift_time(const struct expr *expr, struct eval_context *cont
     bool is_over = __builtin_add_overflow(us, interval->us, &moved) || moved > TIME_US_MAX ||
                    moved < -TIME_US_MAX;
     if (is_over) return report_overflow(context, "time");
-    *out = function_time_result(expr, context, moved);
-    return STATUS_OK;
+    return function_time_result(expr, context, moved, out);
 }
 
 /* Formats a date-time as a string result. The time of day is omitted unless moment->has_time is
@@ -115,6 +114,25 @@ static enum status shift_date(const struct expr *expr, struct eval_context *cont
     return STATUS_OK;
 }
 
+/* Evaluates the amount of an interval. A composite unit such as HOUR_MINUTE reads it as a string,
+ * SECOND as a decimal, and the others as an integer. */
+static enum status read_amount(const struct expr *arg, struct eval_context *context,
+                               enum interval_unit unit, struct value *out) {
+    if (unit > INTERVAL_YEAR) return expr_eval_named(arg, context, out);
+    enum status status = expr_eval(arg, context, out);
+    if (status != STATUS_OK || value_is_null(out) || !operand_is_parsed(arg)) return status;
+    if (unit == INTERVAL_SECOND) {
+        struct decimal seconds;
+        status = operand_to_decimal(arg, context, out, &seconds);
+        *out = value_of_decimal(&seconds, context->arena);
+        return status;
+    }
+    int64_t count;
+    status = operand_to_int(arg, context, out, &count);
+    *out = value_of_int(count);
+    return status;
+}
+
 enum shift_sign { SHIFT_FORWARD, SHIFT_BACK };
 
 static enum status shift(const struct expr *expr, struct eval_context *context,
@@ -122,9 +140,10 @@ static enum status shift(const struct expr *expr, struct eval_context *context,
     struct value amount;
     struct interval interval;
     *out = value_null();
-    enum status status = expr_eval(expr->args[1], context, &amount);
-    if (status != STATUS_OK) return status;
-    if (interval_of(unit_of(expr), &amount, &interval) != STATUS_OK) return STATUS_OK;
+    enum status status = read_amount(expr->args[1], context, unit_of(expr), &amount);
+    if (status != STATUS_OK || value_is_null(&amount)) return status;
+    if (interval_of(unit_of(expr), &amount, &interval) != STATUS_OK)
+        return report_overflow(context, "date_add_interval");
     if (sign == SHIFT_BACK) interval = interval_negate(interval);
     if (expr->type.kind == COLUMN_TIME) return shift_time(expr, context, &interval, out);
     return shift_date(expr, context, &interval, out);
@@ -162,14 +181,6 @@ static enum status resolve_add_time(struct function_call *call) {
     }
 }
 
-static struct value text_of_time(const struct expr *expr, struct eval_context *context,
-                                 int64_t us) {
-    if (us > TIME_US_MAX || us < -TIME_US_MAX) us = us < 0 ? -TIME_US_MAX : TIME_US_MAX;
-    uint8_t *memory = arena_alloc(context->arena, TEMPORAL_TEXT_BYTES_MAX);
-    uint8_t fsp = us % US_PER_SECOND != 0 ? FSP_MAX : 0;
-    return function_text_result(expr, slice_of(memory, temporal_format_time(us, fsp, memory)));
-}
-
 /* Evaluates ADDTIME and SUBTIME. The second argument must be a TIME. If it has a date, the result
  * is NULL. */
 static enum status add_time(const struct expr *expr, struct eval_context *context,
@@ -182,12 +193,7 @@ static enum status add_time(const struct expr *expr, struct eval_context *contex
     status = function_read_temporal(expr->args[1], context, &added, &is_null);
     if (status != STATUS_OK || is_null || !added.is_time) return status;
     struct interval interval = {0, 0, sign == SHIFT_BACK ? -added.us : added.us};
-    if (moment.is_time) {
-        int64_t us = moment.us + interval.us;
-        bool is_text = column_kind_is_string(expr->type.kind);
-        *out = is_text ? text_of_time(expr, context, us) : function_time_result(expr, context, us);
-        return STATUS_OK;
-    }
+    if (moment.is_time) return function_time_result(expr, context, moment.us + interval.us, out);
     moment.has_time = true;
     if (temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK) {
         return report_overflow(context, "datetime");
@@ -273,8 +279,7 @@ static enum status eval_time_diff(const struct expr *expr, struct eval_context *
     int64_t us =
         a.is_time ? a.us - b.us
                   : (day_number_of(a.packed) - day_number_of(b.packed)) * US_PER_DAY + a.us - b.us;
-    *out = function_time_result(expr, context, us);
-    return STATUS_OK;
+    return function_time_result(expr, context, us, out);
 }
 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE

@@ -148,24 +148,6 @@ static struct slice hex_of(struct slice bytes, struct eval_context *context) {
     return slice_of(text, bytes.size * 2);
 }
 
-/* Converts a number to the 64 bits that HEX prints. A fraction is rounded, and a negative number
- * becomes its two's complement. */
-static enum status bits_of(struct eval_context *context, const struct value *value,
-                           uint64_t *bits_out) {
-    int64_t number = 0;
-    enum status status = STATUS_OK;
-    if (value->kind == VALUE_UINT || value->kind == VALUE_BIT || value->kind == VALUE_YEAR) {
-        *bits_out = value->u;
-    } else if (value_to_int(value, &number) == STATUS_OUT_OF_RANGE && number > 0) {
-        status = value_to_uint(value, bits_out);
-        if (status == STATUS_OUT_OF_RANGE) status = STATUS_OK;
-    } else {
-        status = function_int(context, value, &number);
-        *bits_out = (uint64_t)number;
-    }
-    return status;
-}
-
 static struct slice digits_of(uint64_t number, uint32_t base, struct arena *arena) {
     enum { DIGITS_MAX = 64 };
     uint8_t *memory = arena_alloc(arena, DIGITS_MAX), *end = memory + DIGITS_MAX, *at = end;
@@ -185,7 +167,7 @@ static enum status eval_hex(const struct expr *expr, struct eval_context *contex
     struct slice text;
     uint64_t number;
     if (is_number_arg(expr->args[0])) {
-        status = bits_of(context, &in.args[0].value, &number);
+        status = operand_to_bits(expr->args[0], context, &in.args[0].value, &number);
         if (status != STATUS_OK) return status;
         *out = function_text_result(expr, digits_of(number, 16, context->arena));
         return STATUS_OK;
@@ -299,8 +281,8 @@ static int digit_of(uint8_t letter) {
 }
 
 /* Parses the longest prefix of `text` that is a number in the given base, clamping it on overflow.
- * A negative base means that the number is signed. */
-static uint64_t number_of(struct slice text, int64_t base) {
+ * A negative base means that the number is signed. Returns false on overflow or without digits. */
+static bool number_of(struct slice text, int64_t base, uint64_t *out) {
     size_t at = 0;
     bool is_signed = base < 0;
     uint64_t radix = (uint64_t)(is_signed ? -base : base), number = 0;
@@ -308,6 +290,7 @@ static uint64_t number_of(struct slice text, int64_t base) {
     bool is_negative = at < text.size && text.data[at] == '-';
     if (at < text.size && (is_negative || text.data[at] == '+')) at++;
     bool is_over = false;
+    const size_t start = at;
     for (; at < text.size; at++) {
         int digit = digit_of(text.data[at]);
         if (digit < 0 || (uint64_t)digit >= radix) break;
@@ -315,8 +298,9 @@ static uint64_t number_of(struct slice text, int64_t base) {
                   __builtin_add_overflow(number, (uint64_t)digit, &number);
     }
     uint64_t number_max = is_signed ? (uint64_t)INT64_MAX + is_negative : UINT64_MAX;
-    if (is_over || number > number_max) return is_negative && !is_signed ? UINT64_MAX : number_max;
-    return is_negative ? 0 - number : number;
+    is_over |= number > number_max;
+    *out = is_over ? number_max : is_negative ? 0 - number : number;
+    return !is_over && at > start;
 }
 
 static struct slice in_base(uint64_t number, int64_t base, struct arena *arena) {
@@ -331,17 +315,25 @@ static bool is_base(int64_t base) {
     return (base >= 2 && base <= 36) || (base <= -2 && base >= -36);
 }
 
+/* Converts the argument from bases[0] to bases[1]. An empty string leaves *out unchanged. */
+static enum status change_base(const struct expr *expr, struct eval_context *context,
+                               const struct function_arg *arg, const int64_t bases[2],
+                               struct value *out) {
+    if (arg->text.size == 0) return STATUS_OK;
+    uint64_t number = arg->value.u;
+    bool is_valid = arg->value.kind == VALUE_BIT || number_of(arg->text, bases[0], &number);
+    *out = function_text_result(expr, in_base(number, bases[1], context->arena));
+    return is_valid ? STATUS_OK : expr_report_truncated(context, "DECIMAL", &arg->value);
+}
+
 static enum status eval_conv(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     struct function_input in;
     enum status status = function_read(expr, context, "tii", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     int64_t from = in.args[1].i, to = in.args[2].i;
-    if (!is_base(from) || !is_base(to) || in.args[0].text.size == 0) return STATUS_OK;
-    bool is_bits = in.args[0].value.kind == VALUE_BIT;
-    uint64_t number = is_bits ? in.args[0].value.u : number_of(in.args[0].text, from);
-    *out = function_text_result(expr, in_base(number, to, context->arena));
-    return STATUS_OK;
+    if (!is_base(from) || !is_base(to)) return STATUS_OK;
+    return change_base(expr, context, &in.args[0], (int64_t[]){from, to}, out);
 }
 
 static enum status eval_based(const struct expr *expr, struct eval_context *context, int64_t base,
@@ -349,10 +341,7 @@ static enum status eval_based(const struct expr *expr, struct eval_context *cont
     struct function_input in;
     enum status status = function_read(expr, context, "t", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    uint64_t number =
-        in.args[0].value.kind == VALUE_BIT ? in.args[0].value.u : number_of(in.args[0].text, 10);
-    *out = function_text_result(expr, in_base(number, base, context->arena));
-    return STATUS_OK;
+    return change_base(expr, context, &in.args[0], (int64_t[]){10, base}, out);
 }
 
 static enum status eval_bin(const struct expr *expr, struct eval_context *context,
@@ -395,21 +384,21 @@ static enum status resolve_format(struct function_call *call) {
 }
 
 /* Rounds the number to `places` decimal places and prints it without thousands separators. */
-static enum status plain_digits(struct eval_context *context, const struct value *number,
-                                uint8_t places, struct slice *out) {
+static enum status plain_digits(const struct expr *source, struct eval_context *context,
+                                const struct value *number, uint8_t places, struct slice *out) {
     uint8_t *memory = arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX);
     bool is_exact = number->kind == VALUE_INT || number->kind == VALUE_UINT ||
                     number->kind == VALUE_DECIMAL || number->kind == VALUE_YEAR;
     if (is_exact) {
         struct decimal decimal;
-        enum status status = function_decimal(context, number, &decimal);
+        enum status status = operand_to_decimal(source, context, number, &decimal);
         if (status != STATUS_OK) return status;
         status = decimal_round(&decimal, places, DECIMAL_HALF_AWAY, &decimal);
         *out = slice_of(memory, decimal_to_text(&decimal, memory));
         return STATUS_OK;
     }
     double wide;
-    enum status status = function_double(context, number, &wide);
+    enum status status = operand_to_double(source, context, number, &wide);
     if (status != STATUS_OK) return status;
     struct value rounded = value_of_double(wide);
     if (value_round(&rounded, places, DECIMAL_HALF_AWAY, context->arena, &rounded) != STATUS_OK) {
@@ -456,7 +445,7 @@ static enum status eval_format(const struct expr *expr, struct eval_context *con
     enum number_style style = has_locale ? style_of(context, in.args[2].text) : NUMBERS_COMMA_POINT;
     uint8_t places = (uint8_t)MIN(MAX(in.args[1].i, INT64_C(0)), (int64_t)FORMAT_PLACES_MAX);
     struct slice digits;
-    status = plain_digits(context, &in.args[0].value, places, &digits);
+    status = plain_digits(expr->args[0], context, &in.args[0].value, places, &digits);
     if (status == STATUS_OK) {
         *out = function_text_result(expr, grouped(digits, style, context->arena));
     }

@@ -503,14 +503,14 @@ static enum status report_parse_failure(const struct expr *expr, struct eval_con
                              expr_text_shown(context->arena, text), "str_to_date");
 }
 
-static void warn_trailing_text(const struct expr *expr, struct eval_context *context,
-                               const struct date_scan *scan) {
+static enum status report_trailing_text(const struct expr *expr, struct eval_context *context,
+                                        const struct date_scan *scan) {
     for (size_t i = scan->at; i < scan->text.size; i++) {
         if (is_space(scan->text.data[i])) continue;
         struct value text = value_of_string(scan->text, COLLATION_BINARY);
-        expr_report_truncated(context, result_word(expr), &text);
-        return;
+        return expr_report_truncated(context, result_word(expr), &text);
     }
+    return STATUS_OK;
 }
 
 static enum status eval_str_to_date(const struct expr *expr, struct eval_context *context,
@@ -521,11 +521,12 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
     struct date_scan scan = {.text = in.args[0].text};
     bool is_read = scan_pattern(&scan, in.args[1].text) && complete_fields(&scan);
     if (!is_read) return report_parse_failure(expr, context, in.args[0].text);
-    warn_trailing_text(expr, context, &scan);
+    status = report_trailing_text(expr, context, &scan);
+    if (status != STATUS_OK) return status;
     const struct date_time *t = &scan.t;
     if (expr->type.kind == COLUMN_TIME) {
         int64_t seconds = ((int64_t)t->hour * 60 + t->minute) * 60 + t->second;
-        *out = function_time_result(expr, context, seconds * US_PER_SECOND + t->microsecond);
+        return function_time_result(expr, context, seconds * US_PER_SECOND + t->microsecond, out);
         return STATUS_OK;
     }
     int64_t packed = temporal_pack(t);

@@ -9,6 +9,7 @@
  */
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 
 #define NAME_CHARS_MAX 288 /* The maximum length of user@host. */
 
@@ -107,10 +108,8 @@ static enum status eval_last_insert_id(const struct expr *expr, struct eval_cont
     enum status status = expr_eval(expr->args[0], context, &arg);
     if (status != STATUS_OK) return status;
     bool is_null = value_is_null(&arg);
-    if (!is_null && value_to_uint(&arg, &id) == STATUS_OUT_OF_RANGE) {
-        int64_t negative;
-        if (value_to_int(&arg, &negative) == STATUS_OK) id = (uint64_t)negative;
-    }
+    if (!is_null) status = operand_to_bits(expr->args[0], context, &arg, &id);
+    if (status != STATUS_OK) return status;
     context->last_insert_id_set = id;
     context->has_last_insert_id_set = 1;
     *out = is_null ? value_null() : value_of_uint(id);
@@ -179,7 +178,7 @@ static enum status eval_benchmark(const struct expr *expr, struct eval_context *
     int64_t times = 0;
     enum status status = expr_eval(expr->args[0], context, &count);
     if (status == STATUS_OK && !value_is_null(&count)) {
-        status = function_int(context, &count, &times);
+        status = operand_to_int(expr->args[0], context, &count, &times);
     }
     if (status != STATUS_OK) return status;
     *out = value_is_null(&count) || times < 0 ? value_null() : value_of_int(0);

@@ -91,13 +91,12 @@ static void append_replaced(struct buffer *out, struct slice text, uint8_t found
 
 static size_t statement_chars_max(struct eval_context *context) {
     struct value value;
-    int64_t count;
     bool is_set =
         context->get_variable != NULL &&
         context->get_variable(context->session, SLICE_LITERAL("sys.statement_truncate_len"),
                               &value) == STATUS_OK &&
-        !value_is_null(&value) && value_to_int(&value, &count) == STATUS_OK;
-    return is_set ? (size_t)MAX(count, INT64_C(4)) : STATEMENT_CHARS_DEFAULT;
+        !value_is_null(&value) && operand_to_int_quiet(&value) != 0;
+    return is_set ? (size_t)MAX(operand_to_int_quiet(&value), INT64_C(4)) : STATEMENT_CHARS_DEFAULT;
 }
 
 /* Evaluates sys.format_statement. It makes one line, and omits the middle of a long statement. */

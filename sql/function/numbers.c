@@ -15,6 +15,7 @@
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
+#include "sql/expr/operand.h"
 
 /* ---- types ---- */
 
@@ -69,9 +70,8 @@ static enum status resolve_round(struct function_call *call) {
     if (expr->arg_count == 2) {
         if (expr->args[1]->kind != EXPR_CONSTANT) return STATUS_OK;
         const struct value *constant = &expr->args[1]->value;
-        if (value_is_null(constant) || value_to_int(constant, &places) == STATUS_INVALID) {
-            return STATUS_OK;
-        }
+        if (value_is_null(constant)) return STATUS_OK;
+        places = operand_to_int_quiet(constant);
     }
     expr->args[0] = expr_all_places(call->arena, expr->args[0]);
     uint8_t digits = (uint8_t)(expr->type.precision - expr->type.scale);
@@ -99,7 +99,7 @@ static enum status double_args(const struct expr *expr, struct eval_context *con
     CHECK(expr->arg_count <= ARRAY_COUNT(args));
     enum status status = function_args(expr, context, args, is_null_out);
     for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK && !*is_null_out; i++) {
-        status = function_double(context, &args[i], &numbers[i]);
+        status = operand_to_double(expr->args[i], context, &args[i], &numbers[i]);
     }
     return status;
 }
@@ -185,7 +185,7 @@ static enum status number_arg(const struct expr *expr, struct eval_context *cont
     if (arg->kind == VALUE_BIT) *arg = value_of_uint(arg->u);
     if (value_is_number(arg) || expr->type.kind != COLUMN_DOUBLE) return STATUS_OK;
     double number;
-    enum status status = function_double(context, arg, &number);
+    enum status status = operand_to_double(expr->args[0], context, arg, &number);
     if (status == STATUS_OK) *arg = value_of_double(number);
     return status;
 }
@@ -249,10 +249,8 @@ static enum status whole(const struct expr *expr, struct eval_context *context,
     }
     if (exact_whole(&arg, context, direction, out) != STATUS_OK)
         return expr_report_overflow(expr, context);
-    int64_t integer;
-    bool fits = column_kind_is_integer(expr->type.kind) && out->kind == VALUE_DECIMAL &&
-                value_to_int(out, &integer) == STATUS_OK;
-    if (fits) *out = value_of_int(integer);
+    if (column_kind_is_integer(expr->type.kind) && out->kind == VALUE_DECIMAL)
+        *out = value_of_int(operand_to_int_quiet(out));
     return STATUS_OK;
 }
 
@@ -273,11 +271,17 @@ static enum status rounded(const struct expr *expr, struct eval_context *context
     enum status status = function_args(expr, context, args, &is_null);
     if (status != STATUS_OK || is_null) return status;
     int64_t places = 0;
-    if (expr->arg_count == 2) status = function_int(context, &args[1], &places);
+    if (expr->arg_count == 2) status = operand_to_int(expr->args[1], context, &args[1], &places);
     if (status == STATUS_OK) status = number_arg(expr, context, &args[0]);
     if (status != STATUS_OK) return status;
     if (expr->type.kind == COLUMN_DECIMAL) places = MIN(places, (int64_t)expr->type.scale);
     status = value_round(&args[0], places, rounding, context->arena, out);
+    /* A number of places that varies by row does not change the scale of the result. */
+    if (status == STATUS_OK && expr->type.kind == COLUMN_DECIMAL && places < expr->type.scale &&
+        (expr->args[1]->flags & EXPR_STATEMENT_CONSTANT) == 0) {
+        const struct value shorter = *out;
+        status = value_round(&shorter, expr->type.scale, rounding, context->arena, out);
+    }
     if (status == STATUS_OK && out->kind == VALUE_DOUBLE) out->scale = expr->type.scale;
     return status == STATUS_OK ? STATUS_OK : expr_report_overflow(expr, context);
 }
@@ -300,7 +304,7 @@ static enum status eval_bit_count(const struct expr *expr, struct eval_context *
     *out = value_null();
     enum status status = function_args(expr, context, &arg, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    int64_t bits;
+    uint64_t bits;
     if (bits_is_string(expr->args[0])) {
         int64_t count = 0;
         for (uint32_t i = 0; i < arg.size; i++) {
@@ -310,11 +314,8 @@ static enum status eval_bit_count(const struct expr *expr, struct eval_context *
         *out = value_of_int(count);
         return STATUS_OK;
     }
-    if (arg.kind == VALUE_UINT || arg.kind == VALUE_BIT)
-        bits = (int64_t)arg.u;
-    else
-        status = function_int(context, &arg, &bits);
-    if (status == STATUS_OK) *out = value_of_int(__builtin_popcountll((uint64_t)bits));
+    status = operand_to_bits(expr->args[0], context, &arg, &bits);
+    if (status == STATUS_OK) *out = value_of_int(__builtin_popcountll(bits));
     return status;
 }
 
@@ -330,7 +331,8 @@ static enum status eval_rand(const struct expr *expr, struct eval_context *conte
     bool is_null;
     int64_t seed = 0;
     enum status status = function_args(expr, context, &arg, &is_null);
-    if (status == STATUS_OK && !is_null) status = function_int(context, &arg, &seed);
+    if (status == STATUS_OK && !is_null)
+        status = operand_to_int(expr->args[0], context, &arg, &seed);
     if (status != STATUS_OK) return status;
     /* This is MySQL's generator, with two 30-bit words of state, so that a seed gives the same
      * sequence as in MySQL. */

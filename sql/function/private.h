@@ -32,10 +32,11 @@ struct temporal_arg {
     bool has_time;  /* The argument included a time of day. */
     bool is_time;   /* The argument is a TIME and has no date. */
 };
-/* Converts a non-NULL value to a date-time. Returns false if that fails. A string or number then
- * also raises the warning ER_TRUNCATED_WRONG_VALUE (1292). */
-bool function_to_date_time(struct eval_context *context, const struct value *value,
-                           enum function_zero_dates need, struct temporal_arg *out);
+/* Converts a non-NULL value of `arg` to a date-time. If that fails, *value_io becomes NULL, and a
+ * string or number is reported (DATE-ARGS-1). */
+MUST_USE enum status function_to_date_time(const struct expr *arg, struct eval_context *context,
+                                           struct value *value_io, enum function_zero_dates need,
+                                           struct temporal_arg *out);
 /* Resolves a function such as DATE_FORMAT, whose second argument is a format string and whose
  * result is a string. */
 MUST_USE enum status function_resolve_format(struct function_call *call);
@@ -54,15 +55,17 @@ MUST_USE enum status function_read_temporal(const struct expr *arg, struct eval_
 /* Returns the maximum number of fractional second digits (fsp) that the argument's values can have.
  */
 uint8_t function_fsp_of(const struct expr *arg);
+/* Works like function_fsp_of for an argument that is a number of seconds. */
+uint8_t function_fsp_of_seconds(const struct expr *arg);
 /* Sets the result type to DATE, TIME(fsp) or DATETIME(fsp). */
 void function_type_temporal(struct function_call *call, enum column_kind kind, uint8_t fsp);
 /* Returns a packed date-time as a value of the call's result type, truncated to that type's
  * precision. */
 struct value function_date_time_result(const struct expr *expr, int64_t packed);
-/* Returns microseconds as a TIME of the call's precision. A value out of range is clamped, with the
+/* Converts microseconds to the call's type, TIME or string. A value out of range is clamped, with the
  * warning ER_TRUNCATED_WRONG_VALUE (1292). */
-struct value function_time_result(const struct expr *expr, struct eval_context *context,
-                                  int64_t us);
+MUST_USE enum status function_time_result(const struct expr *expr, struct eval_context *context,
+                                          int64_t us, struct value *out);
 /* Appends the date-time or TIME to `out` according to a DATE_FORMAT format string. Returns false if
  * the result must be NULL, because the value lacks a requested field or the output is too long. */
 bool function_format_temporal(const struct expr *expr, struct eval_context *context,

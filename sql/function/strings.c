@@ -241,11 +241,9 @@ static enum status eval_export_set(const struct expr *expr, struct eval_context 
     struct function_input in;
     enum status status = function_read(expr, context, "vttti", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    int64_t bits = 0;
-    if (in.args[0].value.kind == VALUE_UINT || in.args[0].value.kind == VALUE_BIT)
-        bits = (int64_t)in.args[0].value.u;
-    else
-        status = function_int(context, &in.args[0].value, &bits);
+    uint64_t bits;
+    status = operand_to_bits(expr->args[0], context, &in.args[0].value, &bits);
+    if (status != STATUS_OK) return status;
     struct slice separator = expr->arg_count > 3 ? in.args[3].text : SLICE_LITERAL(",");
     int64_t count = expr->arg_count > 4 ? in.args[4].i : SET_BITS;
     if (count < 0 || count > SET_BITS) count = SET_BITS;

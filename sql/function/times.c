@@ -346,8 +346,8 @@ static enum status eval_time(const struct expr *expr, struct eval_context *conte
     bool is_null;
     *out = value_null();
     enum status status = function_read_time(expr->args[0], context, &us, &is_null);
-    if (status == STATUS_OK && !is_null) *out = function_time_result(expr, context, us);
-    return status;
+    if (status != STATUS_OK || is_null) return status;
+    return function_time_result(expr, context, us, out);
 }
 
 static enum status eval_timestamp(const struct expr *expr, struct eval_context *context,
@@ -363,7 +363,8 @@ static enum status eval_timestamp(const struct expr *expr, struct eval_context *
         struct interval interval = {0, 0, 0};
         status = function_read_time(expr->args[1], context, &interval.us, &is_null);
         if (status != STATUS_OK || is_null) return status;
-        is_null = temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK;
+        if (temporal_add_interval(moment.packed, &interval, &moment.packed) != STATUS_OK)
+            return expr_warn_or_fail(context, ER_DATETIME_FUNCTION_OVERFLOW, "add_time");
     }
     if (status == STATUS_OK && !is_null) *out = function_date_time_result(expr, moment.packed);
     return status;
@@ -378,7 +379,11 @@ static enum status eval_last_day(const struct expr *expr, struct eval_context *c
         function_read_date_time(expr->args[0], context, ZERO_DATES_ALLOWED, &moment, &is_null);
     if (status != STATUS_OK || is_null) return status;
     struct date_time t = temporal_unpack(moment.packed);
-    if (t.month == 0) return STATUS_OK;
+    if (t.month == 0) {
+        uint8_t text[TEMPORAL_TEXT_BYTES_MAX];
+        return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE, "datetime",
+                                     slice_of(text, temporal_format_date(moment.packed, text)));
+    }
     t.day = temporal_days_in_month(t.year, t.month);
     *out = function_date_time_result(expr, temporal_pack(&t));
     return STATUS_OK;
@@ -411,10 +416,10 @@ static enum status eval_make_date(const struct expr *expr, struct eval_context *
 
 /* Converts a number of seconds to microseconds. On overflow, the result is INT64_MAX with the sign
  * of the input. */
-static enum status micros_of(struct eval_context *context, const struct value *seconds,
-                             int64_t *us_out) {
+static enum status micros_of(const struct expr *source, struct eval_context *context,
+                             const struct value *seconds, int64_t *us_out) {
     struct decimal decimal, million = decimal_from_uint(US_PER_SECOND, 0);
-    enum status status = function_decimal(context, seconds, &decimal);
+    enum status status = operand_to_decimal(source, context, seconds, &decimal);
     if (status != STATUS_OK) return status;
     *us_out = decimal.negative ? -INT64_MAX : INT64_MAX;
     if (decimal_mul(&decimal, &million, &decimal) != STATUS_OUT_OF_RANGE) {
@@ -423,8 +428,9 @@ static enum status micros_of(struct eval_context *context, const struct value *s
     return STATUS_OK;
 }
 
-static enum status resolve_make_time(struct function_call *call) {
-    function_type_temporal(call, COLUMN_TIME, function_fsp_of(call->expr->args[2]));
+static enum status resolve_from_seconds(struct function_call *call) {
+    function_type_temporal(call, COLUMN_TIME,
+                           function_fsp_of_seconds(call->expr->args[call->expr->arg_count - 1]));
     return STATUS_OK;
 }
 
@@ -434,14 +440,13 @@ static enum status eval_make_time(const struct expr *expr, struct eval_context *
     int64_t us;
     enum status status = function_read(expr, context, "iiv", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    status = micros_of(context, &in.args[2].value, &us);
+    status = micros_of(expr->args[2], context, &in.args[2].value, &us);
     if (status != STATUS_OK) return status;
     int64_t hour = in.args[0].i, minute = in.args[1].i;
     if (minute < 0 || minute > 59 || us < 0 || us >= 60 * US_PER_SECOND) return STATUS_OK;
     int64_t hours = MIN(hour < 0 ? -MAX(hour, -INT64_C(1000000)) : hour, INT64_C(1000000));
     us += (hours * 60 + minute) * 60 * US_PER_SECOND;
-    *out = function_time_result(expr, context, hour < 0 ? -us : us);
-    return STATUS_OK;
+    return function_time_result(expr, context, hour < 0 ? -us : us, out);
 }
 
 static enum status eval_sec_to_time(const struct expr *expr, struct eval_context *context,
@@ -450,14 +455,13 @@ static enum status eval_sec_to_time(const struct expr *expr, struct eval_context
     int64_t us;
     enum status status = function_read(expr, context, "v", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    status = micros_of(context, &in.args[0].value, &us);
+    status = micros_of(expr->args[0], context, &in.args[0].value, &us);
     if (status != STATUS_OK) return status;
     if (us > TIME_US_MAX || us < -TIME_US_MAX) {
-        expr_report_truncated(context, "time", &in.args[0].value);
+        status = expr_report_truncated(context, "time", &in.args[0].value);
         us = us < 0 ? -TIME_US_MAX : TIME_US_MAX;
     }
-    *out = function_time_result(expr, context, us);
-    return STATUS_OK;
+    return status == STATUS_OK ? function_time_result(expr, context, us, out) : status;
 }
 
 /* ---- periods: YYMM and YYYYMM ---- */
@@ -515,7 +519,7 @@ static const struct function functions[] = {
     {"HOUR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_hour, 0},
     {"LAST_DAY", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_date, eval_last_day, 0},
     {"MAKEDATE", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_date, eval_make_date, 0},
-    {"MAKETIME", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_make_time, eval_make_time, 0},
+    {"MAKETIME", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_from_seconds, eval_make_time, 0},
     {"MICROSECOND", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_number, eval_microsecond, 0},
     {"MINUTE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_minute, 0},
     {"MONTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_month, PROGRAM_MONTH},
@@ -524,7 +528,7 @@ static const struct function functions[] = {
     {"PERIOD_DIFF", FUNCTION_SCALAR, 2, 2, 0, resolve_number, eval_period_diff, 0},
     {"QUARTER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_quarter, PROGRAM_QUARTER},
     {"SECOND", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_second, 0},
-    {"SEC_TO_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_time, eval_sec_to_time, 0},
+    {"SEC_TO_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_from_seconds, eval_sec_to_time, 0},
     {"TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_time, eval_time, 0},
     {"TIMESTAMP", FUNCTION_SCALAR, 1, 2, NULLABLE, resolve_timestamp, eval_timestamp, 0},
     {"TIME_TO_SEC", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_number, eval_time_to_sec, 0},

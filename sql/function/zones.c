@@ -15,16 +15,16 @@
 
 static enum status resolve_from_unix(struct function_call *call) {
     if (call->expr->arg_count == 2) return function_resolve_format(call);
-    function_type_temporal(call, COLUMN_DATETIME, function_fsp_of(call->expr->args[0]));
+    function_type_temporal(call, COLUMN_DATETIME, function_fsp_of_seconds(call->expr->args[0]));
     return STATUS_OK;
 }
 
 /* Converts Unix time in seconds to microseconds. *us_out is negative if the argument is negative or
  * too large. */
-static enum status micros_of(struct eval_context *context, const struct value *seconds,
-                             int64_t *us_out) {
+static enum status micros_of(const struct expr *source, struct eval_context *context,
+                             const struct value *seconds, int64_t *us_out) {
     struct decimal decimal, million = decimal_from_uint(US_PER_SECOND, 0);
-    enum status status = function_decimal(context, seconds, &decimal);
+    enum status status = operand_to_decimal(source, context, seconds, &decimal);
     *us_out = -1;
     if (status != STATUS_OK || decimal.negative) return status;
     if (decimal_mul(&decimal, &million, &decimal) == STATUS_OUT_OF_RANGE) return STATUS_OK;
@@ -40,7 +40,7 @@ static enum status eval_from_unix(const struct expr *expr, struct eval_context *
     int64_t us;
     enum status status = function_read(expr, context, "vt", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    status = micros_of(context, &in.args[0].value, &us);
+    status = micros_of(expr->args[0], context, &in.args[0].value, &us);
     if (status != STATUS_OK || us < 0) return status;
     int64_t local = time_zone_from_utc(context->zone, us);
     if (temporal_from_epoch_us(local, &moment.packed) != STATUS_OK) return STATUS_OK;
@@ -93,9 +93,11 @@ static enum status eval_unix(const struct expr *expr, struct eval_context *conte
         *out = seconds_of(expr, context, context->slots[arg->slot].i);
         return STATUS_OK;
     }
-    enum status status = expr_eval(arg, context, out);
+    enum status status = expr_eval_named(arg, context, out);
     if (status != STATUS_OK || value_is_null(out)) return status;
-    if (!function_to_date_time(context, out, ZERO_DATES_ALLOWED, &moment)) moment.packed = 0;
+    status = function_to_date_time(arg, context, out, ZERO_DATES_ALLOWED, &moment);
+    if (status != STATUS_OK) return status;
+    if (value_is_null(out)) moment.packed = 0;
     struct date_time t = temporal_unpack(moment.packed);
     int64_t us = 0;
     if (t.month != 0 && t.day != 0) {

@@ -615,7 +615,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
                               .slot_words = (slot_count + PLAN_SLOTS_MORE) / 64 + 1,
                               .slot_count = slot_count,
                               .row_slots = bound->slot_count,
-                              .patterns.eval = input->eval};
+                              .guards.eval = input->eval};
     planner.filled = slots_new(&planner); /* allocated first, so that no arena release frees it */
     planner.sizes = arena_array(input->arena, struct plan_size, bound->table_count);
     struct plan *plan = arena_new(input->arena, struct plan);

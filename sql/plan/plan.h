@@ -396,12 +396,12 @@ struct plan {
      * changes */
     struct plan_size *sizes;
     uint32_t size_count;
-    /* The plan's choices depended on the values in these key ranges, LIKE patterns and skip scan
+    /* The plan's choices depended on the values in these key ranges, guards and skip scan
      * conditions. `classes` holds a coarse estimate for each of them, in this order. The plan is
      * reused only for values that give the same classes (plan/range.c). */
     const struct access_path **ranges;
     uint32_t range_count;
-    struct expr_patterns patterns;
+    struct expr_guards guards;
     struct plan_skipping *skippings;
     uint32_t skipping_count;
     /* If not NULL, the plan also depended on the size of this LIMIT. The last entry of `classes` is
@@ -435,7 +435,7 @@ MUST_USE enum status plan_statement(const struct plan_input *input, struct plan 
 /* Returns whether a table has grown or shrunk so much that the statement should be planned again.
  */
 bool plan_is_outgrown(const struct plan *plan, const struct plan_input *input);
-/* Computes coarse size classes for the plan's key ranges, LIKE patterns and LIMIT, with the
+/* Computes coarse size classes for the plan's key ranges, guards and LIMIT, with the
  * literals and parameters in `input`. If they differ from plan->classes, another plan may be
  * better. */
 void plan_classify(const struct plan *plan, const struct plan_input *input,

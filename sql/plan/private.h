@@ -67,7 +67,7 @@ struct planner {
     struct gathering *gathering;           /* NULL outside a subquery that runs repeatedly */
     uint64_t rules_used;
     struct access_ranges ranges; /* the ranges whose size affected the plan (plan/range.c) */
-    struct expr_patterns patterns;
+    struct expr_guards guards;
     struct plan_skipping *skippings;
     uint32_t skipping_count, skipping_capacity;
     /* The results of the subqueries that run before their block's tables are read, as a set of
@@ -482,7 +482,7 @@ struct access_path *plan_path_best(struct planner *planner, const struct scan_go
 /* Returns the best access path like plan_path_best, and also records that the plan depends on the
  * sizes of the ranges that were compared. */
 struct access_path *plan_path_recorded(struct planner *planner, const struct scan_goal *want);
-/* Stores in the plan the key ranges, LIKE patterns and LIMIT that its choices depended on, each
+/* Stores in the plan the key ranges, guards and LIMIT that its choices depended on, each
  * with a coarse size class. The plan cache reuses the plan only for the same classes
  * (plan/range.c). */
 void plan_keep_ranges(struct planner *planner, struct plan *plan);

@@ -141,12 +141,11 @@ static uint8_t class_of_skipping(const struct plan *plan, const struct plan_inpu
 void plan_classify(const struct plan *plan, const struct plan_input *input,
                    struct slice *classes_out) {
     uint8_t *classes = arena_alloc(input->arena, plan->class_count);
-    /* The class of a LIKE pattern says whether it may be very slow to match, which decides whether
-     * it is pushed to the shards (RANGE-2). */
-    for (uint32_t i = 0; i < plan->patterns.count; i++)
-        classes[plan->range_count + i] = expr_pattern_is_slow(plan->patterns.items[i], input->eval);
+    /* The class of a guard says whether its operation is pushed to the shards (RANGE-2). */
+    for (uint32_t i = 0; i < plan->guards.count; i++)
+        classes[plan->range_count + i] = expr_guard_fails(plan->guards.items[i], input->eval);
     for (uint32_t i = 0; i < plan->skipping_count; i++)
-        classes[plan->range_count + plan->patterns.count + i] =
+        classes[plan->range_count + plan->guards.count + i] =
             class_of_skipping(plan, input, &plan->skippings[i]);
     if (plan->limit != NULL)
         classes[plan->class_count - 1] = plan_limit_class(plan->limit, plan->offset, input->eval);
@@ -179,14 +178,14 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     const struct access_ranges *ranges = &planner->ranges;
     struct slice classes;
     plan->range_count = has_choice_by_size(planner) ? ranges->count : 0;
-    plan->patterns = planner->patterns;
-    plan->patterns.eval = NULL; /* Each execution evaluates the patterns with its own parameters. */
+    plan->guards = planner->guards;
+    plan->guards.eval = NULL; /* Each execution evaluates the guards with its own parameters. */
     plan->limit = planner->limit;
     plan->offset = planner->offset;
     plan->skippings = planner->skippings;
     plan->skipping_count = planner->skipping_count;
     plan->class_count =
-        plan->range_count + plan->patterns.count + plan->skipping_count + (plan->limit != NULL);
+        plan->range_count + plan->guards.count + plan->skipping_count + (plan->limit != NULL);
     if (plan->class_count == 0) return;
     plan->ranges = arena_array(planner->arena, const struct access_path *, plan->range_count);
     memcpy(plan->ranges, ranges->items, plan->range_count * sizeof *plan->ranges);

@@ -42,7 +42,7 @@ static void scan_columns(struct planner *planner, struct plan_scan *scan) {
     }
 }
 
-/* Returns whether the shards can evaluate the expression. It is compiled into a throwaway program,
+/* Returns whether the shards can evaluate a condition or number. It is compiled into a throwaway program,
  * so that a rejected condition leaves no instructions in the scan's real one. */
 bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr) {
     if (!rule_is_on(planner, RULE_CONDITION_PUSHDOWN)) return false;
@@ -53,9 +53,9 @@ bool plan_is_pushable(struct planner *planner, const struct bound_table *table, 
                                    .table = table,
                                    .filled = planner->filled,
                                    .arena = planner->arena,
-                                   .patterns = &planner->patterns};
+                                   .guards = &planner->guards};
     program_operand operand;
-    return expr_to_program(expr, &program, &operand) == STATUS_OK && !builder.too_large;
+    return expr_to_condition(expr, &program, &operand) == STATUS_OK && !builder.too_large;
 }
 
 static bool is_covered(const struct plan_scan *scan, uint32_t conjunct) {

@@ -80,8 +80,10 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
     const struct bound_statement *bound = attempt->entry->bound;
     const struct settings *settings = session->settings;
     query_context(session, session->frame->arena, eval);
-    if (bound->kind == BOUND_QUERY || query->is_lenient) eval->mode &= ~(uint32_t)EVAL_STRICT;
+    if ((bound->kind == BOUND_QUERY && !query->is_strict) || query->is_lenient)
+        eval->mode &= ~(uint32_t)EVAL_STRICT;
     if (is_ignore(bound)) eval->mode |= EVAL_IGNORE;
+    session->frame->is_strict = (eval->mode & (EVAL_STRICT | EVAL_IGNORE)) == EVAL_STRICT;
     eval->parameters = query->parameters;
     eval->parameter_count = query->literal_count + query->parameter_count;
     eval->rand_states = query_rand_states(session->frame->arena, bound->rand_state_count);

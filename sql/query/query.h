@@ -48,6 +48,9 @@ struct query {
     uint8_t is_expression;
     /* Strict mode is off, so a value that does not fit is adjusted with a warning. */
     uint8_t is_lenient;
+    /* Strict mode applies although the statement is a query, because a stored program assigns its
+     * result. */
+    uint8_t is_strict;
     /* Each parameter is a whole value of a VALUES list. INSERT converts such a value when it runs,
      * so one plan serves values of all kinds, and NULLs in any places. */
     uint8_t only_stores_parameters;
@@ -96,6 +99,9 @@ bool query_is_needed(const struct ast_expr *expr);
 /* Evaluates an expression outside a query, as SET does. The value lives in the frame's arena. */
 MUST_USE enum status query_eval(struct session *session, const struct ast_expr *ast,
                                 struct value *value_out);
+/* Works like query_eval, but in strict mode a failed conversion is an error. */
+MUST_USE enum status query_eval_strict(struct session *session, const struct ast_expr *ast,
+                                       struct value *value_out);
 /* Puts the error of a failed parse_statement into the diagnostics, with passwords redacted. */
 MUST_USE enum status query_parse_error(struct session *session, enum status status,
                                        const struct parse_error *error);

@@ -105,9 +105,11 @@ bool query_is_needed(const struct ast_expr *expr) {
     return is_query || is_stored;
 }
 
+enum strictness { ALWAYS_WARN, FOLLOW_SQL_MODE };
+
 /* Evaluates the expression by running SELECT <expression> and recording its single value. */
 static enum status eval_query(struct session *session, const struct ast_expr *ast,
-                              struct value *value_out) {
+                              enum strictness strictness, struct value *value_out) {
     struct arena *arena = session->frame->arena;
     struct ast_expr *items[] = {(struct ast_expr *)ast};
     const struct ast_exprs list = {.items = items, .count = 1, .capacity = 1};
@@ -120,6 +122,7 @@ static enum status eval_query(struct session *session, const struct ast_expr *as
     struct query query =
         query_of_tree(session, ast_make_query(arena, ast_make_select(arena, &list, NULL, NULL)));
     query.is_expression = 1;
+    query.is_strict = strictness == FOLLOW_SQL_MODE;
     enum status status = query_run(session, &query);
     frame_pop(session);
     if (status != STATUS_OK) return status;
@@ -129,9 +132,9 @@ static enum status eval_query(struct session *session, const struct ast_expr *as
     return STATUS_OK;
 }
 
-enum status query_eval(struct session *session, const struct ast_expr *ast,
-                       struct value *value_out) {
-    if (query_is_needed(ast)) return eval_query(session, ast, value_out);
+static enum status eval(struct session *session, const struct ast_expr *ast,
+                        enum strictness strictness, struct value *value_out) {
+    if (query_is_needed(ast)) return eval_query(session, ast, strictness, value_out);
     struct arena *arena = session->frame->arena;
     struct catalog catalog;
     struct eval_context context;
@@ -145,7 +148,7 @@ enum status query_eval(struct session *session, const struct ast_expr *ast,
     enum status status = bind_expression(&input, ast, &expr, &rand_state_count);
     if (status != STATUS_OK) return status;
     query_context(session, arena, &context);
-    context.mode &= ~(uint32_t)EVAL_STRICT; /* Strict mode applies only to writes to tables. */
+    if (strictness == ALWAYS_WARN) context.mode &= ~(uint32_t)EVAL_STRICT;
     context.rand_states = query_rand_states(arena, rand_state_count);
     context.parameters = session->frame->parameters;
     context.parameter_count = session->frame->parameter_count;
@@ -154,4 +157,17 @@ enum status query_eval(struct session *session, const struct ast_expr *ast,
         session->frame->recall->last_insert_id = context.last_insert_id_set;
     if (status != STATUS_OK || !arena_over_budget(arena)) return status;
     return diagnostics_over_budget(session->frame->diagnostics);
+}
+
+enum status query_eval(struct session *session, const struct ast_expr *ast,
+                       struct value *value_out) {
+    return eval(session, ast, ALWAYS_WARN, value_out);
+}
+
+enum status query_eval_strict(struct session *session, const struct ast_expr *ast,
+                              struct value *value_out) {
+    const struct diagnostics *diagnostics = session->frame->diagnostics;
+    const uint32_t error_count = diagnostics->error_count;
+    enum status status = eval(session, ast, FOLLOW_SQL_MODE, value_out);
+    return status == STATUS_OK && diagnostics->error_count > error_count ? STATUS_INVALID : status;
 }

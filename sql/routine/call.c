@@ -45,7 +45,7 @@ static enum status read_arg(struct session *session, const struct ast_expr *arg,
         status = routine_check_column(caller, fragment->variables.items[arg->parameter.ordinal],
                                       PRIVILEGE(SELECT));
     }
-    return status == STATUS_OK ? query_eval(session, arg, out) : status;
+    return status == STATUS_OK ? query_eval_strict(session, arg, out) : status;
 }
 
 static enum status evaluate_args(struct call *call, const struct stored_routine *stored,

@@ -16,6 +16,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/common/stack.h"
 #include "sql/dml/dml.h"
+#include "sql/expr/operand.h"
 #include "sql/routine/private.h"
 
 #define STEPS_PER_YIELD 256
@@ -73,6 +74,17 @@ struct query routine_bind(struct routine_run *run, const struct ast_fragment *fr
 
 /* ---- expressions ---- */
 
+/* Returns whether strict mode applies to the expression of the current step. As in MySQL, it does
+ * if the value is returned or assigned to a declared variable. A condition follows the statement
+ * that has invoked the function or trigger. */
+static bool is_step_strict(const struct routine_run *run) {
+    const struct ast_step *step = routine_step_now(run);
+    bool assigns = step->kind == AST_STEP_SET &&
+                   run->routine->variables[step->number].type.kind != COLUMN_NULL;
+    return assigns || step->kind == AST_STEP_RETURN ||
+           (run->is_inner && run->frame->below->is_strict);
+}
+
 /* Evaluates an expression that needs a plan, such as one with a subquery, as SELECT expr. */
 static enum status eval_query(struct routine_run *run, const struct query *query,
                               struct value *out) {
@@ -97,7 +109,9 @@ enum status routine_eval(struct routine_run *run, const struct ast_fragment *fra
     if (status != STATUS_OK) return status;
     struct query bound = routine_bind(run, fragment, query);
     bound.is_expression = 1;
+    bound.is_strict = is_step_strict(run);
     if (bound.text.size > 0) return eval_query(run, &bound, out);
+    if (bound.is_strict) return query_eval_strict(run->session, fragment->expr, out);
     return query_eval(run->session, fragment->expr, out);
 }
 
@@ -149,7 +163,9 @@ static enum status run_statement(struct routine_run *run) {
     struct session *session = run->session;
     const struct ast_step *step = routine_step_now(run);
     begin_statement(run, step->fragment.statement);
-    const struct query query = routine_bind(run, &step->fragment, &run->routine->queries[run->at]);
+    struct query query = routine_bind(run, &step->fragment, &run->routine->queries[run->at]);
+    for (uint32_t i = 0; i < step->targets.count; i++)
+        query.is_strict |= step->targets.items[i].user.size == 0;
     enum status status = routine_check_reads(run, &step->fragment);
     if (status != STATUS_OK) return status;
     const bool is_shown = !run->is_inner && run->ast->kind == AST_PROCEDURE;
@@ -179,7 +195,14 @@ static enum status run_unless(struct routine_run *run) {
     struct value value;
     enum status status =
         routine_eval(run, &step->fragment, &run->routine->queries[run->at], &value);
-    if (status == STATUS_OK && value_truth(&value) <= 0) run->next = step->target;
+    if (status != STATUS_OK) return status;
+    struct eval_context context = {.arena = run->session->frame->arena,
+                                   .diagnostics = &run->diagnostics,
+                                   .mode =
+                                       is_step_strict(run) ? run->session->settings->eval_mode : 0};
+    int truth;
+    status = operand_to_truth(NULL, &context, &value, &truth);
+    if (status == STATUS_OK && truth <= 0) run->next = step->target;
     return status;
 }
 
@@ -242,7 +265,12 @@ enum status routine_steps(struct routine_run *run) {
     while (run->at < run->ast->steps.count) {
         run->conditions_before = run->diagnostics.count;
         run->next = run->at + 1;
+        const bool had_error = run->diagnostics.error.number != 0;
         enum status status = run_step(run);
+        /* A result that is too long raises its error without a status (FUNCTION-READ-2). */
+        if (status == STATUS_OK && !had_error &&
+            run->diagnostics.error.number == ER_WARN_ALLOWED_PACKET_OVERFLOWED)
+            status = STATUS_INVALID;
         bool has_condition = status != STATUS_OK || run->diagnostics.count > run->conditions_before;
         if (has_condition) status = routine_handle(run, status);
         if (status == STATUS_OK) status = maybe_yield(run);

@@ -84,7 +84,10 @@ struct frame {
     /* The account on whose authority the statement runs. Read it with session_principal
      * (PRINCIPAL-1). */
     struct principal *principal;
-    bool loads_backup;              /* The statement inserts the rows of a backup (PRINCIPAL-3). */
+    bool loads_backup; /* The statement inserts the rows of a backup (PRINCIPAL-3). */
+    /* The latest query or DML statement treats failed conversions as errors. The conditions of its
+     * stored functions and triggers then do so too. */
+    uint8_t is_strict;
     const struct value *parameters; /* The values of `?` or of a program's variables (FRAME-1). */
     uint32_t parameter_count;
     /* The declared types of a stored program's variables. If NULL, the values determine the types.

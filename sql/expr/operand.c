@@ -1,0 +1,147 @@
+/* operand.c: MySQL's rules for strings and JSON documents that are used as numbers.
+ *
+ * The report depends on the target and on the source of the string. In this table, 1292 is
+ * ER_TRUNCATED_WRONG_VALUE and 1366 is ER_TRUNCATED_WRONG_VALUE_FOR_FIELD:
+ *
+ *     target    '12abc'   'abc'   ''     exceptions
+ *     DOUBLE    1292      1292    none   A TEXT or BLOB column causes no report.
+ *     integer   1292      1292    1292   Likewise, and neither does '1.5' in any column.
+ *     DECIMAL   1292      1366    1366   A constant always causes 1292.
+ */
+#include "sql/expr/operand.h"
+
+#include "row/json/json.h"
+#include "sql/expr/function.h"
+#include "sql/expr/node.h"
+
+/* ---- reports ---- */
+
+enum status operand_report_json(const struct expr *source, struct eval_context *context,
+                                enum column_kind target) {
+    const struct column_type type = {.kind = (uint8_t)target};
+    const char *name = "cast_as_json";
+    if (source->kind == EXPR_CALL) name = function_lower_case(source->function, context->arena);
+    if (source->kind == EXPR_COLUMN && source->column_name != NULL)
+        name = arena_text(context->arena, source->column_name->column);
+    return expr_warn_or_fail(context, ER_INVALID_JSON_VALUE_FOR_CAST, json_cast_target_name(&type),
+                             name, (long)MAX(context->diagnostics->row_number, 1u));
+}
+
+static bool is_blob_column(const struct expr *source) {
+    return source != NULL && source->kind == EXPR_COLUMN && column_kind_is_blob(source->type.kind);
+}
+
+bool operand_is_blank(const struct value *value) {
+    if (value->kind != VALUE_STRING) return false;
+    for (uint32_t i = 0; i < value->size; i++)
+        if (value->bytes[i] != ' ') return false;
+    return true;
+}
+
+/* ---- integers ---- */
+
+enum status operand_parse_integer(struct slice text, uint64_t *out) {
+    const uint8_t *at = text.data, *end = text.data + text.size;
+    while (at < end && (*at == ' ' || (*at >= '\t' && *at <= '\r'))) at++;
+    bool is_negative = at < end && *at == '-';
+    if (at < end && (*at == '-' || *at == '+')) at++;
+    const uint8_t *digits = at;
+    bool is_over = false;
+    for (*out = 0; at < end && *at >= '0' && *at <= '9'; at++) {
+        is_over |= __builtin_mul_overflow(*out, UINT64_C(10), out);
+        is_over |= __builtin_add_overflow(*out, (uint64_t)(*at - '0'), out);
+    }
+    if (at == digits) return STATUS_INVALID;
+    if (is_over || (is_negative && *out > (uint64_t)INT64_MAX + 1)) {
+        *out = is_negative ? (uint64_t)INT64_MIN : UINT64_MAX;
+        return STATUS_OUT_OF_RANGE;
+    }
+    if (is_negative) *out = 0 - *out;
+    while (at < end && *at == ' ') at++;
+    return at < end ? STATUS_TRUNCATED : STATUS_OK;
+}
+
+static enum status bits_of_string(const struct expr *source, struct eval_context *context,
+                                  const struct value *value, uint64_t *out) {
+    enum status status = operand_parse_integer(value_slice(value), out);
+    double number;
+    if (status == STATUS_TRUNCATED && source->kind == EXPR_COLUMN)
+        status = value_to_double(value, &number);
+    if (status == STATUS_OK || is_blob_column(source)) return STATUS_OK;
+    return expr_report_truncated(context, "INTEGER", value);
+}
+
+enum status operand_to_bits(const struct expr *source, struct eval_context *context,
+                            const struct value *value, uint64_t *out) {
+    if (value->kind == VALUE_STRING) return bits_of_string(source, context, value, out);
+    int64_t number;
+    enum status status = value_to_int(value, &number);
+    *out = (uint64_t)number;
+    if (status == STATUS_OUT_OF_RANGE && number > 0) status = value_to_uint(value, out);
+    if (status == STATUS_OK) return STATUS_OK;
+    if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_BIGINT);
+    /* As in MySQL, a DOUBLE is clamped without a report. */
+    return value->kind == VALUE_DECIMAL ? expr_report_truncated(context, "DECIMAL", value)
+                                        : STATUS_OK;
+}
+
+enum status operand_to_int(const struct expr *source, struct eval_context *context,
+                           const struct value *value, int64_t *out) {
+    uint64_t bits;
+    enum status status = operand_to_bits(source, context, value, &bits);
+    bool is_too_large = bits > INT64_MAX && operand_to_double_quiet(value) > 0;
+    *out = is_too_large ? INT64_MAX : (int64_t)bits;
+    return status;
+}
+
+/* ---- other numbers ---- */
+
+enum status operand_to_double(const struct expr *source, struct eval_context *context,
+                              const struct value *value, double *out) {
+    if (value_to_double(value, out) == STATUS_OK) return STATUS_OK;
+    if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_DOUBLE);
+    if (is_blob_column(source) || operand_is_blank(value)) return STATUS_OK;
+    return expr_report_truncated(context, "DOUBLE", value);
+}
+
+enum status operand_to_decimal(const struct expr *source, struct eval_context *context,
+                               const struct value *value, struct decimal *out) {
+    enum status status = value_to_decimal(value, out);
+    if (status == STATUS_OK || value_is_number(value)) return STATUS_OK;
+    if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_DECIMAL);
+    if (status == STATUS_INVALID && (source->flags & EXPR_STATEMENT_CONSTANT) == 0)
+        return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, "DECIMAL",
+                                     value_slice(value));
+    return expr_report_truncated(context, "DECIMAL", value);
+}
+
+enum status operand_to_truth(const struct expr *source, struct eval_context *context,
+                             const struct value *value, int *out) {
+    if (value->kind != VALUE_STRING) {
+        *out = value_truth(value);
+        return STATUS_OK;
+    }
+    double number;
+    enum status status = operand_to_double(source, context, value, &number);
+    *out = number != 0;
+    return status;
+}
+
+/* ---- quiet forms ---- */
+
+int64_t operand_to_int_quiet(const struct value *value) {
+    int64_t number;
+    return value_to_int(value, &number) == STATUS_INVALID ? 0 : number;
+}
+
+double operand_to_double_quiet(const struct value *value) {
+    double number;
+    return value_to_double(value, &number) == STATUS_INVALID ? 0 : number;
+}
+
+struct decimal operand_to_decimal_quiet(const struct value *value) {
+    struct decimal number;
+    return value_to_decimal(value, &number) == STATUS_INVALID ? decimal_from_int(0, 0) : number;
+}
+
+uint64_t operand_to_bits_quiet(const struct value *value) { return value_bits(value); }
