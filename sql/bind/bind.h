@@ -144,6 +144,8 @@ MUST_USE enum status bind_refuse_array(struct diagnostics *diagnostics);
  * parameters. */
 struct value bind_literal_value(enum ast_literal_kind kind, uint64_t integer, struct slice text,
                                 uint16_t collation, struct arena *arena);
+/* Returns the type, with its NOT NULL flag, that CREATE TABLE .. SELECT gives to a select item. */
+struct column_type bind_table_type(const struct bound_item *item);
 /* Resolves a column type as it is written in CREATE TABLE, and checks its limits. */
 MUST_USE enum status bind_type(const struct ast_type *ast, uint16_t default_collation,
                                struct arena *arena, struct diagnostics *diagnostics,

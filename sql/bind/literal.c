@@ -80,8 +80,8 @@ static struct column_type type_of_number(const struct value *value) {
     if (value->kind == VALUE_DOUBLE) return column_type_double();
     if (value->kind == VALUE_DECIMAL) {
         struct decimal decimal = value_decimal(value);
-        uint32_t digits = MAX(decimal_digits(&decimal), (uint32_t)decimal.scale);
-        return column_type_decimal((uint8_t)MAX(digits, 1u), decimal.scale);
+        uint32_t digits = MAX(decimal_digits(&decimal), decimal.scale + 1u);
+        return column_type_decimal((uint8_t)digits, decimal.scale);
     }
     type.length = (uint32_t)value_text(value, memory).size;
     return type;

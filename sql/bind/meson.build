@@ -22,6 +22,7 @@ sources = files(
     'scope.c',
     'select.c',
     'subquery.c',
+    'table_type.c',
     'target.c',
     'type.c',
     'virtual_column.c',

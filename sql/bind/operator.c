@@ -359,6 +359,7 @@ static struct column_type integer_result(enum arithmetic_op op, const struct col
     struct column_type type = column_type_bigint(is_unsigned ? COLUMN_UNSIGNED : 0);
     uint32_t length = MAX(a->length, b->length) + 1;
     if (op == ARITHMETIC_MUL) length = a->length + b->length;
+    if (op == ARITHMETIC_MOD) length--;
     if (op == ARITHMETIC_INT_DIV)
         length =
             column_kind_is_integer(a->kind) && column_kind_is_integer(b->kind) ? a->length : 21;
@@ -497,10 +498,10 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
     if (!is_bits) expr->args[0] = negatable(binder, expr->args[0]);
     expr->type = is_bits ? column_type_bigint(COLUMN_UNSIGNED) : coerce_number_type(expr->args[0]);
     if (is_real(&expr->type)) expr->type = column_type_real(expr->type.scale);
-    if (!is_bits) expr->type.flags &= (uint8_t)~COLUMN_UNSIGNED;
-    /* As in MySQL, negating a constant adds no width for the sign. */
-    bool has_sign = expr->args[0]->kind == EXPR_CONSTANT;
-    if (!is_bits && !has_sign && expr->type.length > 0) expr->type.length++;
+    if (!is_bits && column_type_is_unsigned(&expr->type)) {
+        expr->type.flags &= (uint8_t)~COLUMN_UNSIGNED;
+        expr->type.length = 0; /* The negation of an INT UNSIGNED needs a BIGINT. */
+    }
     expr->coercibility = COERCE_NUMERIC;
     expr_inherit(expr);
     if (!is_bits && expr->args[0]->places == PLACES_ALL) expr_cut_places(expr);
@@ -577,6 +578,8 @@ static enum status bind_case(struct binder *binder, const struct ast_expr *ast, 
     }
     expr->args[2 * branch_count] = results[branch_count];
     expr_inherit(expr);
+    expr->flags &= (uint8_t)~EXPR_NULLABLE; /* A condition that is NULL only chooses a branch. */
+    for (uint32_t i = 0; i <= branch_count; i++) expr->flags |= results[i]->flags & EXPR_NULLABLE;
     *out = expr;
     return STATUS_OK;
 }
@@ -594,7 +597,8 @@ static struct expr *cast_node(struct binder *binder, struct expr *arg,
     cast->ordinal = length;
     cast->coercibility = is_text ? COERCE_IMPLICIT : COERCE_NUMERIC;
     expr_inherit(cast);
-    cast->flags |= EXPR_WARNS | EXPR_NULLABLE;
+    cast->flags |= EXPR_WARNS;
+    if (!column_kind_is_numeric(type->kind)) cast->flags |= EXPR_NULLABLE;
     return expr_fold(binder->arena, cast);
 }
 

@@ -31,11 +31,12 @@ struct column_type ddl_stored_type(const struct column_type *given) {
     return type;
 }
 
-/* Gives a NOT NULL column its type's zero value as the default. BLOB, TEXT, JSON and temporal
+/* Gives a NOT NULL column its type's zero value as the default. BLOB, TEXT, JSON and date
  * columns get no default. */
 static void give_zero(struct column_definition *column) {
-    bool has_zero = !column_kind_is_blob(column->type.kind) && column->type.kind != COLUMN_JSON &&
-                    !column_kind_is_temporal(column->type.kind);
+    bool has_zero =
+        !column_kind_is_blob(column->type.kind) && column->type.kind != COLUMN_JSON &&
+        (!column_kind_is_temporal(column->type.kind) || column->type.kind == COLUMN_TIME);
     column->default_kind = has_zero ? DEFAULT_VALUE : DEFAULT_NONE;
     if (has_zero) column->default_value = column_type_zero(&column->type);
 }
@@ -79,7 +80,7 @@ static enum status add_selected(struct ddl_table *table, const struct result_col
     struct column_definition column = {.name = arena_copy(table->arena, from->name),
                                        .type = ddl_stored_type(&from->type),
                                        .absent_value = value_null()};
-    if (from->flags & ORIGIN_NOT_NULL) column.type.flags |= COLUMN_NOT_NULL;
+    column.type.flags |= from->type.flags & COLUMN_NOT_NULL;
     if (column.type.member_count > 0) {
         struct slice *members = arena_array(table->arena, struct slice, column.type.member_count);
         for (uint32_t i = 0; i < column.type.member_count; i++)
@@ -108,6 +109,7 @@ static enum status describe(struct session *session, const struct ast_create_tab
                             const struct result_column **columns_out, uint32_t *count_out) {
     const struct frame *frame = session->frame;
     const struct query query = {.ast = ast_make_query(frame->arena, create->query),
+                                .purpose = QUERY_TO_DEFINE_TABLE,
                                 .parameters = frame->parameters,
                                 .parameter_count = frame->parameter_count};
     return query_describe(session, &query, columns_out, count_out);

@@ -193,7 +193,8 @@ static bool lacks_sign_place(const struct expr *arg) {
     if (arg->kind == EXPR_CONSTANT) return arg->value.kind == VALUE_INT && arg->value.i >= 0;
     return arg->type.kind == COLUMN_BIGINT && !column_type_is_unsigned(&arg->type) &&
            arg->type.length > 1 && arg->type.length < DIGITS_OF_BIGINT &&
-           arg->kind != EXPR_ARITHMETIC && arg->kind != EXPR_NEGATE;
+           arg->kind != EXPR_ARITHMETIC && arg->kind != EXPR_NEGATE && arg->kind != EXPR_CASE &&
+           arg->kind != EXPR_COALESCE;
 }
 
 /* Returns a BIGINT type of this display length, which includes the sign. */
@@ -525,7 +526,8 @@ struct type_mix {
     uint32_t integer_digits; /* the most digits before the decimal point */
     uint32_t scale;
     uint64_t text_chars;
-    uint32_t count; /* number of operands that are not of the NULL type */
+    bool exceeds_int; /* An operand with ten digits may not fit a signed INT. */
+    uint32_t count;   /* number of operands that are not of the NULL type */
 };
 
 /* Returns whether the common type of this type and FLOAT is FLOAT and not DOUBLE. In MySQL that
@@ -566,6 +568,8 @@ static void digits_add(struct type_mix *mix, const struct expr *arg) {
         scale = 0;
         digits = coerce_number_type(arg).length;
         if (!column_type_is_unsigned(type) && digits > 1) digits--;
+        mix->exceeds_int |=
+            digits >= 10 && (column_type_is_unsigned(type) || arg->kind == EXPR_CONSTANT);
     }
     mix->integer_digits = MAX(mix->integer_digits, digits);
     mix->scale = MAX(mix->scale, scale);
@@ -584,7 +588,8 @@ static void type_mix_add(struct type_mix *mix, const struct expr *arg) {
     uint8_t kind = kind_of_two(type, &arg->type);
     bool is_wider = signs_differ && column_kind_is_integer(kind);
     if (is_wider && kind == COLUMN_BIGINT) {
-        kind = COLUMN_DECIMAL;
+        const struct column_type *natural = column_type_is_unsigned(type) ? type : &arg->type;
+        if (natural->kind >= COLUMN_BIGINT) kind = COLUMN_DECIMAL;
     } else if (is_wider) {
         kind++;
     }
@@ -629,6 +634,8 @@ static void finish_number(struct type_mix *mix) {
         uint8_t flags = type->flags;
         *type = column_type_decimal((uint8_t)MAX(digits, 1u), (uint8_t)scale);
         type->flags = flags & COLUMN_UNSIGNED;
+    } else if (type->kind == COLUMN_BIGINT && !column_type_is_unsigned(type)) {
+        type->length = MIN(mix->integer_digits + 1 + mix->exceeds_int, (uint32_t)DIGITS_OF_BIGINT);
     } else if (column_kind_is_real(type->kind)) {
         uint8_t kind = type->kind;
         *type = column_type_real(mix->scale);

@@ -26,6 +26,7 @@ static enum status resolve_sum(struct function_call *call) {
     expr->args[0] = expr_all_places(call->arena, expr->args[0]);
     uint32_t digits =
         type.kind == COLUMN_DECIMAL ? type.precision : column_type_display_length(&type, 1);
+    if (type.kind != COLUMN_DECIMAL && !column_type_is_unsigned(&type) && digits > 1) digits--;
     uint8_t scale = type.kind == COLUMN_DECIMAL ? type.scale : 0;
     digits = MIN(digits + SUM_DIGITS_MORE, (uint32_t)DECIMAL_PRECISION_MAX);
     expr->type = column_type_decimal((uint8_t)digits, scale);

@@ -25,6 +25,11 @@ static enum status resolve_coalesce(struct function_call *call) {
     return status;
 }
 
+static enum status resolve_ifnull(struct function_call *call) {
+    call->expr->operation = 1;
+    return resolve_coalesce(call);
+}
+
 /* Rewrites IF(a, b, c) as CASE WHEN a THEN b ELSE c END. The result is nullable only if b or c is.
  */
 static enum status resolve_if(struct function_call *call) {
@@ -145,7 +150,7 @@ static const struct function functions[] = {
     {"GROUPING", FUNCTION_SCALAR, 1, 63, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,
      function_resolve_int, eval_grouping, 0},
     {"IF", FUNCTION_SCALAR, 3, 3, FUNCTION_TAKES_NULL, resolve_if, NULL, 0},
-    {"IFNULL", FUNCTION_SCALAR, 2, 2, FUNCTION_TAKES_NULL, resolve_coalesce, NULL, 0},
+    {"IFNULL", FUNCTION_SCALAR, 2, 2, FUNCTION_TAKES_NULL, resolve_ifnull, NULL, 0},
     {"INTERVAL", FUNCTION_SCALAR, 2, FUNCTION_ARGS_ANY, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,
      function_resolve_int, eval_interval, 0},
     {"ISNULL", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL, resolve_isnull,

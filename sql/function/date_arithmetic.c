@@ -218,6 +218,11 @@ static enum status resolve_difference(struct function_call *call) {
     return STATUS_OK;
 }
 
+static enum status resolve_date_diff(struct function_call *call) {
+    function_type_int(call, 9);
+    return STATUS_OK;
+}
+
 static int64_t day_number_of(int64_t packed) {
     struct date_time t = temporal_unpack(packed);
     return temporal_day_number(t.year, t.month, t.day);
@@ -287,7 +292,7 @@ static enum status eval_time_diff(const struct expr *expr, struct eval_context *
 static const struct function functions[] = {
     {"ADDDATE", FUNCTION_SCALAR, 2, 3, NULLABLE, resolve_shift, eval_date_add, 0},
     {"ADDTIME", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_add_time, eval_add_time, 0},
-    {"DATEDIFF", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_difference, eval_date_diff, 0},
+    {"DATEDIFF", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_date_diff, eval_date_diff, 0},
     {"DATE_ADD", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_shift, eval_date_add, 0},
     {"DATE_SUB", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_shift, eval_date_sub, 0},
     {"SUBDATE", FUNCTION_SCALAR, 2, 3, NULLABLE, resolve_shift, eval_date_sub, 0},

@@ -24,6 +24,11 @@ static enum status resolve_text_to_int(struct function_call *call) {
     return status;
 }
 
+static enum status resolve_text_to_bigint(struct function_call *call) {
+    enum status status = resolve_text_to_int(call);
+    return status == STATUS_OK ? function_resolve_int(call) : status;
+}
+
 static enum status eval_char_length(const struct expr *expr, struct eval_context *context,
                                     struct value *out) {
     struct function_input in;
@@ -269,7 +274,7 @@ static enum status resolve_conv(struct function_call *call) {
     const struct expr *arg = call->expr->args[0];
     bool is_bits = arg->type.kind == COLUMN_BIT && arg->coercibility != COERCE_LITERAL;
     if (!is_bits) function_texts(call, 0, 1);
-    function_type_ascii(call, 64);
+    function_type_ascii(call, 65); /* 64 binary digits and a sign */
     return STATUS_OK;
 }
 
@@ -544,7 +549,7 @@ static enum status eval_weight_string(const struct expr *expr, struct eval_conte
 static const struct function functions[] = {
     {"ASCII", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_int, eval_ascii, 0},
     {"BIN", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_conv, eval_bin, 0},
-    {"BIT_LENGTH", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_int, eval_bit_length, 0},
+    {"BIT_LENGTH", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_bigint, eval_bit_length, 0},
     {"CHAR", FUNCTION_SCALAR, 1, FUNCTION_ARGS_ANY, FUNCTION_TAKES_NULL, resolve_char, eval_char,
      0},
     {"CHARACTER_LENGTH", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_int, eval_char_length, 0},
@@ -556,7 +561,7 @@ static const struct function functions[] = {
     {"LENGTH", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_int, eval_length, 0},
     {"OCT", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_conv, eval_oct, 0},
     {"OCTET_LENGTH", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_int, eval_length, 0},
-    {"ORD", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_int, eval_ord, 0},
+    {"ORD", FUNCTION_SCALAR, 1, 1, 0, resolve_text_to_bigint, eval_ord, 0},
     {"SOUNDEX", FUNCTION_SCALAR, 1, 1, 0, resolve_soundex, eval_soundex, 0},
     {"TO_BASE64", FUNCTION_SCALAR, 1, 1, 0, resolve_to_base64, eval_to_base64, 0},
     {"UNHEX", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_unhex, eval_unhex, 0},

@@ -49,6 +49,15 @@ static enum status resolve_like_arg(struct function_call *call) {
     return STATUS_OK;
 }
 
+static enum status resolve_abs(struct function_call *call) {
+    enum status status = resolve_like_arg(call);
+    const struct column_type *type = &call->expr->args[0]->type;
+    if (column_kind_is_real(type->kind)) call->expr->type = column_type_real(type->scale);
+    if (column_kind_is_integer(type->kind) && type->kind != COLUMN_BIGINT)
+        call->expr->type = coerce_number_type(call->expr->args[0]);
+    return status;
+}
+
 /* Resolves CEIL and FLOOR. A DECIMAL with up to 18 integer digits gives a BIGINT result. */
 static enum status resolve_whole(struct function_call *call) {
     enum status status = resolve_like_arg(call);
@@ -76,8 +85,8 @@ static enum status resolve_round(struct function_call *call) {
     expr->args[0] = expr_all_places(call->arena, expr->args[0]);
     uint8_t digits = (uint8_t)(expr->type.precision - expr->type.scale);
     uint8_t scale = (uint8_t)MAX((int64_t)0, MIN(places, (int64_t)expr->type.scale));
-    expr->type =
-        column_type_decimal((uint8_t)MIN(digits + 1 + scale, DECIMAL_PRECISION_MAX), scale);
+    expr->type = column_type_decimal(
+        (uint8_t)MIN(digits + (places < expr->type.scale) + scale, DECIMAL_PRECISION_MAX), scale);
     return STATUS_OK;
 }
 
@@ -406,7 +415,7 @@ static enum status eval_least(const struct expr *expr, struct eval_context *cont
 /* ---- the list ---- */
 
 static const struct function functions[] = {
-    {.name = "ABS", .args_min = 1, .args_max = 1, .resolve = resolve_like_arg, .eval = eval_abs},
+    {.name = "ABS", .args_min = 1, .args_max = 1, .resolve = resolve_abs, .eval = eval_abs},
     {.name = "ACOS",
      .args_min = 1,
      .args_max = 1,

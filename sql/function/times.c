@@ -290,6 +290,13 @@ static struct date_time fields_of_time(int64_t us) {
                               .microsecond = (uint32_t)(magnitude % (uint64_t)US_PER_SECOND)};
 }
 
+static enum status resolve_extract(struct function_call *call) {
+    enum interval_unit unit = (enum interval_unit)call->expr->args[0]->value.i;
+    bool is_long = unit == INTERVAL_MINUTE_MICROSECOND || unit == INTERVAL_HOUR_MICROSECOND ||
+                   unit == INTERVAL_DAY_MICROSECOND;
+    return is_long ? function_resolve_int(call) : resolve_number(call);
+}
+
 static enum status eval_extract(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     enum interval_unit unit = (enum interval_unit)expr->args[0]->value.i;
@@ -514,18 +521,18 @@ static const struct function functions[] = {
     {"DAYOFMONTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_day, PROGRAM_DAY},
     {"DAYOFWEEK", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_day_of_week, 0},
     {"DAYOFYEAR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_year, eval_day_of_year, 0},
-    {"EXTRACT", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_number, eval_extract, 0},
+    {"EXTRACT", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_extract, eval_extract, 0},
     {"FROM_DAYS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_date, eval_from_days, 0},
     {"HOUR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_hour, 0},
     {"LAST_DAY", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_date, eval_last_day, 0},
     {"MAKEDATE", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_date, eval_make_date, 0},
     {"MAKETIME", FUNCTION_SCALAR, 3, 3, NULLABLE, resolve_from_seconds, eval_make_time, 0},
-    {"MICROSECOND", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_number, eval_microsecond, 0},
+    {"MICROSECOND", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_microsecond, 0},
     {"MINUTE", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_minute, 0},
     {"MONTH", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_month, PROGRAM_MONTH},
     {"MONTHNAME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_name, eval_month_name, 0},
-    {"PERIOD_ADD", FUNCTION_SCALAR, 2, 2, 0, resolve_number, eval_period_add, 0},
-    {"PERIOD_DIFF", FUNCTION_SCALAR, 2, 2, 0, resolve_number, eval_period_diff, 0},
+    {"PERIOD_ADD", FUNCTION_SCALAR, 2, 2, 0, function_resolve_int, eval_period_add, 0},
+    {"PERIOD_DIFF", FUNCTION_SCALAR, 2, 2, 0, function_resolve_int, eval_period_diff, 0},
     {"QUARTER", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_quarter, PROGRAM_QUARTER},
     {"SECOND", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_second, 0},
     {"SEC_TO_TIME", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_from_seconds, eval_sec_to_time, 0},
@@ -533,7 +540,7 @@ static const struct function functions[] = {
     {"TIMESTAMP", FUNCTION_SCALAR, 1, 2, NULLABLE, resolve_timestamp, eval_timestamp, 0},
     {"TIME_TO_SEC", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_number, eval_time_to_sec, 0},
     {"TO_DAYS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_number, eval_to_days, 0},
-    {"TO_SECONDS", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_number, eval_to_seconds, 0},
+    {"TO_SECONDS", FUNCTION_SCALAR, 1, 1, NULLABLE, function_resolve_int, eval_to_seconds, 0},
     {"WEEK", FUNCTION_SCALAR, 1, 2, NULLABLE, resolve_two_digits, eval_week, 0},
     {"WEEKDAY", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_weekday, 0},
     {"WEEKOFYEAR", FUNCTION_SCALAR, 1, 1, NULLABLE, resolve_two_digits, eval_week_of_year, 0},

@@ -60,7 +60,7 @@ static enum status resolve_unix(struct function_call *call) {
     const struct expr *expr = call->expr;
     uint8_t fsp = expr->arg_count == 0 ? 0 : function_fsp_of(expr->args[0]);
     if (fsp == 0)
-        function_type_int(call, 11);
+        function_type_int(call, 21);
     else
         call->expr->type = column_type_decimal((uint8_t)(11 + fsp), fsp);
     call->expr->coercibility = COERCE_NUMERIC;

@@ -541,6 +541,16 @@ enum status query_accesses(struct session *session, const struct query *query,
     return status;
 }
 
+static const struct result_column *
+with_table_types(struct plan_entry *entry, const struct result_column *columns, uint32_t count) {
+    struct result_column *typed = arena_array(&entry->arena, struct result_column, count);
+    for (uint32_t i = 0; i < count; i++) {
+        typed[i] = columns[i];
+        typed[i].type = bind_table_type(&entry->bound->query->items[i]);
+    }
+    return typed;
+}
+
 enum status query_describe(struct session *session, const struct query *query,
                            const struct result_column **columns_out, uint32_t *count_out) {
     struct plan_cache *cache = session->server->plans;
@@ -551,6 +561,8 @@ enum status query_describe(struct session *session, const struct query *query,
         const struct result_column *columns;
         exec_describe(entry->plan, &entry->arena, &columns, count_out);
         if (bound->kind == BOUND_QUERY && bound->query->into != NULL) *count_out = 0;
+        if (query->purpose == QUERY_TO_DEFINE_TABLE)
+            columns = with_table_types(entry, columns, *count_out);
         struct recorder copier;
         recorder_open(&copier, session->frame->arena, 0);
         copier.sink.columns(&copier.sink, columns, *count_out);

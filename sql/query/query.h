@@ -17,8 +17,9 @@
 /* Why a statement is bound. The purpose decides which privileges are checked. */
 enum query_purpose {
     QUERY_TO_RUN,
-    QUERY_TO_DEFINE_VIEW, /* The definers of the stored functions are checked too. */
-    QUERY_TO_LOCK_VIEW,   /* LOCK TABLES reads no row, and checks the view's tables itself. */
+    QUERY_TO_DEFINE_TABLE, /* query_describe gives the column types of CREATE TABLE .. SELECT. */
+    QUERY_TO_DEFINE_VIEW,  /* The definers of the stored functions are checked too. */
+    QUERY_TO_LOCK_VIEW,    /* LOCK TABLES reads no row, and checks the view's tables itself. */
 };
 
 /* A statement to bind, plan and execute, with its parameters and options. */
