@@ -408,7 +408,10 @@ static enum status bind_using(struct binder *binder, const struct ast_expr *ast,
     if (status == STATUS_OK && ast->kind == AST_EXPR_CHAR_USING) {
         status = bind_function(binder, "CHAR", args, ast->arg_count, &arg);
     }
-    return status == STATUS_OK ? bind_convert(binder, arg, collation, out) : status;
+    if (status == STATUS_OK) status = bind_convert(binder, arg, collation, out);
+    if (status == STATUS_OK && ast->kind == AST_EXPR_CHAR_USING)
+        (*out)->coercibility = COERCE_LITERAL;
+    return status;
 }
 
 static enum status bind_trim(struct binder *binder, const struct ast_expr *ast, struct expr **args,

@@ -6,7 +6,7 @@
  *     operands                     result
  *     same collation               that collation, with the stronger coercibility
  *     one is binary                binary, unless the other is stronger
- *     different character sets     Unicode if it is at least as strong, else the stronger one
+ *     different character sets     a superset if it is at least as strong, else the stronger one
  *                                  if the other is a constant, else an error
  *     same set, other collation    the stronger one; if equal, the _bin one, else COERCE_NONE
  *
@@ -61,15 +61,20 @@ static bool has_all_of_unicode(const struct charset *charset) {
     return is_unicode(charset) && charset->bytes_per_char_max == 4;
 }
 
+/* Returns whether `left` may impose its character set on an operand of equal coercibility. */
+static bool wins_tie(const struct charset *left, const struct charset *right) {
+    if (left->id == CHARSET_UTF8MB4 || left->id == CHARSET_UTF32) return true;
+    return right->id == CHARSET_ASCII || (is_unicode(left) && !is_unicode(right));
+}
+
 /* Returns whether `right` can be converted to the character set of `left` without loss, and the
  * coercibility of `left` is low enough to impose its character set. */
 static bool is_superset(const struct collation_mix *left, const struct collation_mix *right) {
     const struct charset *l = collation_charset(left->collation);
     const struct charset *r = collation_charset(right->collation);
     if (right->is_ascii) return true;
-    if (!is_unicode(l) || left->coercibility > right->coercibility) return false;
-    if (left->coercibility < right->coercibility) return true;
-    return !is_unicode(r) || (has_all_of_unicode(l) && !has_all_of_unicode(r));
+    if (left->coercibility == right->coercibility) return wins_tie(l, r);
+    return left->coercibility < right->coercibility && (is_unicode(l) || r->id == CHARSET_ASCII);
 }
 
 static bool mix_sets(struct collation_mix *mix, const struct collation_mix *next) {

@@ -2,7 +2,7 @@
 #include "sql/expr/json/args.h"
 
 static enum status resolve_text(struct function_call *call) {
-    function_set_text(call, UINT32_MAX / 4, COLLATION_UTF8MB4_BIN, COERCE_IMPLICIT);
+    function_set_text(call, UINT32_MAX / 4, COLLATION_UTF8MB4_BIN, COERCE_LITERAL);
     return STATUS_OK;
 }
 
