@@ -43,6 +43,38 @@ static struct expr *node_of_two(struct binder *binder, enum expr_kind kind, stru
 
 /* ---- comparison ---- */
 
+static bool is_stored(const struct expr *arg) {
+    return arg->kind == EXPR_COLUMN && arg->table != NULL && arg->table->base != NULL;
+}
+
+/* Prepares the comparison of a FLOAT(M,D) or DOUBLE(M,D) with a number (COERCE-4). Indexes, hash
+ * tables and shards compare exactly, so numbers that count as equal are cast to the same value.
+ * The evaluator handles a computed number that meets a constant, because the scale of a parameter
+ * is not known yet. */
+static void align_scales(struct arena *arena, struct expr **args) {
+    if (!column_kind_is_numeric(args[0]->type.kind) || !column_kind_is_numeric(args[1]->type.kind))
+        return;
+    const bool is_constant[] = {args[0]->flags & EXPR_STATEMENT_CONSTANT,
+                                args[1]->flags & EXPR_STATEMENT_CONSTANT};
+    const uint8_t scale = MAX(args[0]->type.scale, args[1]->type.scale);
+    for (uint32_t i = 0; i < 2; i++) {
+        struct expr *column = args[i], *other = args[1 - i];
+        if (column->kind != EXPR_COLUMN || column->type.kind != COLUMN_FLOAT ||
+            !coerce_is_fixed_real(column))
+            continue;
+        if (other->type.kind == COLUMN_FLOAT && other->type.scale == column->type.scale) return;
+        if (!is_constant[1 - i]) continue;
+        if (coerce_is_fixed_real(other)) other = coerce_round(arena, other, scale);
+        args[1 - i] = coerce_like_float(arena, other, &column->type);
+        return;
+    }
+    for (uint32_t i = 0; i < 2 && scale < DECIMAL_SCALE_MAX; i++) {
+        bool is_rounded = is_stored(args[i]) && args[i]->type.kind == COLUMN_DOUBLE;
+        if (coerce_is_fixed_real(args[i]) && !is_rounded && !is_constant[1 - i])
+            args[i] = coerce_round(arena, args[i], scale);
+    }
+}
+
 static enum status compare_scalars(struct binder *binder, enum program_op op, struct expr *left,
                                    struct expr *right, struct expr **out) {
     struct expr *expr = expr_new(binder->arena, EXPR_COMPARE, 2);
@@ -54,6 +86,7 @@ static enum status compare_scalars(struct binder *binder, enum program_op op, st
     enum status status = is_order ? spatial_refuse_args(&call) : STATUS_OK;
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 2);
     if (status != STATUS_OK) return status;
+    align_scales(binder->arena, expr->args);
     set_boolean_type(expr);
     if (op == PROGRAM_NULL_SAFE_EQ) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     *out = expr;

@@ -230,8 +230,23 @@ static enum status parse_number(const struct expr *expr, struct eval_context *co
     return status;
 }
 
+/* Evaluates the cast that coerce_like_float builds. */
+static struct value like_float(const struct column_type *type, const struct value *value) {
+    const struct value number = value_of_double(operand_to_double_quiet(value));
+    struct column_type wide = *type;
+    wide.kind = COLUMN_DOUBLE;
+    struct value stored;
+    bool fits =
+        value_convert(&number, &wide, NULL, NULL, &stored) == STATUS_OK && stored.d == number.d;
+    return fits && value_convert(&number, type, NULL, NULL, &stored) == STATUS_OK ? stored : number;
+}
+
 static enum status cast_to_number(const struct expr *expr, struct eval_context *context,
                                   const struct value *value, struct value *out) {
+    if (expr->type.kind == COLUMN_FLOAT && mode_of(expr) == CAST_COMPARED) {
+        *out = like_float(&expr->type, value);
+        return STATUS_OK;
+    }
     struct value number = *value;
     bool is_parsed = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
     enum status status = is_parsed ? parse_number(expr, context, &number) : STATUS_OK;

@@ -118,6 +118,17 @@ struct expr *coerce_bits(struct arena *arena, struct expr *arg) {
     return operand_is_parsed(arg) ? coerce_cast(arena, arg, &bits) : arg;
 }
 
+struct expr *coerce_like_float(struct arena *arena, struct expr *arg,
+                               const struct column_type *type) {
+    return expr_fold(arena, cast_of(arena, arg, type, CAST_COMPARED));
+}
+
+struct expr *coerce_round(struct arena *arena, struct expr *arg, uint8_t scale) {
+    struct column_type type = column_type_double();
+    type.scale = scale;
+    return expr_fold(arena, cast_of(arena, arg, &type, CAST_QUIET));
+}
+
 struct expr *coerce_branch_condition(struct arena *arena, struct expr *arg) {
     return arg->type.kind == COLUMN_JSON ? coerce_number(arena, arg) : arg;
 }

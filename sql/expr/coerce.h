@@ -9,6 +9,8 @@
  *       ER_CANT_AGGREGATE_2COLLATIONS (1267).
  *   (COERCE-2) Numbers of all types compare with each other directly. Only other values are cast.
  *   (COERCE-3) A constant operand is cast rather than a column, so that indexes stay usable.
+ *   (COERCE-4) The comparison operators compare a FLOAT(M,D) or DOUBLE(M,D) with another number of
+ *       fixed scale at the larger of the two scales. As in MySQL, IN lists and BETWEEN do not.
  */
 #ifndef SQL_EXPR_COERCE_H
 #define SQL_EXPR_COERCE_H
@@ -22,6 +24,16 @@ struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct col
  * CAST_STORED or CAST_STORED_STRICT. */
 struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct column_type *type,
                           struct slice column, enum cast_mode mode);
+/* Returns whether the type of `arg` is FLOAT(M,D) or DOUBLE(M,D). */
+static inline bool coerce_is_fixed_real(const struct expr *arg) {
+    return column_kind_is_real(arg->type.kind) && arg->type.scale < SCALE_NOT_FIXED;
+}
+/* Returns a cast that gives a number the rounding error of a FLOAT(M,D) column, if the number has at
+ * most D decimals. Other numbers pass unchanged. */
+struct expr *coerce_like_float(struct arena *arena, struct expr *arg,
+                               const struct column_type *type);
+/* Returns a cast that rounds a floating-point number to a DOUBLE with `scale` decimals. */
+struct expr *coerce_round(struct arena *arena, struct expr *arg, uint8_t scale);
 /* Returns a cast of a local date or datetime to the UTC value that a TIMESTAMP column would store.
  */
 struct expr *coerce_to_utc(struct arena *arena, struct expr *arg);

@@ -8,9 +8,12 @@
  *   (EVAL-1) Division by zero gives NULL. Under ERROR_FOR_DIVISION_BY_ZERO it also warns, or fails
  *       if the statement writes in strict mode.
  */
+#include <math.h>
+
 #include "base/meter.h"
 #include "base/work_budget.h"
 #include "sql/expr/bits.h"
+#include "sql/expr/coerce.h"
 #include "sql/expr/in_set.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
@@ -200,6 +203,16 @@ static int order_satisfies(enum program_op op, int order) {
     UNREACHABLE();
 }
 
+/* Returns whether a number and a FLOAT(M,D) or DOUBLE(M,D) differ by less than half a unit of their
+ * last decimal (COERCE-4). */
+static bool are_equal_at_scale(const struct expr *expr, const struct value *a,
+                               const struct value *b) {
+    if (!coerce_is_fixed_real(expr->args[0]) && !coerce_is_fixed_real(expr->args[1])) return false;
+    const uint8_t scale = MAX(a->scale, b->scale);
+    return scale < SCALE_NOT_FIXED &&
+           fabs(operand_to_double_quiet(a) - operand_to_double_quiet(b)) < 0.5 / pow(10, scale);
+}
+
 enum status expr_eval_compare(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
     struct value a, b;
@@ -212,8 +225,8 @@ enum status expr_eval_compare(const struct expr *expr, struct eval_context *cont
         *out = value_of_truth(is_safe ? both : -1);
         return STATUS_OK;
     }
-    int order;
-    status = order_of(expr, context, &a, &b, &order);
+    int order = 0;
+    if (!are_equal_at_scale(expr, &a, &b)) status = order_of(expr, context, &a, &b, &order);
     if (status == STATUS_OK) *out = value_of_truth(order_satisfies(expr->operation, order));
     return status;
 }
@@ -389,10 +402,12 @@ enum status expr_report_division_by_zero(struct eval_context *context) {
     return is_reported ? expr_warn_or_fail(context, ER_DIVISION_BY_ZERO) : STATUS_OK;
 }
 
-/* Gives a DOUBLE result the scale of the expression's type, which decides how it is printed. */
-static void fix_places(const struct expr *expr, struct value *result) {
+/* Gives a DOUBLE result the scale of the expression's type, which decides how it is printed and
+ * compared. The type of a DECIMAL parameter has the largest scale, so the values decide then. */
+static void fix_places(const struct expr *expr, uint8_t operand_scale, struct value *result) {
     bool is_real = expr->type.kind == COLUMN_DOUBLE && result->kind == VALUE_DOUBLE;
-    if (is_real) result->scale = expr->type.scale;
+    if (is_real)
+        result->scale = expr->type.scale == DECIMAL_SCALE_MAX ? operand_scale : expr->type.scale;
 }
 
 /* Returns whether a DECIMAL division needs more places than value_arithmetic gives, because
@@ -417,6 +432,7 @@ static enum status divide_long(struct eval_context *context, const struct value 
 enum status expr_eval_arithmetic(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct value result, next;
+    uint8_t scale = 0;
     if (column_kind_is_string(expr->type.kind)) return bits_eval(expr, context, out);
     enum status status = expr_eval(expr->args[0], context, &result);
     for (uint32_t i = 1; i < expr->arg_count && status == STATUS_OK; i++) {
@@ -428,9 +444,10 @@ enum status expr_eval_arithmetic(const struct expr *expr, struct eval_context *c
                      : value_arithmetic((enum arithmetic_op)expr->operation, &left, &next,
                                         context->arena, &result);
         if (status != STATUS_OK) status = report_arithmetic(expr, context, status);
+        scale = MAX(i == 1 ? left.scale : scale, next.scale);
     }
     if (status != STATUS_OK) return status;
-    fix_places(expr, &result);
+    fix_places(expr, scale, &result);
     *out = result;
     return STATUS_OK;
 }
@@ -441,7 +458,7 @@ enum status expr_eval_negate(const struct expr *expr, struct eval_context *conte
     enum status status = expr_eval(expr->args[0], context, &a);
     if (status != STATUS_OK) return status;
     status = report_arithmetic(expr, context, value_negate(&a, context->arena, out));
-    fix_places(expr, out);
+    fix_places(expr, a.scale, out);
     return status;
 }
 

@@ -96,7 +96,7 @@ enum cast_mode {
     CAST_WARNING,
     /* A cast for comparison with a date or time. An invalid value is replaced by a nearby or zero
      * date, so that it can still be compared (CAST-2). For comparison with an integer, '' is 0
-     * without a warning. */
+     * without a warning. coerce_like_float describes the cast to FLOAT. */
     CAST_COMPARED,
     /* A cast of a constant string for comparison with a date. An invalid date raises ER_WRONG_VALUE
      * (1525). */

@@ -187,12 +187,20 @@ static bool may_divide_by_zero(const struct expr *expr, const struct expr_progra
 
 /* ---- other operations ---- */
 
+/* Returns whether comparing the operand may need a tolerance, which shards lack (COERCE-4). */
+static bool needs_tolerance(const struct expr *arg, const struct expr_program *program) {
+    return coerce_is_fixed_real(arg) && arg->kind != EXPR_COLUMN && !is_parameter(arg, program);
+}
+
 static enum status emit_binary(const struct expr *expr, struct expr_program *program,
                                program_operand *operand_out) {
     struct program_builder *builder = program->builder;
     program_operand operands[2];
     if (expr->places != PLACES_OF_TYPE) return STATUS_UNSUPPORTED;
     if (may_divide_by_zero(expr, program)) return STATUS_UNSUPPORTED;
+    if (expr->kind == EXPR_COMPARE &&
+        (needs_tolerance(expr->args[0], program) || needs_tolerance(expr->args[1], program)))
+        return STATUS_UNSUPPORTED;
     /* Shards need the escape character as a constant. */
     if (expr->kind == EXPR_LIKE && expr->arg_count > 2) return STATUS_UNSUPPORTED;
     if (expr->kind == EXPR_LIKE && !is_like_pushed(expr, program)) return STATUS_UNSUPPORTED;
