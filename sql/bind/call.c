@@ -218,6 +218,9 @@ static enum status resolve_aggregate(struct binder *binder, struct scope *owner,
     uint16_t kind = aggregate->function->kind;
     bool refuses_geometry = kind >= AGGREGATE_KIND_SUM && kind <= AGGREGATE_KIND_MAX;
     enum status status = refuses_geometry ? spatial_refuse_args(&call) : STATUS_OK;
+    /* As in MySQL, SUM and AVG with DISTINCT do not report strings that are no numbers. */
+    if (aggregate->is_distinct && (kind == AGGREGATE_KIND_SUM || kind == AGGREGATE_KIND_AVG))
+        node->args[0] = coerce_number_quiet(binder->arena, node->args[0]);
     if (status == STATUS_OK) status = aggregate->function->resolve(&call);
     if (status != STATUS_OK) return status;
     aggregate->args = node->args;

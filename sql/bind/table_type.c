@@ -12,12 +12,15 @@
 #define VARCHAR_CHARS_MAX        512
 #define DOUBLE_LENGTH            22
 
+static bool is_ifnull(const struct expr *expr) {
+    return expr->kind == EXPR_COALESCE && expr->operation != 0;
+}
+
 static bool becomes_int(const struct expr *expr) {
     const uint32_t length = expr->type.length;
     if (expr->kind == EXPR_CONSTANT && expr->origin != NULL) expr = expr->origin;
     /* IFNULL and aggregates keep the type that they compute in. */
-    bool keeps_type = (expr->kind == EXPR_COALESCE && expr->operation != 0) ||
-                      (expr->kind == EXPR_SLOT && expr->origin != NULL);
+    bool keeps_type = is_ifnull(expr) || (expr->kind == EXPR_SLOT && expr->origin != NULL);
     if (length == 0 || keeps_type) return false;
     if (expr->arg_count == 0) return length <= INT_LITERAL_DIGITS_MAX;
     bool is_literal = expr->kind == EXPR_NEGATE && expr->args[0]->kind == EXPR_CONSTANT;
@@ -38,7 +41,14 @@ struct column_type bind_table_type(const struct bound_item *item) {
         if (expr != NULL && !is_stored && becomes_int(expr)) type.kind = COLUMN_INT;
         type.length = 0;
     }
+    if (expr != NULL && expr->subquery != NULL && item->type.kind == COLUMN_INT)
+        type.kind = COLUMN_BIGINT;
     if (expr == NULL || expr->kind == EXPR_COLUMN || expr->kind == EXPR_SLOT) return type;
+    if (column_kind_is_integer(type.kind) && type.kind < COLUMN_INT && !is_ifnull(expr)) {
+        type.kind = COLUMN_INT;
+        type.length = 0;
+    }
+    if (type.kind == COLUMN_MEDIUMTEXT) type.kind = COLUMN_LONGTEXT;
     if (type.kind == COLUMN_DOUBLE && type.scale < SCALE_NOT_FIXED)
         type.length = MAX(type.length, (uint32_t)DOUBLE_LENGTH);
     bool is_varying = type.kind == COLUMN_VARCHAR || type.kind == COLUMN_VARBINARY;

@@ -145,9 +145,8 @@ MUST_USE enum status exec_report_failure(struct execution *execution, enum statu
 /* Reports ER_DATA_OUT_OF_RANGE (1690), naming the arithmetic that was pushed to the shards, if any.
  */
 void exec_report_pushed_overflow(struct execution *execution);
-/* Returns whether an expression has raised an error without failing. In strict mode a bad
- * conversion only records its error and evaluation goes on (sql/expr/cast.c), so callers check this
- * before they write rows. */
+/* Returns whether an expression has raised an error without failing. In strict mode a result that
+ * is too long only records its error (FUNCTION-READ-2), so callers check this before they write. */
 static inline bool exec_has_deferred_error(const struct execution *execution) {
     return execution->eval->diagnostics->error.number != 0;
 }

@@ -1,7 +1,7 @@
 /* aggregate.c: accumulation, merging and results of aggregate functions.
  *
  * Integers are summed exactly in 128 bits, and decimals in 65 digits. Doubles are summed in the
- * order of arrival. Strings and JSON arrive as numbers, because sql/function/aggregates.c casts them.
+ * order of arrival. Strings and JSON arrive as numbers, because the binder casts them.
  *
  * STD and VARIANCE update the mean and the sum of squared deviations with each value, which avoids
  * catastrophic cancellation (Welford, "Note on a Method for Calculating Corrected Sums of Squares

@@ -8,6 +8,7 @@
 
 #include "row/text/collation.h"
 #include "sql/expr/coerce.h"
+#include "sql/expr/operand.h"
 
 bool bits_is_string(const struct expr *arg) {
     return coerce_is_text(arg) && arg->type.collation == COLLATION_BINARY;
@@ -62,10 +63,9 @@ static enum status eval_shift(const struct expr *expr, struct eval_context *cont
     *out = value_null();
     enum status status = expr_eval(expr->args[1], context, &count);
     if (status != STATUS_OK || value_is_null(&count)) return status;
-    status = value_to_uint(&count, &bits);
     /* A negative count acts as a huge unsigned one. */
-    bool is_negative = status == STATUS_OUT_OF_RANGE;
-    if (is_negative) bits = UINT64_MAX;
+    status = operand_to_bits(expr->args[1], context, &count, &bits);
+    if (status != STATUS_OK) return status;
     uint8_t *shifted = arena_alloc_zeroed(context->arena, bytes.size);
     if (expr->operation == ARITHMETIC_SHIFT_LEFT)
         shift_left(bytes, bits, shifted);

@@ -248,8 +248,9 @@ static enum status cast_to_number(const struct expr *expr, struct eval_context *
         return STATUS_OK;
     }
     struct value number = *value;
-    bool is_parsed = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
-    enum status status = is_parsed ? parse_number(expr, context, &number) : STATUS_OK;
+    bool may_report =
+        (value->kind == VALUE_STRING || value->kind == VALUE_JSON) && mode_of(expr) != CAST_QUIET;
+    enum status status = may_report ? parse_number(expr, context, &number) : STATUS_OK;
     if (status != STATUS_OK) return status;
     const struct column_type type = expr_cast_target(expr);
     status = value_convert(&number, &type, NULL, context->arena, out);

@@ -112,6 +112,11 @@ struct expr *coerce_number(struct arena *arena, struct expr *arg) {
                                                                 : arg;
 }
 
+struct expr *coerce_number_quiet(struct arena *arena, struct expr *arg) {
+    const struct column_type real = column_type_double();
+    return coerce_is_text(arg) ? cast_of(arena, arg, &real, CAST_QUIET) : arg;
+}
+
 struct expr *coerce_bits(struct arena *arena, struct expr *arg) {
     const struct column_type bits = column_type_bigint(COLUMN_UNSIGNED);
     if (arg->type.kind == COLUMN_DECIMAL) return reporting_cast(arena, arg, &bits, CAST_WARNING);

@@ -28,8 +28,8 @@ struct expr *coerce_store(struct arena *arena, struct expr *arg, const struct co
 static inline bool coerce_is_fixed_real(const struct expr *arg) {
     return column_kind_is_real(arg->type.kind) && arg->type.scale < SCALE_NOT_FIXED;
 }
-/* Returns a cast that gives a number the rounding error of a FLOAT(M,D) column, if the number has at
- * most D decimals. Other numbers pass unchanged. */
+/* Returns a cast that gives a number the rounding error of a FLOAT(M,D) column, if the number has
+ * at most D decimals. Other numbers pass unchanged. */
 struct expr *coerce_like_float(struct arena *arena, struct expr *arg,
                                const struct column_type *type);
 /* Returns a cast that rounds a floating-point number to a DOUBLE with `scale` decimals. */
@@ -39,6 +39,8 @@ struct expr *coerce_round(struct arena *arena, struct expr *arg, uint8_t scale);
 struct expr *coerce_to_utc(struct arena *arena, struct expr *arg);
 /* Casts a string, JSON, ENUM or SET to DOUBLE, for arithmetic. Other types are unchanged. */
 struct expr *coerce_number(struct arena *arena, struct expr *arg);
+/* Casts a string to DOUBLE without reporting a failure. Other types are unchanged. */
+struct expr *coerce_number_quiet(struct arena *arena, struct expr *arg);
 /* Casts a string, JSON or DECIMAL to BIGINT UNSIGNED, for a bit operation. */
 struct expr *coerce_bits(struct arena *arena, struct expr *arg);
 /* Prepares the condition of IF or WHEN. These read JSON as a number, while WHERE and the logical

@@ -444,7 +444,8 @@ enum status expr_eval_arithmetic(const struct expr *expr, struct eval_context *c
                      : value_arithmetic((enum arithmetic_op)expr->operation, &left, &next,
                                         context->arena, &result);
         if (status != STATUS_OK) status = report_arithmetic(expr, context, status);
-        scale = MAX(i == 1 ? left.scale : scale, next.scale);
+        if (i == 1) scale = left.scale;
+        scale = MAX(scale, next.scale);
     }
     if (status != STATUS_OK) return status;
     fix_places(expr, scale, &result);

@@ -143,8 +143,9 @@ struct expr {
     uint8_t places; /* enum expr_places */
     /* The meaning depends on the kind. It is an enum program_op for COMPARE, an enum arithmetic_op
      * for ARITHMETIC, the escape character for LIKE, and an enum cast_mode for CAST. It is 1 for
-     * the COALESCE of IFNULL, for a boolean CONSTANT or SLOT, and for a PARAMETER that replaces a literal of the SQL text.
-     * RAND(n) keeps the number of its generator state here, and MATCH the number of its search. */
+     * the COALESCE of IFNULL, for a boolean CONSTANT or SLOT, and for a PARAMETER that replaces a
+     * literal of the SQL text. RAND(n) keeps the number of its generator state here, and MATCH
+     * the number of its search. */
     uint16_t operation;
     uint16_t collation; /* the collation in which comparisons, LIKE and string functions work */
     uint32_t arg_count;

@@ -4,8 +4,8 @@
  * ER_TRUNCATED_WRONG_VALUE and 1366 is ER_TRUNCATED_WRONG_VALUE_FOR_FIELD:
  *
  *     target    '12abc'   'abc'   ''     exceptions
- *     DOUBLE    1292      1292    none   A TEXT or BLOB column causes no report.
- *     integer   1292      1292    1292   Likewise, and neither does '1.5' in any column.
+ *     DOUBLE    1292      1292    none   Some sources cause no report (is_exempt).
+ *     integer   1292      1292    1292   Neither do user variables, or '1.5' in a column.
  *     DECIMAL   1292      1366    1366   A constant always causes 1292.
  */
 #include "sql/expr/operand.h"
@@ -27,8 +27,34 @@ enum status operand_report_json(const struct expr *source, struct eval_context *
                              name, (long)MAX(context->diagnostics->row_number, 1u));
 }
 
-static bool is_blob_column(const struct expr *source) {
-    return source != NULL && source->kind == EXPR_COLUMN && column_kind_is_blob(source->type.kind);
+static bool is_exempt_function(const struct function *function) {
+    static const char *const names[] = {"ADDDATE", "ADDTIME",  "ANY_VALUE", "DATE_ADD", "DATE_SUB",
+                                        "DAYNAME", "GREATEST", "LEAST",     "SUBDATE",  "SUBTIME"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (strcmp(function->name, names[i]) == 0) return true;
+    return false;
+}
+
+/* Returns whether MySQL reads this expression's strings as numbers without a report. The choice
+ * follows no principle, but statements that succeed on MySQL must succeed here too. */
+static bool is_exempt(const struct expr *source) {
+    if (source == NULL) return false;
+    if (source->kind == EXPR_CONSTANT && source->origin != NULL) source = source->origin;
+    if (!operand_is_parsed(source)) return true; /* a branch of CASE that is no string */
+    switch ((enum expr_kind)source->kind) {
+    case EXPR_COLUMN: return column_kind_is_blob(source->type.kind);
+    case EXPR_SLOT:
+    case EXPR_COALESCE:
+    case EXPR_ARITHMETIC:
+    case EXPR_BIT_NOT: return true;
+    case EXPR_CALL: return is_exempt_function(source->function);
+    case EXPR_CAST: return source->operation == CAST_QUIET && is_exempt(source->args[0]);
+    case EXPR_CASE:
+        for (uint32_t i = 1; i < source->arg_count; i += 2)
+            if (!is_exempt(source->args[i])) return false;
+        return is_exempt(source->args[source->arg_count - 1]);
+    default: return false;
+    }
 }
 
 bool operand_is_blank(const struct value *value) {
@@ -67,7 +93,7 @@ static enum status bits_of_string(const struct expr *source, struct eval_context
     double number;
     if (status == STATUS_TRUNCATED && source->kind == EXPR_COLUMN)
         status = value_to_double(value, &number);
-    if (status == STATUS_OK || is_blob_column(source)) return STATUS_OK;
+    if (status == STATUS_OK || source->kind == EXPR_VARIABLE || is_exempt(source)) return STATUS_OK;
     return expr_report_truncated(context, "INTEGER", value);
 }
 
@@ -94,13 +120,17 @@ enum status operand_to_int(const struct expr *source, struct eval_context *conte
     return status;
 }
 
+bool operand_is_uint(const struct value *value, uint64_t *out) {
+    return !value_is_null(value) && value_to_uint(value, out) == STATUS_OK;
+}
+
 /* ---- other numbers ---- */
 
 enum status operand_to_double(const struct expr *source, struct eval_context *context,
                               const struct value *value, double *out) {
     if (value_to_double(value, out) == STATUS_OK) return STATUS_OK;
     if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_DOUBLE);
-    if (is_blob_column(source) || operand_is_blank(value)) return STATUS_OK;
+    if (is_exempt(source) || operand_is_blank(value)) return STATUS_OK;
     return expr_report_truncated(context, "DOUBLE", value);
 }
 

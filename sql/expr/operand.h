@@ -34,6 +34,9 @@ MUST_USE enum status operand_to_bits(const struct expr *source, struct eval_cont
 MUST_USE enum status operand_to_truth(const struct expr *source, struct eval_context *context,
                                       const struct value *value, int *out);
 
+/* Returns whether the value is an unsigned integer, for a caller that has an error of its own. */
+MUST_USE bool operand_is_uint(const struct value *value, uint64_t *out);
+
 /* These report nothing. Use them only for a value that is already a number, or to derive a type
  * from a constant that is converted again at execution. */
 int64_t operand_to_int_quiet(const struct value *value);

@@ -38,8 +38,7 @@ static enum status clock_value(const struct expr *expr, struct eval_context *con
     CHECK(status == STATUS_OK); /* The system clock is before the year 10000. */
     if (expr->type.kind == COLUMN_TIME)
         return function_time_result(expr, context, local_us % US_PER_DAY, out);
-    else
-        *out = function_date_time_result(expr, packed);
+    *out = function_date_time_result(expr, packed);
     return STATUS_OK;
 }
 

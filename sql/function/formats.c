@@ -527,7 +527,6 @@ static enum status eval_str_to_date(const struct expr *expr, struct eval_context
     if (expr->type.kind == COLUMN_TIME) {
         int64_t seconds = ((int64_t)t->hour * 60 + t->minute) * 60 + t->second;
         return function_time_result(expr, context, seconds * US_PER_SECOND + t->microsecond, out);
-        return STATUS_OK;
     }
     int64_t packed = temporal_pack(t);
     if (!temporal_date_legal(packed, context->temporal_flags)) {

@@ -362,24 +362,49 @@ static enum status eval_rand(const struct expr *expr, struct eval_context *conte
 
 /* ---- GREATEST and LEAST ---- */
 
-/* Resolves GREATEST and LEAST. If the arguments mix only dates and strings, all of them are
- * compared as dates. */
+/* Replaces an argument by its text in the form of the date type, so that it sorts among dates. A
+ * value that is no date is reported, and keeps its own text. */
+static enum status date_or_text(const struct function_call *call, const struct column_type *type,
+                                struct expr **arg_io) {
+    struct expr *text = coerce_is_text(*arg_io)
+                            ? *arg_io
+                            : coerce_text(call->arena, *arg_io, call->connection_collation);
+    *arg_io = coerce_cast(call->arena, text, type);
+    if ((*arg_io)->kind == EXPR_CONSTANT) return STATUS_OK;
+    struct function_call either = *call;
+    either.expr = expr_new(call->arena, EXPR_COALESCE, 2);
+    either.expr->args[0] = *arg_io;
+    either.expr->args[1] = text;
+    expr_inherit(either.expr);
+    *arg_io = either.expr;
+    return coerce_function_common(&either);
+}
+
+static bool is_date(uint8_t kind) {
+    return kind == COLUMN_DATE || kind == COLUMN_DATETIME || kind == COLUMN_TIMESTAMP;
+}
+
+/* Resolves GREATEST and LEAST. If one argument is a date, all are compared as dates. */
 static enum status resolve_extreme(struct function_call *call) {
     struct expr **args = call->expr->args;
-    struct column_type type = {.collation = COLLATION_BINARY};
-    bool has_text = false, has_other = false;
+    struct column_type type = {.kind = COLUMN_NULL, .collation = COLLATION_BINARY};
+    bool has_other = false;
     for (uint32_t i = 0; i < call->expr->arg_count; i++) {
         const struct column_type *own = &args[i]->type;
-        bool is_date = own->kind == COLUMN_DATE, is_text = column_kind_is_string(own->kind);
-        bool is_moment = own->kind == COLUMN_DATETIME || own->kind == COLUMN_TIMESTAMP;
-        has_text |= is_text;
-        has_other |= !is_date && !is_moment && !is_text && own->kind != COLUMN_NULL;
-        if (is_date && type.kind == 0) type.kind = COLUMN_DATE;
-        if (is_moment) type.kind = COLUMN_DATETIME;
-        if (is_moment) type.scale = MAX(type.scale, own->scale);
+        has_other |= !is_date(own->kind);
+        if (!is_date(own->kind)) continue;
+        if (type.kind != COLUMN_DATETIME)
+            type.kind = own->kind == COLUMN_DATE ? COLUMN_DATE : COLUMN_DATETIME;
+        type.scale = MAX(type.scale, own->scale);
     }
-    for (uint32_t i = 0; i < call->expr->arg_count && has_text && !has_other; i++) {
-        if (type.kind != 0) args[i] = coerce_cast(call->arena, args[i], &type);
+    for (uint32_t i = 0; i < call->expr->arg_count && has_other && is_date(type.kind); i++) {
+        const uint8_t kind = args[i]->type.kind;
+        enum status status = STATUS_OK;
+        if (is_date(kind))
+            args[i] = coerce_cast(call->arena, args[i], &type);
+        else if (kind != COLUMN_NULL && kind != COLUMN_TIME)
+            status = date_or_text(call, &type, &args[i]);
+        if (status != STATUS_OK) return status;
     }
     return coerce_function_common(call);
 }

@@ -62,8 +62,8 @@ void function_type_temporal(struct function_call *call, enum column_kind kind, u
 /* Returns a packed date-time as a value of the call's result type, truncated to that type's
  * precision. */
 struct value function_date_time_result(const struct expr *expr, int64_t packed);
-/* Converts microseconds to the call's type, TIME or string. A value out of range is clamped, with the
- * warning ER_TRUNCATED_WRONG_VALUE (1292). */
+/* Converts microseconds to the call's type, TIME or string. A value out of range is clamped, with
+ * the warning ER_TRUNCATED_WRONG_VALUE (1292). */
 MUST_USE enum status function_time_result(const struct expr *expr, struct eval_context *context,
                                           int64_t us, struct value *out);
 /* Appends the date-time or TIME to `out` according to a DATE_FORMAT format string. Returns false if

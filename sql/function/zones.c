@@ -56,9 +56,17 @@ static enum status eval_from_unix(const struct expr *expr, struct eval_context *
     return STATUS_OK;
 }
 
+static bool is_invalid_date(const struct expr *arg) {
+    struct temporal_parsed parsed;
+    return arg->kind == EXPR_CONSTANT && arg->value.kind == VALUE_STRING &&
+           temporal_parse_date_time(value_slice(&arg->value), FSP_MAX, 0, &parsed) ==
+               STATUS_INVALID;
+}
+
 static enum status resolve_unix(struct function_call *call) {
     const struct expr *expr = call->expr;
     uint8_t fsp = expr->arg_count == 0 ? 0 : function_fsp_of(expr->args[0]);
+    if (expr->arg_count > 0 && is_invalid_date(expr->args[0])) fsp = FSP_MAX;
     if (fsp == 0)
         function_type_int(call, 21);
     else

@@ -14,7 +14,8 @@
  *       size. So is a range that covers all conditions of a one-table statement without LIMIT,
  *       because it costs at most a fifth more than the best path.
  *   (RANGE-2) The pattern of a LIKE over long strings has a class too. A pattern that may be very
- *       slow is evaluated in the SQL daemon, which can yield, and not in the shards.
+ *       slow is evaluated in the SQL daemon, which can yield, and not in the shards. So is a
+ *       division by a parameter that is zero, which only the SQL daemon can report.
  *   (RANGE-3) If the selectivity of a table's conditions decided for or against a skip scan
  *       (plan/skip.c), that selectivity has a class. The ranges of a skip scan are known only at
  *       execution. */

@@ -42,8 +42,8 @@ static void scan_columns(struct planner *planner, struct plan_scan *scan) {
     }
 }
 
-/* Returns whether the shards can evaluate a condition or number. It is compiled into a throwaway program,
- * so that a rejected condition leaves no instructions in the scan's real one. */
+/* Returns whether the shards can evaluate a condition or number. It is compiled into a throwaway
+ * program, so that a rejected condition leaves no instructions in the scan's real one. */
 bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr) {
     if (!rule_is_on(planner, RULE_CONDITION_PUSHDOWN)) return false;
     struct program_builder builder;

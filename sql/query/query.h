@@ -14,7 +14,8 @@
 
 /* ---- query.c ---- */
 
-/* Why a statement is bound. The purpose decides which privileges are checked. */
+/* Why a statement is bound. The purpose decides which privileges are checked, and which types are
+ * described. */
 enum query_purpose {
     QUERY_TO_RUN,
     QUERY_TO_DEFINE_TABLE, /* query_describe gives the column types of CREATE TABLE .. SELECT. */

@@ -9,6 +9,7 @@
  * handler can catch a KILL or a commit with an unknown outcome.
  */
 #include "row/text/collation.h"
+#include "sql/expr/operand.h"
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
@@ -160,8 +161,7 @@ static enum status set_item(struct routine_run *run, const struct ast_diagnostic
     if (status != STATUS_OK) return status;
     if (item->item == AST_ITEM_MYSQL_ERRNO) {
         uint64_t number = 0;
-        bool is_legal = !value_is_null(&value) && value_to_uint(&value, &number) == STATUS_OK &&
-                        number > 0 && number <= UINT16_MAX;
+        bool is_legal = operand_is_uint(&value, &number) && number > 0 && number <= UINT16_MAX;
         if (!is_legal) return refuse_value(run, "MYSQL_ERRNO", &value);
         condition->number = (uint16_t)number;
         return STATUS_OK;
@@ -273,8 +273,7 @@ static enum status wanted_condition(struct routine_run *run, const struct diagno
     uint64_t number = 0;
     enum status status = evaluate(run, &routine_step_now(run)->fragment, &value);
     if (status != STATUS_OK) return status;
-    bool is_there = !value_is_null(&value) && value_to_uint(&value, &number) == STATUS_OK &&
-                    number >= 1 && number <= from->count;
+    bool is_there = operand_is_uint(&value, &number) && number >= 1 && number <= from->count;
     *out = is_there ? &from->conditions[number - 1] : NULL;
     if (!is_there)
         diagnostics_warn(&run->diagnostics, CONDITION_ERROR, ER_DA_INVALID_CONDITION_NUMBER);
