@@ -39,6 +39,7 @@ RULES = {
     "must-use": "a function that returns enum status and is declared without MUST_USE",
     "malloc": "malloc and its kin outside io/, server/, sim/ and tests/",
     "charged": "a session allocates from its server's source, which no account is charged for: use session_source",
+    "conversion": "a conversion or a warning that bypasses strict mode: use sql/expr/operand.h or expr_warn_or_fail",
     "threads": "atomics or threads outside io/ and server/",
     "world": "a clock, socket, file, sleep or random call outside io/, server/, sim/ and tests/",
     "errno": "errno outside io/, server/, sim/ and tests/",
@@ -106,6 +107,13 @@ THREAD_HEADER = re.compile(r"#\s*include\s*<(stdatomic|pthread|threads)\.h>")
 LATER = re.compile(r"\b(TODO|FIXME|XXX|HACK|(?i:for now|not implemented yet))\b")
 TYPEDEF = re.compile(r"\btypedef\s+(struct|union|enum)\b(\s+\w+)?\s*(\{|\2\s*;)")
 ERRNO = re.compile(r"\berrno\b")
+
+# In the folders that evaluate expressions, only CONVERTERS may call the conversions of row/type/ (OPERAND-1).
+EVALUATORS = ("sql/expr/", "sql/function/", "sql/exec/", "sql/routine/")
+CONVERTERS = {"sql/expr/operand.c", "sql/expr/cast.c", "sql/function/date_args.c"}
+RAW_CONVERSION = calls_of("value_truth value_bits value_to_int value_to_uint value_to_double value_to_decimal")
+LENIENT_WARNING = re.compile(r"\bdiagnostics_warn\w*\([^;]*\bER_(TRUNCATED_WRONG_VALUE|WARN_DATA_OUT_OF_RANGE|DIVISION_BY_ZERO|"
+                             r"INVALID_JSON_VALUE_FOR_CAST|DATETIME_FUNCTION_OVERFLOW|WRONG_VALUE_FOR_TYPE)")
 
 # All of storage/ reads these fields, but only the named file may write them.
 PARTS = {"storage/state/times.h": re.compile(r"\btimes(?:\.|->)\w+\s*(?:[-+|&]?=(?!=)|\+\+|--)"),
@@ -367,6 +375,10 @@ def check_words(source):
         yield from found(source, "sleep", SLEEP_CALL, source.bare)
     if source.path != "sql/session/memory.c":
         yield from found(source, "charged", UNCHARGED, source.bare)
+    if source.path.startswith(EVALUATORS):
+        yield from found(source, "conversion", LENIENT_WARNING, source.bare)
+        if source.path not in CONVERTERS:
+            yield from found(source, "conversion", RAW_CONVERSION, source.bare)
     yield from found(source, "typedef", TYPEDEF, source.bare)
     yield from found(source, "later", LATER, source.text)
     for part, written in PARTS.items():
