@@ -36,7 +36,7 @@ COLUMNS = {
     "json_list": ("JSON", "'[1]'"),
     "absent": ("VARCHAR(30)", "NULL"),
 }
-OPERANDS = [*COLUMNS, "5", "1.5", "'abc'", "''", "'12'", "'1.5'", "'2024-02-30'", "CONCAT(word)"]
+OPERANDS = [*COLUMNS, "0", "5", "1.5", "'abc'", "''", "'12'", "'1.5'", "'2024-02-30'", "CONCAT(word)", "IFNULL(word,0)"]
 
 
 def calls(names, arguments="x"):
@@ -70,12 +70,12 @@ AGGREGATES = [
     *(f"{call} OVER ()" for call in calls("SUM AVG STD BIT_XOR FIRST_VALUE")),
 ]
 
-# The statements, as name: (text, expressions). Each one writes to column r, or is a query.
+# The statements, as name: (text, a query that counts the values or rows that are left, expressions).
 STATEMENTS = {
-    "set": ("UPDATE t SET r = {}", OPERATORS + FUNCTIONS),
-    "where": ("UPDATE t SET r = 1 WHERE {}", OPERATORS),
-    "insert": ("REPLACE INTO u SELECT 1, {} FROM t", AGGREGATES),
-    "select": ("SELECT {} FROM t", OPERATORS + FUNCTIONS + AGGREGATES),
+    "set": ("UPDATE t SET r = {}", "SELECT COUNT(r) FROM t", OPERATORS + FUNCTIONS),
+    "where": ("DELETE FROM t WHERE {}", "SELECT COUNT(*) FROM t", OPERATORS),
+    "insert": ("INSERT INTO u SELECT 1, {} FROM t", "SELECT COUNT(r) FROM u", AGGREGATES),
+    "select": ("SELECT {} FROM t", None, OPERATORS + FUNCTIONS + AGGREGATES),
 }
 
 SETUP = [

@@ -7,6 +7,7 @@ foreach script : [
     'benchmarks.py',
     'catchup.py',
     'console.py',
+    'conversions.sh',
     'differential.sh',
     'elastic.py',
     'ends.py',
