@@ -82,7 +82,7 @@ static enum status to_integer(const struct conversion *c, struct value *out) {
 /* Rounds to the scale of a FLOAT(M,D) or DOUBLE(M,D) column. Without a scale, returns `d`. */
 static double real_round(const struct column_type *type, double d) {
     if (type->scale >= SCALE_NOT_FIXED) return d;
-    double power = pow(10, type->scale), scaled = rint(d * power);
+    double power = pow(10, type->scale), scaled = rint(d * power) + 0.0; /* -0 becomes 0. */
     return isfinite(scaled) ? scaled / power : d;
 }
 
