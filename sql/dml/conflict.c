@@ -42,6 +42,8 @@ struct lookup {
     uint32_t index, count;
     enum wait_policy wait_policy;
     bool intends_insert; /* DML-CONFLICT-4 */
+    /* The lookup holds no lock on the index entry, so the caller checks the key in the row. */
+    bool rechecks_key;
     struct arena *arena;
     size_t bytes_left;
     struct slice *rows; /* The proposed rows. */
@@ -120,7 +122,7 @@ static enum status read_into_states(const struct conflict_search *search, struct
     const struct exec_context *context = search->execution->context;
     struct scan *scan;
     struct scan_batch batch;
-    if (search->use == CONFLICTS_SKIPPED) spec->flags |= READ_KEYS_ONLY;
+    if (search->use == CONFLICTS_SKIPPED && !lookup->rechecks_key) spec->flags |= READ_KEYS_ONLY;
     enum status status = scan_open(context->txn, spec, lookup->arena, &scan);
     if (status != STATUS_OK) return status;
     while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
@@ -225,6 +227,7 @@ static enum status find_in_index(const struct conflict_search *search, struct sl
     if (status != STATUS_LOCK_NOWAIT) return status;
     txn_restart_attempt(search->execution->context->txn);
     lookup.wait_policy = WAIT_TIMEOUT;
+    lookup.rechecks_key = true;
     status = read_rows(search, &lookup);
     if (status != STATUS_OK) return status;
     if (state->status != KEY_STORED || !conflict_keys_equal(search, index, row, state->row)) {

@@ -134,6 +134,22 @@ def test_a_transaction_keeps_its_time(sessions):
     assert not run(ann, "SELECT id FROM e")
 
 
+@pytest.mark.parametrize("change, ids", [("n = 1", [1]), ("code = 8", [1, 2]), (f"t = {PAST}", [2])])
+@pytest.mark.parametrize("write", ["INSERT IGNORE e VALUES (2, 7, 0, NULL)",
+                                   "INSERT IGNORE e SELECT 2, 7, 0, NULL UNION SELECT 3, 7, 0, NULL",
+                                   "INSERT e VALUES (2, 7, 0, NULL) ON DUPLICATE KEY UPDATE n = 5"])
+def test_a_write_waits_for_the_row_that_has_its_unique_key(sessions, write, change, ids):
+    ann, bob = sessions
+    run_all(ann, f"CREATE TABLE e (id INT PRIMARY KEY, code INT UNIQUE, n INT, t DATETIME) {TTL}\n"
+                 f"INSERT e VALUES (1, 7, 0, {FUTURE})\nBEGIN\nSELECT * FROM e WHERE id = 1 FOR UPDATE")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        writing = pool.submit(run, bob, write)
+        assert wait_until(lambda: "row lock" in str(run(ann, "SHOW PROCESSLIST")))
+        run_all(ann, f"UPDATE e SET {change} WHERE id = 1\nCOMMIT")
+        writing.result()
+    assert [row[0] for row in run(ann, "SELECT id FROM e ORDER BY id")] == ids
+
+
 def test_writers_of_one_expired_key_queue_up(sessions, ports):
     """Exactly one INSERT of each key succeeds, and the others get ER_DUP_ENTRY (1062) instead of a deadlock."""
     def insert_all(port):
