@@ -28,6 +28,9 @@
  *       class. When no page is left, an allocation may therefore use a free slot of a larger class.
  *       While there are holes, MEMORY_GROW may also use up to an eighth of the reserve, because the
  *       rows that fill the holes need new index nodes.
+ *   (ROWS-MEMORY-9) Beyond its limit, MEMORY_GROW gets only slots that have been freed. Two nodes
+ *       that are each other's backups would otherwise never stop: each would fill the pages that it
+ *       has opened for the other's rows, and so make the other open more.
  */
 #include "storage/rows/memory.h"
 
@@ -321,17 +324,27 @@ static enum status memory_take_run(struct memory *memory, size_t size, enum memo
     return STATUS_OK;
 }
 
+/* Returns whether the first page of the list has a slot for this need (ROWS-MEMORY-9). A page with
+ * slots that were never used is the last of its list, so it hides no freed ones. */
+static bool list_has_slot(const struct memory *memory, uint32_t list, enum memory_need need) {
+    const uint32_t page = memory->partial[list];
+    if (page == 0) return false;
+    return need != MEMORY_GROW || memory->pages[page].free_first != 0 ||
+           memory_has_pages(memory, 0, need);
+}
+
 /* Returns the list of the next larger size class that has a free slot with sufficient alignment, or
  * LIST_RUN if there is none (ROWS-MEMORY-7). It skips empty pages, because they count as free
  * (ROWS-MEMORY-4). */
-static uint32_t list_with_hole(const struct memory *memory, uint32_t list) {
+static uint32_t list_with_hole(const struct memory *memory, uint32_t list, enum memory_need need) {
     uint32_t bytes = class_bytes[list % MEMORY_CLASS_MAX];
     uint32_t alignment = MIN(bytes & -bytes, 64u);
     uint32_t end = list - list % MEMORY_CLASS_MAX + CLASS_COUNT;
     for (uint32_t larger = list + 1; larger < end; larger++) {
         uint32_t page = memory->partial[larger];
         bool is_aligned = class_bytes[larger % MEMORY_CLASS_MAX] % alignment == 0;
-        if (is_aligned && page != 0 && memory->pages[page].used_count > 0) return larger;
+        if (is_aligned && list_has_slot(memory, larger, need) && memory->pages[page].used_count > 0)
+            return larger;
     }
     return LIST_RUN;
 }
@@ -345,8 +358,8 @@ enum status memory_take(struct memory *memory, size_t size, enum memory_need nee
     uint32_t list =
         /* Short-lived allocations use separate pages (ROWS-MEMORY-5). */
         need == MEMORY_SHRINK ? MEMORY_CLASS_MAX + class_number : class_number;
-    if (memory->partial[list] == 0 && list_add_page(memory, list, need) != STATUS_OK) {
-        list = list_with_hole(memory, list);
+    if (!list_has_slot(memory, list, need) && list_add_page(memory, list, need) != STATUS_OK) {
+        list = list_with_hole(memory, list, need);
         if (list == LIST_RUN) return STATUS_FULL;
     }
     uint8_t *slot = page_take_slot(memory, memory->partial[list], size);

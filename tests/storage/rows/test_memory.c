@@ -154,3 +154,24 @@ Test(memory, holes_serve_smaller_allocations_and_let_indexes_grow) {
         region_close(&region);
     }
 }
+
+/* Each node is the primary of one shard and the backup of the other (ROWS-MEMORY-9). */
+Test(memory, two_nodes_that_store_each_others_rows_stop_at_the_limit) {
+    struct region regions[2];
+    uint32_t handle;
+    for (uint32_t i = 0; i < 2; i++) region_open(&regions[i], 4 << 20, 40);
+    /* The pages of the two nodes do not fill at the same moment. */
+    for (uint32_t i = 0; i < 50; i++) (void)take(&regions[0].memory, 100);
+    for (uint32_t turn = 0, refusal_count = 0; refusal_count < 2; turn++) {
+        struct memory *primary = &regions[turn % 2].memory, *backup = &regions[1 - turn % 2].memory;
+        refusal_count++;
+        if (memory_take(primary, 100, MEMORY_GROW, &handle) != STATUS_OK) continue;
+        cr_assert_eq(memory_take(backup, 100, MEMORY_APPLY, &handle), STATUS_OK);
+        refusal_count = 0;
+    }
+    for (uint32_t i = 0; i < 2; i++) {
+        cr_expect_lt(memory_page_bytes_used(&regions[i].memory), (4u << 20) / 100 * 63);
+        cr_expect_eq(memory_take(&regions[i].memory, 1 << 20, MEMORY_SHRINK, &handle), STATUS_OK);
+        region_close(&regions[i]);
+    }
+}
