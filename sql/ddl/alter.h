@@ -110,7 +110,8 @@ MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_defin
 
 /* Returns whether the table has a time to live that the `wanted` definition changes or removes. */
 bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted);
-/* Requires DELETE if the `wanted` definition has a new time to live (DDL-EXPIRY-4). */
+/* Refuses a `wanted` definition that would move the expiry of rows by accident (DDL-EXPIRY-5), and
+ * requires DELETE if it has a new time to live (DDL-EXPIRY-4). */
 MUST_USE enum status alter_authorize_expiry(const struct ddl_alter *alter,
                                             const struct table_definition *wanted);
 /* Deletes the rows that have expired in the old definition, and commits that (DDL-EXPIRY-3). The

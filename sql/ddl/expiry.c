@@ -12,6 +12,9 @@
  *       rows or copies them. They then neither return nor violate anything, here or on a replica.
  *   (DDL-EXPIRY-4) Setting or changing the option of an existing table can delete all its rows, so
  *       it needs the DELETE privilege.
+ *   (DDL-EXPIRY-5) No ALTER TABLE moves the expiry of rows as a side effect. One that gives the
+ *       column other values must repeat the option. A conversion to or from TIMESTAMP uses the
+ *       session's time zone while a DATETIME expires in UTC, so that zone must be UTC.
  */
 #include "row/table/expiry.h"
 #include "base/format_level.h"
@@ -43,6 +46,7 @@ enum status ddl_expiry_option(struct ddl_table *table, const struct ndb_option *
                                                        ddl_text(table, table->expiry_column))));
         return STATUS_OK;
     }
+    table->names_expiry = true;
     table->expiry_column = SLICE_EMPTY;
     if (slice_equal_nocase(option->value, SLICE_LITERAL("OFF"))) return STATUS_OK;
     if (!option_parse(option->value, &table->definition.expiry_s, &table->expiry_column))
@@ -91,18 +95,64 @@ enum status ddl_expiry_finish(struct ddl_table *table, struct table_definition *
 
 /* ---- ALTER TABLE (DDL-EXPIRY-3) ---- */
 
+static bool is_generated(const struct column_definition *column) {
+    return (column->options & (COLUMN_GENERATED_STORED | COLUMN_GENERATED_VIRTUAL)) != 0;
+}
+
+/* Returns whether the expiry column gets its values from another column or expression. */
+static bool replaces_values(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    const struct column_definition *old = &alter->old->columns[alter->old->expiry_column];
+    const struct column_definition *column = &wanted->columns[wanted->expiry_column];
+    if (alter->sources[wanted->expiry_column] != alter->old->expiry_column) return true;
+    return is_generated(column) &&
+           (!is_generated(old) || !slice_equal(old->default_text, column->default_text));
+}
+
+/* Returns whether the session's time zone would shift the values of the expiry column. Any column
+ * may be the input of a generated one. */
+static bool shifts_values(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    const struct time_zone *zone = alter->table.session->settings->zone;
+    if (time_zone_is_fixed(zone) && time_zone_offset(zone, 0) == 0) return false;
+    const bool has_inputs = is_generated(&wanted->columns[wanted->expiry_column]);
+    for (uint32_t i = 0; i < alter->table.column_count; i++) {
+        if (alter->sources[i] < 0 || (i != wanted->expiry_column && !has_inputs)) continue;
+        const bool was_timestamp =
+            alter->old->columns[alter->sources[i]].type.kind == COLUMN_TIMESTAMP;
+        if (was_timestamp != (wanted->columns[i].type.kind == COLUMN_TIMESTAMP)) return true;
+    }
+    return false;
+}
+
+/* DDL-EXPIRY-5 */
+static enum status refuse_side_effect(const struct ddl_alter *alter,
+                                      const struct table_definition *wanted) {
+    const struct ddl_table *table = &alter->table;
+    const char *reason = NULL;
+    if (!table->names_expiry && replaces_values(alter, wanted))
+        reason =
+            "would get other values; repeat NDB_TABLE=TTL in the statement's COMMENT to confirm";
+    else if (shifts_values(alter, wanted))
+        reason = "would shift by the session's time zone; first SET time_zone = '+00:00'";
+    if (reason == NULL) return STATUS_OK;
+    return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+                                  "The TTL column '%.64s' %s",
+                                  ddl_text(table, table->expiry_column), reason);
+}
+
 bool alter_changes_expiry(const struct ddl_alter *alter, const struct table_definition *wanted) {
     const struct table_definition *old = alter->old;
     if (!table_expires(old) || !table_expires(wanted)) return table_expires(old);
-    return old->expiry_s != wanted->expiry_s ||
-           alter->sources[wanted->expiry_column] != old->expiry_column;
+    return old->expiry_s != wanted->expiry_s || replaces_values(alter, wanted);
 }
 
 enum status alter_authorize_expiry(const struct ddl_alter *alter,
                                    const struct table_definition *wanted) { /* DDL-EXPIRY-4 */
     const struct table_definition *old = alter->old;
-    if (!table_expires(wanted) || (table_expires(old) && !alter_changes_expiry(alter, wanted)))
-        return STATUS_OK;
+    if (!table_expires(wanted)) return STATUS_OK;
+    if (table_expires(old)) {
+        const enum status status = refuse_side_effect(alter, wanted);
+        if (status != STATUS_OK || !alter_changes_expiry(alter, wanted)) return status;
+    }
     return privilege_check_table(alter->table.session, PRIVILEGE(DELETE), old->database, old->name);
 }
 
