@@ -441,8 +441,9 @@ static void on_dictionary(struct cluster *cluster, const struct message *message
 static void on_beat(struct cluster *cluster, const struct message *message) {
     if (message->header.from_node == cluster->leader.node) reach_on_controller_beat(cluster);
     if (message->beat.answer) return;
+    node_clock_on_beat(&cluster->expiry.clock, &message->beat, cluster->now_us);
     struct message *beat = cluster_message(cluster, MESSAGE_BEAT, message->header.from_node);
-    beat->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
+    beat->beat = node_clock_answer(&cluster->expiry.clock, &message->beat, cluster->now_us);
 }
 
 static void on_status_request(struct cluster *cluster, const struct message *message) {
@@ -538,6 +539,7 @@ static void cluster_set_deadline(struct cluster *cluster) {
 
 void cluster_step(struct cluster *cluster, const struct event *event, struct effects *out) {
     cluster_bind(cluster, out, event->now_us);
+    node_clock_on_event(&cluster->expiry.clock, event);
     switch (event->kind) {
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(cluster, event->message); break;

@@ -25,6 +25,7 @@ enum cluster_fault_kind {
     CLUSTER_FAULT_NONE,
     CLUSTER_FAULT_SHARD, /* `shard` had the term `term`, and has failed over or did not answer. */
     CLUSTER_FAULT_DECLARED_DEAD, /* The controller has declared this daemon dead. */
+    CLUSTER_FAULT_ROW_EXPIRED,   /* A row has expired that the transaction needed alive (X17). */
 };
 /* The fault that has made a transaction's call return ABORTED or UNAVAILABLE. */
 struct cluster_fault {

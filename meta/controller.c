@@ -624,6 +624,7 @@ void controller_step(struct controller *controller, const struct event *event,
     controller->out = out;
     wait_list_count_time(controller, event->now_us);
     controller->now_us = event->now_us;
+    node_clock_on_event(&controller->clocks.own, event);
     bool is_late =
         controller->expected_us != UINT64_MAX && event->now_us > controller->expected_us + STALL_US;
     if (is_late) {
@@ -716,5 +717,6 @@ void controller_describe(const struct controller *controller, struct json_builde
     zones_describe(placement, json);
     shape_describe(controller, json);
     binlog_describe(placement, json);
+    clocks_describe(controller, json);
     event_log_describe(controller, json);
 }

@@ -12,6 +12,7 @@
 #include "meta/admin.h"
 #include "meta/binlog.h"
 #include "meta/bucket_map.h"
+#include "meta/clocks.h"
 #include "meta/dictionary_store.h"
 #include "meta/election.h"
 #include "meta/event_log.h"
@@ -69,6 +70,7 @@ struct member {
     /* A backup reads the tables with ids below kept_table_id_end as they were in this dictionary
      * version (B1). Both are 0 if the daemon keeps no snapshot. */
     uint32_t kept_version, kept_table_id_end;
+    struct member_clock clock;
     struct member_directory directory; /* Only for a storage node. */
     struct transfer transfer;
     struct member_reach reach;
@@ -408,6 +410,7 @@ struct controller {
     struct map member_by_node;
     uint64_t reviewed_us; /* When a step last looked at all members (controller_defers_review). */
     uint64_t placement_changed_us, beat_at_us;
+    struct clocks clocks;
     uint64_t balance_tried_us; /* When balancing last looked for a primary to move. */
     uint32_t balance_place;    /* The index of the shard at which it looks first next time. */
     uint64_t lease_until_us;   /* When the lease on restarts ends, or 0 if that is unknown. */

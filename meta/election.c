@@ -281,7 +281,7 @@ static void standby_on_message(struct controller *controller, const struct messa
     case MESSAGE_BEAT:
         if (message->beat.answer) return;
         controller_message(controller, MESSAGE_BEAT, message->header.from_node)->beat =
-            (struct beat){.sequence = message->beat.sequence, .answer = 1};
+            node_clock_answer(&controller->clocks.own, &message->beat, controller->now_us);
         return;
     }
 }

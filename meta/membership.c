@@ -107,6 +107,8 @@ void members_on_peer(struct controller *controller, const struct peer *peer) {
     member->is_closed_by_notice = peer->peer_state == PEER_DEAD && member->is_connected;
     switch ((enum peer_state)peer->peer_state) {
     case PEER_OPEN:
+        /* The node's host may have booted, which resets its monotonic clock. */
+        member->clock = (struct member_clock){.skew_us = member->clock.skew_us};
         member->is_connected = true;
         member->closed_since_us = NEVER_US;
         member->heard_us = controller->now_us;
@@ -125,13 +127,14 @@ void members_on_peer(struct controller *controller, const struct peer *peer) {
 
 static void member_beat(struct controller *controller, struct member *member) {
     struct message *message = controller_message(controller, MESSAGE_BEAT, member->node);
-    message->beat = (struct beat){.sequence = controller->now_us};
+    message->beat = clocks_request(controller, member);
     member->beat_us = controller->now_us;
 }
 
 void members_on_answer(struct controller *controller, const struct message *message) {
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL || message->beat.sequence == 0) return;
+    clocks_on_answer(controller, member, &message->beat);
     /* Ignore the reply to an older heartbeat, because only the latest one is timed. */
     if (message->beat.sequence != member->beat_us) return;
     uint64_t took_us = controller->now_us - member->beat_us;
@@ -346,6 +349,7 @@ void members_decide(struct controller *controller, struct decision *decision) {
 
 static void members_beat_all(struct controller *controller) {
     controller->beat_at_us = controller->now_us + BEAT_US;
+    clocks_agree(controller);
     for (uint32_t i = 0; i < controller->member_count; i++) {
         struct member *member = &controller->members[i];
         const struct meta_node *node = node_of(controller, member->node);

@@ -9,6 +9,7 @@ meta_sources = files(
     'bucket_plan.c',
     'child_index.c',
     'claim.c',
+    'clocks.c',
     'constraint.c',
     'controller.c',
     'ddl.c',

@@ -248,5 +248,6 @@ void registration_answer(struct controller *controller,
         controller->is_decision_wanted = true; /* The node can now be chosen as a primary. */
     member->is_registered = is_current;
     controller_push_configuration(controller, request->node);
+    if (is_current) clocks_on_registered(controller, member);
     if (is_ok && request->role == ROLE_SQL) dictionary_push_whole(controller, request->node);
 }

@@ -3,11 +3,17 @@
 
 #include <inttypes.h>
 
+#include "sim/sim.h"
+
 #define PAUSE_US_MAX 6000
 #define HOLD_US_MAX  150000
 #define ALTER_US_MAX 500000
 #define LIFE_US_MAX  400000
 #define KEY_END      150
+/* The wrong clock alternates between these two skews. */
+#define SMALL_SKEW_US  150000
+#define LARGE_SKEW_US  UINT64_C(7200000000)
+#define SKEW_PERIOD_US 2500000
 
 /* `until` is the time in microseconds that `expires_at` has as a DATETIME. */
 #define COLUMNS                                                                                    \
@@ -25,8 +31,17 @@ static struct expiry_client *own_of(struct sql_client *client) {
     return CONTAINER_OF(client, struct expiry_client, sql_client);
 }
 
+uint64_t expiry_client_skew_us(uint64_t now_us) {
+    return now_us / SKEW_PERIOD_US % 2 == 0 ? LARGE_SKEW_US : SMALL_SKEW_US;
+}
+
+/* No row may expire before the true time, and each must have expired by the cluster time. */
+static int64_t true_time_us(const struct sql_client *client) {
+    return SIM_EPOCH_US + (int64_t)client->waiter.now_us;
+}
+
 static int64_t clock_of(struct sql_client *client) {
-    return (int64_t)(own_of(client)->epoch_us + client->waiter.now_us);
+    return (int64_t)cluster_time_us(own_of(client)->cluster);
 }
 
 static uint32_t some_key(struct sql_client *client) {
@@ -36,12 +51,12 @@ static uint32_t some_key(struct sql_client *client) {
 /* ---- Writing ---- */
 
 /* Checks the outcome of an insert against the twin's rows with its keys (EXPIRY-CLIENT-4). The
- * transaction has taken its time between `since_us` and now. */
+ * statement has taken its time between `since_us` and now. */
 static bool check_insert(struct sql_client_answer *answer, uint32_t id, uint32_t code,
                          int64_t since_us) {
     struct sql_client *client = answer->sql_client;
     const bool is_duplicate = answer->error == ER_DUP_ENTRY;
-    const int64_t now_us = clock_of(client);
+    const int64_t now_us = true_time_us(client);
     if (answer->error != 0 && !is_duplicate) return false;
     if (!sql_run(answer, "SELECT MAX(until) FROM twin WHERE id = %u OR code = %u FOR UPDATE", id,
                  code))
@@ -60,8 +75,8 @@ static bool check_insert(struct sql_client_answer *answer, uint32_t id, uint32_t
 static bool insert_both(struct sql_client_answer *answer, int64_t since_us) {
     struct sql_client *client = answer->sql_client;
     const uint32_t id = some_key(client), code = some_key(client);
-    const int64_t until_us =
-        since_us + (int64_t)random_below(&client->random, LIFE_US_MAX) - LIFE_US_MAX / 10;
+    const int64_t until_us = true_time_us(client) +
+                             (int64_t)random_below(&client->random, LIFE_US_MAX) - LIFE_US_MAX / 10;
     static const char values[] = "(id, code, until) VALUES";
     if (random_chance(&client->random, 0.2)) {
         (void)sql_run(answer, "REPLACE leases %s (%u, %u, %" PRId64 ")", values, id, code,
@@ -74,40 +89,52 @@ static bool insert_both(struct sql_client_answer *answer, int64_t since_us) {
     return sql_run(answer, "REPLACE twin %s (%u, %u, %" PRId64 ")", values, id, code, until_us);
 }
 
-/* Extends the life of a row that has not expired. The purge may be about to lock it. */
-static bool extend_both(struct sql_client_answer *answer) {
-    const uint32_t id = some_key(answer->sql_client);
+/* Extends the life of a row that has not expired, and may then wait until it has. Sets
+ * *until_us_out to the row's former end if there is such a row. */
+static bool extend_both(struct sql_client_answer *answer, int64_t *until_us_out) {
+    struct sql_client *client = answer->sql_client;
+    const uint32_t id = some_key(client);
     if (!sql_run(answer, "UPDATE leases SET until = until + %u WHERE id = %u", LIFE_US_MAX / 2, id))
         return false;
-    return answer->affected == 0 ||
-           sql_run(answer, "UPDATE twin SET until = until + %u WHERE id = %u", LIFE_US_MAX / 2, id);
+    if (answer->affected == 0) return true;
+    if (!sql_run(answer, "SELECT until FROM twin WHERE id = %u FOR UPDATE", id)) return false;
+    *until_us_out = answer->numbers[0];
+    if (!sql_run(answer, "UPDATE twin SET until = until + %u WHERE id = %u", LIFE_US_MAX / 2, id))
+        return false;
+    if (random_chance(&client->random, 0.3))
+        sql_client_sleep(client, random_below(&client->random, HOLD_US_MAX));
+    return true;
 }
 
 static void write_both(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     const int64_t since_us = clock_of(client);
     const bool extends = random_chance(&client->random, 0.3);
+    int64_t until_us = INT64_MAX;
     if (!sql_run(&answer, "BEGIN") ||
-        !(extends ? extend_both(&answer) : insert_both(&answer, since_us)) ||
+        !(extends ? extend_both(&answer, &until_us) : insert_both(&answer, since_us)) ||
         random_chance(&client->random, 0.1)) {
         sql_roll_back(&answer);
         return;
     }
-    (void)sql_run(&answer, "COMMIT");
+    const int64_t commit_us = clock_of(client);
+    if (sql_run(&answer, "COMMIT") && until_us <= commit_us) /* EXPIRY-CLIENT-6 */
+        history_loss(history_of(client), FOUND_GHOST,
+                     "a row is renewed %" PRId64 " us after it has expired", commit_us - until_us);
     count_outcome(client, sql_outcome_of(&answer));
 }
 
 /* ---- Checking ---- */
 
 /* EXPIRY-CLIENT-2 */
-static bool compare(struct sql_client_answer *answer, const char *condition) {
+static bool compare(struct sql_client_answer *answer, const char *condition, int64_t snapshot_us) {
     static const char sums[] = "SELECT COUNT(*) c, SUM(CRC32(CONCAT_WS(',', id, code, until))) s";
     struct sql_client *client = answer->sql_client;
-    const int64_t now_us = clock_of(client), *found = answer->numbers;
+    const int64_t *found = answer->numbers;
     if (!sql_run(answer,
                  "SELECT a.c, a.s, b.c, b.s FROM (%s FROM leases WHERE %s AND until > %" PRId64
                  ") a, (%s FROM twin WHERE %s AND until > %" PRId64 ") b",
-                 sums, condition, now_us, sums, condition, now_us))
+                 sums, condition, snapshot_us, sums, condition, snapshot_us))
         return false;
     history_of(client)->comparisons++;
     if (found[0] != found[2] || found[1] != found[3])
@@ -122,13 +149,19 @@ static void read_and_compare(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     const char *condition = conditions[random_below(&client->random, ARRAY_COUNT(conditions))];
     const int64_t since_us = clock_of(client);
-    bool is_whole = sql_run(&answer, "BEGIN") && sql_run(&answer, "%s %s", query, condition);
+    bool is_whole = sql_run(&answer, "START TRANSACTION WITH CONSISTENT SNAPSHOT");
+    /* Until its daemon has the cluster time, a snapshot gets a time only when it is used. */
+    const int64_t snapshot_us = since_us == 0 ? INT64_MAX : true_time_us(client);
+    if (random_chance(&client->random, 0.05))
+        sql_client_sleep(client, random_below(&client->random, HOLD_US_MAX));
+    is_whole = is_whole && sql_run(&answer, "%s %s", query, condition);
     const int64_t count = answer.numbers[0], first_us = answer.numbers[1];
     if (is_whole && count > 0 && first_us <= since_us) /* EXPIRY-CLIENT-1 */
         history_violation(history_of(client), FOUND_GHOST,
                           "where %s, a row is read %" PRId64 " us after it has expired", condition,
                           since_us - first_us);
-    if (is_whole && compare(&answer, condition) && random_chance(&client->random, 0.1)) {
+    if (is_whole && compare(&answer, condition, snapshot_us) &&
+        random_chance(&client->random, 0.1)) {
         sql_client_sleep(client, random_below(&client->random, HOLD_US_MAX));
         if (sql_run(&answer, "%s %s", query, condition) && answer.numbers[0] != count)
             history_violation(history_of(client), FOUND_SNAPSHOT, /* EXPIRY-CLIENT-3 */
@@ -141,7 +174,6 @@ static void read_and_compare(struct sql_client *client) {
 
 /* ---- Altering and auditing ---- */
 
-/* An ALTER TABLE purges without an allowance, so only the daemon with the slower clock runs it. */
 static void alter_leases(struct sql_client *client) {
     static const char *const changes[][2] = {
         {"ADD KEY by_time (expires_at)", "DROP KEY by_time"},

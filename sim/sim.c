@@ -671,6 +671,7 @@ static void deliver_message(struct sim *sim, struct node *node, const struct sim
     CHECK(message_decode(slice_of(frame->bytes, frame->size), &message) == STATUS_OK);
     sim->counts.messages++;
     struct event step = {.now_us = sim->now_us, .kind = EVENT_MESSAGE, .message = &message};
+    step.wall_offset_us = SIM_EPOCH_US;
     node_step(sim, node, &step);
 }
 

@@ -20,6 +20,9 @@
 #include "base/random.h"
 #include "wire/step.h"
 
+/* The true wall time at the simulator's time 0, in microseconds since 1970. */
+#define SIM_EPOCH_US INT64_C(1700000000000000)
+
 /* Enough for 144 storage nodes, as many SQL daemons, and the controllers. */
 #define SIM_NODES_MAX     304
 #define SIM_PROCESSES_MAX SIM_NODES_MAX

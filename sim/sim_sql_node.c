@@ -17,8 +17,6 @@
 #include "sim/sim_cluster_private.h"
 #include "sim/upgrade.h"
 
-/* The wall clock time that sessions see when a simulation begins. */
-#define WALL_US         ((uint64_t)1700000000000000)
 #define SQL_CLIENTS_MAX 128 /* Enough for all workloads at once. */
 
 struct sql_node_machine {
@@ -263,10 +261,10 @@ static void sql_node_open_variant_client(struct sql_node_machine *sql_node,
     sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
 }
 
-/* Returns the daemon's wall clock at the simulator's time 0. */
-static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node) {
-    return WALL_US +
-           (node->sim_cluster->options.has[FEATURE_EXPIRY] ? node->index * EXPIRY_SKEW_US : 0);
+/* Returns the daemon's wall clock less the simulator's time. */
+static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node, uint64_t now_us) {
+    const bool is_wrong = node->sim_cluster->options.has[FEATURE_EXPIRY] && node->index == 1;
+    return SIM_EPOCH_US + (is_wrong ? expiry_client_skew_us(now_us) : 0);
 }
 
 static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
@@ -274,7 +272,7 @@ static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
     for (uint32_t i = 0; i < EXPIRY_CLIENT_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         struct expiry_client *client = &sql_node->expiry_clients[i];
-        client->epoch_us = sql_node_epoch_us(sql_node->node);
+        client->cluster = sql_node->cluster;
         client->is_audited = &sql_node->node->sim_cluster->is_expiry_audited;
         expiry_client_open(client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
@@ -287,7 +285,9 @@ static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
 static enum expiry_fault expiry_fault_of(enum planted_fault fault) {
     static const enum expiry_fault faults[FAULT_COUNT] = {
         [FAULT_FOLLOW_CLOCK] = EXPIRY_FOLLOWS_CLOCK,
-        [FAULT_PURGE_EARLY] = EXPIRY_PURGES_EARLY,
+        [FAULT_TIME_AFTER_SNAPSHOT] = EXPIRY_TIMES_LATE,
+        [FAULT_RENEW_LATE] = EXPIRY_RENEWS_LATE,
+        [FAULT_PURGE_BY_OWN_CLOCK] = EXPIRY_TRUSTS_HOST,
         [FAULT_KEEP_EXPIRED_KEYS] = EXPIRY_KEEPS_KEYS};
     return faults[fault];
 }
@@ -468,7 +468,10 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
 }
 
 static void sql_node_step(void *machine, const struct event *event, struct effects *out) {
-    cluster_step(((struct sql_node_machine *)machine)->cluster, event, out);
+    struct sql_node_machine *sql_node = machine;
+    struct event told = *event;
+    told.wall_offset_us = (int64_t)sql_node_epoch_us(sql_node->node, event->now_us);
+    cluster_step(sql_node->cluster, &told, out);
 }
 
 /* Returns the waiter of client number `place`. The key-value clients come before the SQL clients.
@@ -484,7 +487,7 @@ static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) 
     struct sql_node_machine *sql_node = machine;
     cluster_bind(sql_node->cluster, out, now_us);
     if (sql_node->server != NULL)
-        sql_server_set_clock(sql_node->server, sql_node_epoch_us(sql_node->node) + now_us);
+        sql_server_set_clock(sql_node->server, sql_node_epoch_us(sql_node->node, now_us) + now_us);
     if (sql_node->node->sim_cluster->options.has[FEATURE_APPLIER])
         applier_client_follow_phase(&sql_node->applier_client);
     uint32_t count = sql_node->client_count + sql_node->sql_client_count;

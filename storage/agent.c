@@ -273,8 +273,9 @@ static void agent_on_beat(struct store *store, const struct message *message, st
     }
     agent_tell_if_ended(store, &message->header, out);
     if (message->beat.answer) return;
+    node_clock_on_beat(&store->common.clock, &message->beat, store->common.now_us);
     struct message *answer = agent_message(store, MESSAGE_BEAT, message->header.from_node, out);
-    answer->beat = (struct beat){.sequence = message->beat.sequence, .answer = 1};
+    answer->beat = node_clock_answer(&store->common.clock, &message->beat, store->common.now_us);
     if (message->header.from_node == store->common.leader.node)
         answer->beat.log_floors = directory_log_floors(store, out->arena);
 }

@@ -172,7 +172,9 @@ enum planted_fault {
     FAULT_UNLOCKED_REDIS,       /* a Redis command changes keys that it has not locked */
     FAULT_EARLY_REDIS_REPLY,    /* Redis writes that share a commit are answered before it */
     FAULT_FOLLOW_CLOCK,         /* each request judges expiry by the present time (X17) */
-    FAULT_PURGE_EARLY,          /* the purge makes no allowance for slower clocks (X17) */
+    FAULT_TIME_AFTER_SNAPSHOT,  /* a snapshot gets its time when it is first used (X17) */
+    FAULT_RENEW_LATE,           /* a renewal commits after its row has expired (X17) */
+    FAULT_PURGE_BY_OWN_CLOCK,   /* the purge trusts the wall clock of its host (X21) */
     FAULT_KEEP_EXPIRED_KEYS,    /* an expired row keeps its keys in unique indexes (X17) */
     FAULT_COUNT
 };

@@ -609,6 +609,7 @@ static void store_on_message_recovering(struct store *store, const struct messag
 void store_step(struct store *store, const struct event *event, struct effects *out) {
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
+    node_clock_on_event(&store->common.clock, event);
     if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
     if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
     /* The step for a dropped message must still set the deadline (STEP-3). */

@@ -144,10 +144,29 @@ enum node_verdict {
  *
  * The unsolicited heartbeats of a storage node say how much memory for rows it has and uses. Those
  * to the controller also list in led_shards the shards that it serves as the primary. Each entry is
- * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1). */
+ * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1).
+ *
+ * The remaining fields agree on the cluster time (X21). An offset turns the monotonic clock of the
+ * node into microseconds since 1970, and is 0 if it is unknown.
+ *
+ *     wants_clocks       The controller asks for the next three fields in the reply.
+ *     monotonic_us       The node's monotonic clock.
+ *     wall_offset_us     The offset of its host's wall clock.
+ *     time_offset_us     The offset of the cluster time. The controller sets it with this field.
+ *     time_error_us      How much later than that the cluster time may be.
+ *     time_has_majority  The cluster has several hosts, and most of them have that time.
+ */
 #define BEAT_FIELDS(F)                                                                             \
     F(u64, sequence)                                                                               \
-    F(u8, answer) F(bytes, log_floors) F(u64, memory_bytes) F(u64, memory_used) F(bytes, led_shards)
+    F(u8, answer)                                                                                  \
+    F(bytes, log_floors)                                                                           \
+    F(u64, memory_bytes)                                                                           \
+    F(u64, memory_used)                                                                            \
+    F(bytes, led_shards)                                                                           \
+    F(u8, wants_clocks, FORMAT_LEVEL_KEYS)                                                         \
+    F(u64, monotonic_us, FORMAT_LEVEL_KEYS)                                                        \
+    F(u64, wall_offset_us, FORMAT_LEVEL_KEYS) F(u64, time_offset_us, FORMAT_LEVEL_KEYS)            \
+        F(u64, time_error_us, FORMAT_LEVEL_KEYS) F(u8, time_has_majority, FORMAT_LEVEL_KEYS)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */

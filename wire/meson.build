@@ -9,6 +9,7 @@ wire_sources = files(
     'lock_report.c',
     'member.c',
     'message.c',
+    'node_clock.c',
     'pack.c',
     'published_term.c',
     'record.c',

@@ -180,7 +180,8 @@ enum rows_more {
  * READ that carries `resume`. error_detail qualifies the status, for example with the column of an
  * OUT_OF_RANGE. has_stubs says that some rows are stubs, which are long rows without their long
  * values (row/format/stub.h). The SQL daemon must complete those and run the program on them
- * itself. */
+ * itself. In the reply to a locking READ, expiry_min is the lowest value of the expiry column among
+ * the rows that have passed the filter and will expire, or 0 (X17). */
 #define ROWS_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
@@ -188,7 +189,9 @@ enum rows_more {
     F(u8, has_stubs)                                                                               \
     F(u32, row_count)                                                                              \
     F(bytes, rows)                                                                                 \
-    F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F)
+    F(bytes, resume)                                                                               \
+    F(bytes, owners, 3)                                                                            \
+    CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F) F(u64, expiry_min, FORMAT_LEVEL_KEYS)
 
 enum write_kind {
     WRITE_INSERT = 1, /* Fails with DUPLICATE if the key exists. */
@@ -424,7 +427,7 @@ enum listed_wait_kind {
 /* SNAPSHOT: SQL daemon -> system shard. It requests one snapshot on behalf of `count` transactions
  * (T1). The reply, SNAPSHOT_REPLY, carries the snapshot and `fence`, the cluster's count of
  * failovers (T9). It is valid only after the backups have confirmed that its sender is still the
- * primary (T10).
+ * primary (T10). time_us is the cluster time of the snapshot, or 0 if the shard has none (X17).
  *
  * `sequence` rises with each SNAPSHOT and LIVE message of a daemon, so that the system shard
  * recognizes late ones. The request id cannot serve for that, because it wraps around.
@@ -443,7 +446,9 @@ enum listed_wait_kind {
     F(u32, count)                                                                                  \
     F(u64, sequence) F(bytes, copies, FORMAT_LEVEL_ELASTIC) F(u8, wants_floor, FORMAT_LEVEL_BINLOG)
 #define SNAPSHOT_REPLY_FIELDS(F)                                                                   \
-    F(u8, status) F(u64, snapshot) F(u64, fence) F(bytes, changes, FORMAT_LEVEL_ELASTIC)
+    F(u8, status)                                                                                  \
+    F(u64, snapshot)                                                                               \
+    F(u64, fence) F(bytes, changes, FORMAT_LEVEL_ELASTIC) F(u64, time_us, FORMAT_LEVEL_KEYS)
 
 /* SEQUENCE: SQL daemon -> system shard. It allocates `count` values of an AUTO_INCREMENT counter,
  * or raises the counter to at_least (X11). The reply, SEQUENCE_REPLY, grants the values from

@@ -132,7 +132,9 @@ struct config_store_done {
 
 enum event_kind { EVENT_DEADLINE, EVENT_MESSAGE, EVENT_DISK_DONE, EVENT_CONFIG_STORE_DONE };
 struct event {
-    uint64_t now_us; /* Monotonic time. A state machine has no other clock. */
+    uint64_t now_us; /* Monotonic time. */
+    /* With a BEAT or REGISTER, what turns now_us into the host's wall time. Otherwise 0 (X21). */
+    int64_t wall_offset_us;
     enum event_kind kind;
     /* With EVENT_MESSAGE, the percentage of recent time in which this node was not idle. */
     uint8_t busy_percent;

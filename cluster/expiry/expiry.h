@@ -15,17 +15,29 @@ struct row_write;
 struct schema;
 struct table;
 struct txn;
+struct waiter;
 
 /* Deliberate bugs, which the simulator must detect. */
 enum expiry_fault {
     EXPIRY_SOUND,
     EXPIRY_FOLLOWS_CLOCK, /* Each request of a transaction takes the time anew. */
-    EXPIRY_PURGES_EARLY,  /* The purge makes no allowance for the clocks of other daemons. */
+    EXPIRY_TIMES_LATE,    /* A snapshot gets its time when it is first used. */
+    EXPIRY_RENEWS_LATE,   /* A renewal commits although its row has expired. */
+    EXPIRY_TRUSTS_HOST,   /* The purge goes by the wall clock of the daemon's host. */
     EXPIRY_KEEPS_KEYS,    /* An expired row still holds its keys in unique indexes. */
 };
 
-/* Sets the clock by which rows expire, in microseconds since 1970 UTC. */
-void cluster_set_wall_clock(struct cluster *cluster, uint64_t wall_us);
+/* ---- the cluster time (X21), in microseconds since 1970 UTC ---- */
+
+/* Returns the time by which rows expire, or 0 if the daemon has not learned it yet. */
+uint64_t cluster_time_us(const struct cluster *cluster);
+/* Suspends the fiber until the daemon has that time. Returns OK, CANCELLED or UNAVAILABLE. */
+MUST_USE enum status cluster_await_time(struct cluster *cluster, struct waiter *waiter);
+/* Returns `wall_us`, or the cluster time if most hosts say that this host's clock is wrong. */
+uint64_t cluster_correct_clock_us(const struct cluster *cluster, uint64_t wall_us);
+/* Returns the time up to which the purge may delete rows, or 0. It is earlier than the cluster time
+ * while that is in doubt. `wall_us` is the result of the previous function. */
+uint64_t cluster_purge_time_us(const struct cluster *cluster, uint64_t wall_us);
 
 /* ---- transactions ---- */
 
@@ -37,10 +49,7 @@ enum expired_rows {
 };
 /* Chooses what the transaction's later requests see. It begins with EXPIRED_HIDDEN. */
 void txn_set_expired(struct txn *txn, enum expired_rows expired);
-/* Returns the time by which the transaction judges rows, in microseconds since 1970 UTC. The first
- * call fixes it, and so does the first request to a table with a time to live. */
-uint64_t txn_expiry_time_us(struct txn *txn);
-/* Returns whether the transaction treats this row of the table as absent. */
+/* Returns whether the statement's locking reads and writes treat this row as absent. */
 bool txn_row_is_expired(struct txn *txn, const struct table *table, struct slice row);
 
 /* A growing list of writes. A zeroed list is empty. */

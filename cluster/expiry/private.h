@@ -4,6 +4,7 @@
 
 #include "cluster/cluster.h"
 #include "row/table/expiry.h"
+#include "wire/node_clock.h"
 
 /* The most tables whose writers are delayed at the same time. */
 #define INSERT_LIMITS_MAX 64
@@ -18,18 +19,37 @@ struct active_limit {
 };
 
 struct expiry {
-    uint64_t wall_us;
+    struct node_clock clock;
     struct expiry_counts counts;
     uint64_t limits_until_us; /* When the last of the limits lapses. */
     struct active_limit limits[INSERT_LIMITS_MAX];
 };
 
+/* The cluster times of a transaction (filter.c). Each is 0 while there is none. */
+struct txn_times {
+    uint64_t snapshot_us, statement_us;
+    /* The first expiry that the transaction has put off, and the first among the rows that it has
+     * read under SERIALIZABLE. */
+    int64_t renewed_us, read_us;
+    uint64_t locked_us; /* The transaction had all locks of its finished statements by then. */
+    bool is_locking;    /* The current statement has asked a shard for locks. */
+};
+
 /* ---- filter.c ---- */
 
-/* Gives `txn` the time of `from`, because one statement may use scans of both. */
-void expiry_share_time(struct txn *txn, struct txn *from);
-/* Returns the filter that the transaction's requests to the table carry. */
+/* Waits like cluster_await_time if the transaction needs the time for this table. */
+MUST_USE enum status expiry_await_time(struct txn *txn, const struct table *table);
+uint64_t expiry_statement_time_us(struct txn *txn);
+/* These return the filter for the newest rows of the table, and the filter of a scan. */
 struct expiry_filter expiry_filter_of(struct txn *txn, const struct table *table);
+struct expiry_filter expiry_filter_of_scan(const struct scan *scan);
+void expiry_end_statement(struct txn *txn);
+/* Records that a locking read has returned a row with this value in the expiry column. */
+void expiry_note_read(struct txn *txn, const struct table *table, int64_t value);
+/* Records the writes that put off the expiry of a row. */
+void expiry_note_renewals(struct txn *txn, const struct write_spec *spec);
+/* Rolls the transaction back if it can no longer commit because a row has expired. */
+void expiry_validate(struct txn *txn);
 
 /* ---- search.c ---- */
 

@@ -234,10 +234,12 @@ enum status expiry_write(struct txn *txn, const struct write_spec *spec, struct 
     if (only_deletes(spec)) return txn_write_stored(txn, spec, arena);
     const bool is_own_attempt = !txn_is_in_attempt(txn);
     struct replacer replacer = {.txn = txn, .spec = spec, .arena = arena, .count = spec->count};
-    replacer.filter =
-        expiry_filter_at(spec->table->definition, EXPIRY_EXPIRED_ROWS, txn_expiry_time_us(txn));
-    enum status status = insert_limit_await(txn, spec);
+    enum status status = expiry_await_time(txn, spec->table);
+    if (status == STATUS_OK) status = insert_limit_await(txn, spec);
     if (status != STATUS_OK) return status;
+    replacer.filter = expiry_filter_at(spec->table->definition, EXPIRY_EXPIRED_ROWS,
+                                       expiry_statement_time_us(txn));
+    expiry_note_renewals(txn, spec);
     if (is_own_attempt) txn_begin_attempt(txn); /* REPLACE-2 */
     status = txn_write_stored(txn, spec, arena);
     if (is_own_attempt && is_refusal_of_key(status)) txn_undo_attempt(txn);

@@ -102,8 +102,7 @@ static enum status search_once(struct txn *txn, const struct expired_search *sea
                                struct expired_cursor *cursor, struct arena *arena,
                                struct write_list *deletes) {
     const struct table *table = search->table;
-    const bool is_early = txn->cluster->options.expiry_fault == EXPIRY_PURGES_EARLY;
-    const uint64_t allowance_us = is_early ? 0 : MIN(search->allowance_us, search->time_us);
+    const uint64_t allowance_us = MIN(search->allowance_us, search->time_us);
     const struct expiry_filter filter =
         expiry_filter_at(table->definition, EXPIRY_EXPIRED_ROWS, search->time_us - allowance_us);
     struct route_map *map = route_map_of(&txn->cluster->route, table);

@@ -137,6 +137,10 @@ bool cluster_explain(const struct cluster *cluster, enum status status,
         return true;
     }
     if (status == STATUS_UNAVAILABLE && !cluster_reaches_all_data(cluster, reason_out)) return true;
+    if (fault->kind == CLUSTER_FAULT_ROW_EXPIRED) {
+        reason_add(reason_out, "a row that it had read or renewed has expired");
+        return true;
+    }
     if (fault->kind == CLUSTER_FAULT_DECLARED_DEAD) {
         reason_add(reason_out, "the controller had declared ");
         reason_add_node(reason_out, cluster, cluster->options.node);

@@ -29,6 +29,9 @@ static enum status scan_add_row(struct scan *scan, const struct cached_run *run,
     struct scan_row *out = &scan->rows[scan->cached_count++];
     struct buffer output = buffer_of(&scan->scan_arena);
     *out = (struct scan_row){.ordinal = ordinal};
+    if (scan->expiry.kind == EXPIRY_LIVE_ROWS)
+        expiry_note_read(scan->txn, run->table,
+                         expiry_value_of(run->table->layout, row, scan->expiry.column));
     if (scan->spec.flags & READ_KEYS_ONLY) return STATUS_OK;
     if (run->run != NULL) return program_output(run->run, row, &output, &out->bytes);
     /* The cache may be emptied while the caller still uses the row. */

@@ -57,7 +57,7 @@
 
 /* ---- opening and closing ---- */
 
-static struct scan *scan_take(struct txn *txn, const struct scan_spec *spec) {
+static struct scan *scan_take(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
     struct list_link *link = list_pop_first(&cluster->free_scans);
     struct scan *scan;
@@ -70,7 +70,6 @@ static struct scan *scan_take(struct txn *txn, const struct scan_spec *spec) {
     }
     scan->own_program.program = NULL;
     scan->copy = NULL;
-    scan->expiry = spec->expiry != NULL ? *spec->expiry : expiry_filter_of(txn, spec->table);
     scan->is_cached = false;
     scan->waited_us = 0;
     scan->examined = 0;
@@ -412,10 +411,11 @@ enum status scan_need_snapshot(struct txn *txn, const struct table *table) {
 
 struct scan *scan_open_without_parts(struct txn *txn, const struct scan_spec *spec,
                                      struct arena *arena) {
-    struct scan *scan = scan_take(txn, spec);
+    struct scan *scan = scan_take(txn);
     scan->txn = txn;
     scan->spec = *spec;
     scan->arena = arena;
+    scan->expiry = expiry_filter_of_scan(scan);
     scan->map = NULL;
     scan->part_count = scan->rows_given = 0;
     scan->lock_flags = 0;
@@ -443,7 +443,7 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     struct cluster *cluster = txn->cluster;
     const struct scan_split *splits = targets->splits;
     const uint32_t split_count = targets->count;
-    struct scan *scan = scan_take(txn, spec);
+    struct scan *scan = scan_take(txn);
     scan->temp = NULL;
     scan->txn = txn;
     scan->spec = *spec;
@@ -473,6 +473,7 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     list_push_last(&cluster->open_scans, &scan->link);
     enum status status = STATUS_OK;
     if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(txn, spec->table);
+    scan->expiry = expiry_filter_of_scan(scan);
     bool sends_at_once = scan->locking.round == ROUND_NONE && !scan->locks_unique_key;
     if (status == STATUS_OK && sends_at_once) status = scan_request_idle(scan);
     if (status != STATUS_OK) {
@@ -520,9 +521,11 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_temporary(spec->table)) return scan_open_local(txn, spec, NULL, arena, scan_out);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
+    enum status status = expiry_await_time(txn, spec->table);
+    if (status != STATUS_OK) return status;
     if (table_is_replicated(spec->table->definition)) {
         struct copy_rows *copy;
-        enum status status = table_copy_take(txn, spec, &copy);
+        status = table_copy_take(txn, spec, &copy);
         if (status != STATUS_OK) return status;
         if (copy != NULL) return scan_open_local(txn, spec, copy, arena, scan_out);
     }
@@ -590,16 +593,23 @@ void scan_close(struct scan *scan) {
 
 /* ---- replies ---- */
 
+/* Turns a read of the newest rows into a read at a snapshot, which has its own time (X17). */
+static enum status scan_switch_to_snapshot(struct scan *scan) {
+    scan->is_newest = false;
+    const enum status status = txn_need_snapshot(scan->txn);
+    if (status != STATUS_OK) return scan_fail(scan, status);
+    if (scan->spec.expiry == NULL) scan->expiry = expiry_filter_of_scan(scan);
+    return STATUS_OK;
+}
+
 /* Restarts a scan at a snapshot. It had tried to read the newest committed rows without one, which
  * is consistent only if a single reply holds the whole result (SCAN-1). */
 static enum status scan_repeat_at_snapshot(struct scan *scan) {
-    scan->is_newest = false;
     struct scan_part *part = scan->parts[0];
     part->resume = SLICE_EMPTY;
     part->state = PART_IDLE;
     CHECK(scan->part_count == 1 && scan->rows_given == 0);
-    enum status status = txn_need_snapshot(scan->txn);
-    return status == STATUS_OK ? STATUS_OK : scan_fail(scan, status);
+    return scan_switch_to_snapshot(scan);
 }
 
 /* Continues a part in the shards that now have its buckets (SCAN-13). */
@@ -611,9 +621,7 @@ static enum status part_moved(struct scan_part *part) {
     if (scan->spec.resume_out != NULL) return scan_fail(scan, STATUS_OLD_MAP);
     scan_divide_part(part);
     if (!scan->is_newest || scan->part_count == 1) return STATUS_OK;
-    scan->is_newest = false; /* SCAN-1 */
-    status = txn_need_snapshot(scan->txn);
-    return status == STATUS_OK ? STATUS_OK : scan_fail(scan, status);
+    return scan_switch_to_snapshot(scan); /* SCAN-1 */
 }
 
 static enum status part_refused(struct scan_part *part, enum status status) {
@@ -700,6 +708,7 @@ static enum status part_absorb(struct scan_part *part) {
     part->rows = reader_of(rows->rows);
     part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;
+    expiry_note_read(scan->txn, scan->spec.table, (int64_t)rows->expiry_min);
     if (scan->entries_of == NULL)
         scan_note_examined(scan, examined_decode(rows->examined, rows->row_count));
     part->has_more =

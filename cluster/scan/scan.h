@@ -394,6 +394,11 @@ MUST_USE enum status scan_open_targets(struct txn *txn, const struct scan_spec *
 /* Returns whether a non-locking scan may read the newest versions instead of taking a snapshot,
  * provided that it asks only one shard (SCAN-1). */
 static inline bool scan_spec_may_be_newest(const struct txn *txn, const struct scan_spec *spec) {
+    /* A newest read may see commits from after its time of expiry, so its rows could contradict
+     * each other (X17). */
+    if (txn_hides_expired(txn, spec->table) &&
+        (spec->position_kind != POSITION_POINTS || spec->position_count > 1))
+        return false;
     return spec->extent == SCAN_WHOLE_STATEMENT && txn->snapshot == 0 && txn->shard_count == 0 &&
            !txn->reads_nearest &&
            (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);

@@ -81,6 +81,25 @@ static enum status change_check(const struct change_spec *spec, struct arena *ar
     return STATUS_OK;
 }
 
+/* Returns UNSUPPORTED if the commit depends on when the changed rows expire, which only a locking
+ * read tells the daemon (EXPIRY-FILTER-3, EXPIRY-FILTER-4). */
+static enum status change_check_expiry(struct txn *txn, const struct change_spec *spec,
+                                       struct arena *arena) {
+    if (!txn_hides_expired(txn, spec->table)) return STATUS_OK;
+    if (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn_is_autocommit(txn))
+        return STATUS_UNSUPPORTED;
+    if (spec->kind == CHANGE_UPDATE) {
+        struct program *program;
+        enum status status = program_open(spec->program, spec->table->layout, arena, &program);
+        if (status != STATUS_OK) return status;
+        uint32_t count;
+        const uint16_t *columns = program_assigned_columns(program, &count);
+        for (uint32_t i = 0; i < count; i++)
+            if (columns[i] == spec->table->definition->expiry_column) return STATUS_UNSUPPORTED;
+    }
+    return expiry_await_time(txn, spec->table);
+}
+
 static enum status part_send(struct table_change *change, struct change_part *part) {
     const struct change_spec *spec = change->spec;
     struct txn *txn = change->txn;
@@ -437,6 +456,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     enum status status = txn_check_writable(spec->table);
     if (status == STATUS_OK) status = change_check(spec, arena);
+    if (status == STATUS_OK) status = change_check_expiry(txn, spec, arena);
     if (status != STATUS_OK) return status;
     const struct split_spec search = change_split_spec(spec);
     if (row_cache_has_keys(txn, &search, LOCK_EXCLUSIVE, arena) &&

@@ -63,6 +63,7 @@ static void snapshot_send(struct cluster *cluster) {
         .incarnation = cluster->incarnation, .count = count, .sequence = ++snapshots->sequence};
     message->snapshot.wants_floor = wants_floor;
     message->snapshot.copies = table_copies_list(cluster);
+    snapshots->sent_time_us = cluster_time_us(cluster);
     arena_reset(&snapshots->reply_arena);
     leader_checks_begin(cluster, &snapshots->rpc, message);
     list_append(&snapshots->requested, &snapshots->waiting);
@@ -99,6 +100,9 @@ static void pending_snapshot_grant(struct cluster *cluster,
     CHECK(txn->snapshot == 0);
     txn->snapshot = snapshot_reply->snapshot;
     txn->fence = snapshot_reply->fence;
+    /* Both are lower bounds of the cluster time at which the snapshot was taken (X17). */
+    txn->times.snapshot_us = MAX(snapshot_reply->time_us, cluster->snapshots.sent_time_us);
+    if (cluster->options.expiry_fault == EXPIRY_TIMES_LATE) txn->times.snapshot_us = 0;
     list_push_last(&cluster->snapshots.live, &txn->live_link);
     if (txn->waiter != NULL) waiter_wake(txn->waiter); /* NEAREST-1 */
 }
@@ -107,6 +111,7 @@ void snapshot_share(struct txn *txn, struct txn *from) {
     CHECK(txn->snapshot == 0 && from->snapshot != 0);
     txn->snapshot = from->snapshot;
     txn->fence = from->fence;
+    txn->times.snapshot_us = from->times.snapshot_us;
     txn->snapshot_schema = from->snapshot_schema;
     list_insert_after(&from->live_link, &txn->live_link); /* The list stays sorted. */
 }

@@ -46,7 +46,8 @@ struct snapshots {
     struct list live; /* The transactions that have a snapshot, in ascending order of snapshots. */
     uint64_t retry_at_us; /* After a failed request, no new one is sent before this time. */
     uint64_t last_given;
-    uint64_t sequence; /* The sequence number of the last SNAPSHOT or LIVE message. */
+    uint64_t sent_time_us; /* The cluster time when the last SNAPSHOT request was sent. */
+    uint64_t sequence;     /* The sequence number of the last SNAPSHOT or LIVE message. */
     /* The term of the system shard when this daemon last reported its live snapshots. */
     uint32_t reported_term;
     uint64_t reported_below, reported_count, reported_first;

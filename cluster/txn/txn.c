@@ -157,7 +157,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (txn->watermark_entry.number == 0) low_watermark_add(cluster, &txn->watermark_entry);
     entry->request_count++;
     entry->effective_count++;
-    txn->has_seen_newest = true;
+    txn->has_seen_newest = txn->times.is_locking = true;
     /* The shard executes requests in order, so an earlier UNLOCK takes effect before this request
      * and needs no confirmation. */
     entry->has_unconfirmed_unlock = false;
@@ -253,14 +253,12 @@ struct txn *txn_open_reader(struct txn *from) {
     txn->reads_nearest = from->reads_nearest;
     txn->expired = from->expired;
     snapshot_share(txn, from);
-    expiry_share_time(txn, from);
     return txn;
 }
 
 void txn_share_snapshot(struct txn *txn, struct txn *from) {
     if (txn->snapshot != 0 || from->snapshot == 0) return;
     snapshot_share(txn, from);
-    expiry_share_time(txn, from);
 }
 
 /* ---- statements ---- */
@@ -280,6 +278,7 @@ void txn_begin_statement(struct txn *txn) {
 }
 
 void txn_end_statement(struct txn *txn) {
+    expiry_end_statement(txn);
     txn->lock_order = LOCK_ORDER_BATCHED;
     if (txn->options.isolation <= ISOLATION_READ_COMMITTED) snapshot_drop(txn->cluster, txn);
 }
@@ -499,6 +498,7 @@ static void txn_release_all(struct txn *txn) {
 enum status txn_restart(struct txn *txn, uint32_t savepoint) {
     if (txn->phase == TXN_PHASE_OPEN && txn_has_locks(txn)) txn_release_all(txn);
     snapshot_drop(txn->cluster, txn);
+    txn->times = (struct txn_times){0};
     return txn_rollback_to(txn, savepoint); /* This undoes the writes to temporary tables. */
 }
 
@@ -735,6 +735,7 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
     /* If the daemon was declared dead since the transaction began, its statements may have used an
      * outdated schema, so it must abort (V5). */
     if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn);
+    expiry_validate(txn);
     if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;
     if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
     if (txn->shard_count > 0) txn_leave_unused_shards(txn);

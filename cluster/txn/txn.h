@@ -13,6 +13,7 @@
 #define CLUSTER_TXN_TXN_H
 
 #include "cluster/cluster.h"
+#include "cluster/expiry/private.h"
 #include "cluster/rpc/route.h"
 #include "cluster/rpc/rpc.h"
 #include "cluster/txn/low_watermark.h"
@@ -87,8 +88,8 @@ struct txn {
     /* The transaction reads each table by its definition at the snapshot (cluster/kept/kept.h). */
     bool is_kept;
     enum expired_rows expired;
-    uint64_t expiry_time_us; /* See txn_expiry_time_us. It is 0 until it is fixed. */
-    uint64_t rows_written;   /* The number of rows written in all shards, for txn_weight. */
+    struct txn_times times;
+    uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
     /* The serial number of the MAP_DEFAULT that was the newest at the first write, or 0 before that
      * (INDEX-LOOKUP-7). */
     uint64_t written_map_serial;

@@ -835,6 +835,7 @@ static enum status batch_write(struct write_batch *batch) {
 }
 
 enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+    expiry_validate(txn); /* The write may also commit (WRITE-3). */
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (table_is_temporary(spec->table)) return temp_write(txn, spec);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;

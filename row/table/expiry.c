@@ -15,6 +15,18 @@ struct expiry_filter expiry_filter_at(const struct table_definition *table, enum
     return filter;
 }
 
+int64_t expiry_value_of(const struct row_layout *layout, struct slice row, uint16_t column) {
+    const struct value time = row_value(layout, row, column, NULL);
+    return value_is_null(&time) ? 0 : time.i;
+}
+
+int64_t expiry_time_us(const struct table_definition *table, int64_t value) {
+    if (value == 0) return 0;
+    const bool is_timestamp = table->columns[table->expiry_column].type.kind == COLUMN_TIMESTAMP;
+    const int64_t value_us = is_timestamp ? value : temporal_to_epoch_us(value);
+    return MAX(value_us + (int64_t)table->expiry_s * US_PER_SECOND, (int64_t)1);
+}
+
 bool expiry_filter_fits(const struct expiry_filter *filter, const struct row_layout *layout) {
     if (filter->kind == EXPIRY_ALL_ROWS) return true;
     return filter->kind <= EXPIRY_EXPIRED_ROWS && filter->column < layout->column_count &&
@@ -23,8 +35,8 @@ bool expiry_filter_fits(const struct expiry_filter *filter, const struct row_lay
 
 bool expiry_has_come(const struct expiry_filter *filter, const struct row_layout *layout,
                      struct slice row) {
-    const struct value time = row_value(layout, row, filter->column, NULL);
-    return !value_is_null(&time) && time.i != 0 && time.i <= filter->threshold;
+    const int64_t value = expiry_value_of(layout, row, filter->column);
+    return value != 0 && value <= filter->threshold;
 }
 
 int32_t expiry_find_index(const struct table_definition *table) {

@@ -28,6 +28,14 @@ static inline bool expiry_type_is_legal(const struct column_type *type) {
 /* Returns the filter of a table with TABLE_EXPIRES at `time_us`, in microseconds since 1970 UTC. */
 struct expiry_filter expiry_filter_at(const struct table_definition *table, enum expiry_kind kind,
                                       uint64_t time_us);
+/* Returns the row's value in the expiry column, or 0 if the row never expires. */
+int64_t expiry_value_of(const struct row_layout *layout, struct slice row, uint16_t column);
+/* Compares two such values, or two times of expiry. In both, 0 stands for never. */
+static inline bool expiry_is_before(int64_t value, int64_t other) {
+    return value != 0 && (other == 0 || value < other);
+}
+/* Returns the time at which a row with this value expires, or 0 for never. */
+int64_t expiry_time_us(const struct table_definition *table, int64_t value);
 /* Returns whether a filter from the network can be applied to rows of this layout. */
 bool expiry_filter_fits(const struct expiry_filter *filter, const struct row_layout *layout);
 /* Returns whether the row, which may be a stub, has expired. It ignores filter->kind. */

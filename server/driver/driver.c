@@ -223,11 +223,26 @@ void driven_carry_out(struct driven *driven) {
     effects_clear(effects);
 }
 
+/* Returns what turns the monotonic clock into the wall clock. A pause between the two readings
+ * makes the result too low, so the better of two tries counts. */
+static int64_t wall_offset_us(void) {
+    int64_t offset_us = INT64_MIN;
+    for (uint32_t i = 0; i < 2; i++) {
+        const uint64_t wall_us = clock_wall_us();
+        const uint64_t monotonic_us = clock_monotonic_us();
+        offset_us = MAX(offset_us, (int64_t)(wall_us - monotonic_us));
+    }
+    return offset_us;
+}
+
 static void driven_step(struct driven *driven, struct event *event) {
     if (driven->machine == NULL || driven->driver->stop_reason != NULL) return;
     /* First execute the effects (such as messages) that fibers have added since the last event. */
     driven_carry_out(driven);
     event->now_us = driven->driver->now_us;
+    if (event->kind == EVENT_MESSAGE && (event->message->header.kind == MESSAGE_BEAT ||
+                                         event->message->header.kind == MESSAGE_REGISTER))
+        event->wall_offset_us = wall_offset_us();
     event->busy_percent = loop_busy_percent(driven->driver->options.loop);
     if (driven->options.set_failing_members != NULL)
         driven->options.set_failing_members(driven->machine,

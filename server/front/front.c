@@ -273,8 +273,8 @@ static bool front_run(void *context, uint64_t now_us) {
     front_take_deadlines(front);
     if (front->recheck_us <= now_us) front_recheck_listeners(front);
     if (tasks_deadline_us(&front->tasks) > now_us) return false;
-    sql_server_set_clock(front->server, clock_wall_us());
     cluster_bind(front->options.cluster, driven_effects(front->options.driven), now_us);
+    sql_server_set_clock(front->server, clock_wall_us());
     bool did_something = tasks_run(&front->tasks, now_us);
     driven_carry_out(front->options.driven);
     return did_something;

@@ -154,10 +154,23 @@ static bool has_full_config_store(const struct node_state *node) {
     return is_full != NULL && is_full->kind == JSON_TRUE;
 }
 
+/* Returns how the node's clock differs from the cluster time, or NULL if it is right (X21). */
+static const struct json *clock_skew_of(const struct status_report *report,
+                                        const struct node_state *node) {
+    const struct node_state *controller = report_controller(report);
+    if (controller == NULL) return NULL;
+    const struct json *clocks = json_get(json_get(controller->reply, "meta"), "wrong_clocks");
+    for (uint32_t i = 0; i < json_array_length(clocks); i++)
+        if (report_find(report, json_as_number(json_get(&clocks->items[i], "node"))) == node)
+            return json_get(&clocks->items[i], "skew");
+    return NULL;
+}
+
 static void report_note(struct status_report *report, struct node_state *node) {
     bool is_up = node->is_running;
     const char *disk_note = disk_note_of(json_get(node->reply, "store"), &report->arena);
     const char *etcd_note = etcd_note_of(node->reply, &report->arena);
+    const struct json *skew = clock_skew_of(report, node);
     if (!is_up && node->supervisor.last_exit[0] != '\0')
         node_note(node, "%s", node->supervisor.last_exit);
     else if (node->mismatch != NULL)
@@ -172,6 +185,9 @@ static void report_note(struct status_report *report, struct node_state *node) {
                         "space on that disk.");
     else if (is_up && (disk_note != NULL || etcd_note != NULL))
         node_note(node, "%s", disk_note != NULL ? disk_note : etcd_note);
+    else if (is_up && skew != NULL && skew->kind == JSON_STRING)
+        node_note(node, "has a clock that is %.*s. Check the time synchronization of its host.",
+                  (int)skew->text.size, (const char *)skew->text.data);
     else if (is_up && !node->is_remote && node->supervisor.pid == 0)
         node_note(
             node,

@@ -74,10 +74,11 @@ static uint64_t revision_of(const struct session *session) {
 
 enum status purge_run_table(struct session *session, const struct table_definition *table) {
     const struct ast_name name = catalog_name_of(table, session->frame->arena);
+    enum status status = cluster_await_time(session_cluster(session), session->waiter);
+    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
     struct purge_batch batch = {.kind = PURGE_FOR_ALTER,
-                                .time_us = session->server->wall_us,
+                                .time_us = cluster_time_us(session_cluster(session)),
                                 .arena = session->frame->arena};
-    enum status status = STATUS_OK;
     for (uint32_t pass = 0; pass < PASSES_MAX && status == STATUS_OK; pass++) {
         const uint64_t revision = revision_of(session);
         uint16_t *shards = NULL;

@@ -167,6 +167,12 @@ static void take_reads(struct redis_group *group, struct redis_entry *const *ent
     }
 }
 
+int64_t redis_time_ms(const struct sql_server *server) {
+    /* A read of the keyspace waits for the cluster time, so only other commands can lack it. */
+    const uint64_t time_us = cluster_time_us(server->options.cluster);
+    return (int64_t)((time_us != 0 ? time_us : server->wall_us) / 1000);
+}
+
 void redis_load(struct redis_group *group, struct redis_entry *const *entries, uint32_t count) {
     if (group->session == NULL || !send_writes(group, TRANSACTION_STAYS)) return;
     const bool locks = group->locks && group->client->options.fault != REDIS_SKIPS_LOCKS;
@@ -183,7 +189,7 @@ void redis_load(struct redis_group *group, struct redis_entry *const *entries, u
     }
     if (batch.count > 0 && !submit(group, &batch)) return;
     /* The time is taken after any wait for locks, and is thus not before that of the shards. */
-    if (group->now_ms == 0) group->now_ms = (int64_t)(group->session->server->wall_us / 1000);
+    if (group->now_ms == 0) group->now_ms = redis_time_ms(group->session->server);
     take_reads(group, entries, count, reads);
 }
 

@@ -96,7 +96,7 @@ static struct redis_ticket *find_leader(struct redis_group *group) {
     *ticket = (struct redis_ticket){.group = group,
                                     .leaders = &server->redis_leaders,
                                     .name = queue_name(group),
-                                    .joined_ms = (int64_t)(server->wall_us / 1000)};
+                                    .joined_ms = redis_time_ms(server)};
     struct redis_ticket *leader = slice_map_find(ticket->leaders, ticket->name);
     if (leader == NULL) lead(ticket);
     return leader;

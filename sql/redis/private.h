@@ -257,6 +257,8 @@ void redis_find_keys(struct redis_group *group);
 void redis_load(struct redis_group *group, struct redis_entry *const *entries, uint32_t count);
 /* (fiber) Writes the dirty entries, and commits. */
 void redis_commit(struct redis_group *group);
+/* Returns the cluster time, by which keys expire (X21). */
+int64_t redis_time_ms(const struct sql_server *server);
 /* (fiber) Writes the dirty entries, and runs a statement on the keyspace. Returns its results in
  * `arena`, or NULL if the attempt has failed. It has no rows if the group lacks the keyspace. */
 const struct key_operation *redis_query(struct redis_group *group, struct key_statement statement,

@@ -8,8 +8,8 @@
  * pass can always start again, and two passes over the same shard do no harm.
  *
  *   (PURGER-1) Without a table that expires, the purger sends no request and sets no timer.
- *   (PURGER-2) A row is deleted only after it has been expired for tessera_expiry_allowance_ms. A
- *       daemon whose clock is behind by less than that has stopped showing the row by then.
+ *   (PURGER-2) A row is deleted only after it has been expired for tessera_expiry_allowance_ms. The
+ *       time is the cluster's, so the wrong clock of one host deletes nothing (X21).
  *   (PURGER-3) A read-only cluster is not purged, because it may be a replica whose source sends
  *       the deletions. Nor is a table that a restore may still compare with its backup (B2).
  *   (PURGER-4) While the purge of a table is behind, it limits the inserts on all SQL daemons.
@@ -188,7 +188,9 @@ static bool table_reach_share(const struct purger *purger, struct purged_table *
         if (share->shards[i] < table->shard) continue;
         if (share->shards[i] > table->shard) table_enter_shard(purger, table, share->shards[i]);
         /* With one time for a shard, its part of the pass ends however fast rows expire. */
-        if (table->time_us == 0) table->time_us = purger->server->wall_us;
+        const struct sql_server *server = purger->server;
+        const uint64_t time_us = cluster_purge_time_us(server->options.cluster, server->wall_us);
+        if (table->time_us == 0 || time_us < table->time_us) table->time_us = time_us;
         return true;
     }
     return false;

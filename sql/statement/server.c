@@ -140,8 +140,7 @@ void sql_server_close(struct sql_server *server) {
 }
 
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us) {
-    server->wall_us = wall_us;
-    cluster_set_wall_clock(server->options.cluster, wall_us);
+    server->wall_us = cluster_correct_clock_us(server->options.cluster, wall_us);
 }
 
 struct sql_counters *sql_server_counters(struct sql_server *server) {

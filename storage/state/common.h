@@ -10,6 +10,7 @@
 #include "storage/state/disks.h"
 #include "storage/storage.h"
 #include "wire/leader.h"
+#include "wire/node_clock.h"
 
 struct redo;
 struct checkpoint;
@@ -30,7 +31,8 @@ struct store_common {
     uint64_t now_us; /* the time of the current step */
     /* What turns now_us into the wall time, and when the driver should measure that again. */
     uint64_t wall_offset_us, wall_offset_due_us;
-    uint32_t step_rows;   /* each active shard's share of the rows that one step may process */
+    struct node_clock clock; /* the cluster time, for the snapshots of the system shard */
+    uint32_t step_rows;      /* each active shard's share of the rows that one step may process */
     uint32_t even_rows;   /* that share when all shards are active, for limits that must not vary */
     uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
     /* When a client's read or write last arrived, directly or as a primary's log records. */

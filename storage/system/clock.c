@@ -200,6 +200,8 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
         answer.header.timestamp_seen = clock_floor_for_binlog(shard, out);
     answer.snapshot_reply = (struct snapshot_reply){
         .status = STATUS_OK, .snapshot = snapshot, .fence = clock_fence(shard)};
+    answer.snapshot_reply.time_us =
+        node_clock_earliest_us(&shard->store->clock, shard->store->now_us);
     answer.snapshot_reply.changes =
         table_changes_report(shard, message->snapshot.copies, snapshot, out->arena);
     answer.header.fence = clock_fence(shard);

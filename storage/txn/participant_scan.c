@@ -148,6 +148,10 @@ static inline bool scan_expiry_rejects(const struct position_scan *scan, struct 
 
 static inline enum scan_stop scan_accept(struct position_scan *scan, struct slice key,
                                          struct slice row) {
+    if (scan->expiry.kind == EXPIRY_LIVE_ROWS && scan->lock_mode != LOCK_NONE) {
+        const int64_t value = expiry_value_of(scan->table->layout->row, row, scan->expiry.column);
+        if (expiry_is_before(value, scan->expiry_min)) scan->expiry_min = value;
+    }
     const enum scan_stop stop = scan->accept(scan, key, row);
     if (stop != SCAN_STOP_NONE) scan->examined--; /* The next request meets the row again. */
     return stop;

@@ -49,6 +49,7 @@ struct position_scan {
     const struct work_budget *work_budget; /* the work budget of program_run */
     bool has_filter;
     struct expiry_filter expiry; /* It applies before the program's filter. */
+    int64_t expiry_min;          /* See ROWS in wire/request.h. */
     /* The query only counts rows, so the rows of ranges go to program_count and not to `accept`. */
     bool only_counts;
 

@@ -52,6 +52,7 @@ static void node_carry_out(struct test_cluster *test_cluster, struct test_cluste
 static void node_step(struct test_cluster *test_cluster, struct test_cluster_node *node,
                       struct event *event) {
     event->now_us = test_cluster->now_us;
+    event->wall_offset_us = INT64_C(1700000000000000);
     event->busy_percent = node->busy_percent;
     if (!node->is_up || node->stopped != NULL) return;
     node->deadline_us = UINT64_MAX;

@@ -127,6 +127,7 @@ live_tests = {
     'sql/differential': ['extended'],
     'sql/events': ['extended'],
     'sql/expiry': [],
+    'sql/expiry_time': [],
     'sql/full_text': ['extended'],
     'sql/grammar': [],
     'sql/index_lookups': [],

@@ -4,6 +4,7 @@ meta_tests = [
     'binlog',
     'bucket_map',
     'claim',
+    'clocks',
     'decision',
     'election',
     'hosts',

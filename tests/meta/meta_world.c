@@ -8,6 +8,9 @@ static void world_take_message(struct meta_world *world, const struct message *m
     uint8_t kind = copy->header.kind;
     world->last[kind] = *copy;
     world->sent_count[kind]++;
+    const uint32_t sql_index = (uint32_t)(copy->header.to_node - NODE_SQL_FIRST);
+    if (kind == MESSAGE_BEAT && !copy->beat.answer && sql_index < ARRAY_COUNT(world->sql_beats))
+        world->sql_beats[sql_index] = copy->beat;
     if (kind != MESSAGE_CONFIGURATION) return;
     struct cluster_configuration *configuration;
     enum status status =
@@ -34,6 +37,7 @@ static void world_carry_out(struct meta_world *world) {
 static void world_step(struct meta_world *world, struct event *event) {
     if (world->stopped != NULL) return;
     event->now_us = world->now_us;
+    event->wall_offset_us = world->wall_offset_us;
     controller_step(world->controller, event, &world->effects);
     world_carry_out(world);
 }

@@ -15,6 +15,8 @@ struct meta_world {
     struct arena arena, kept;
     struct effects effects;
     uint64_t now_us, deadline_us;
+    int64_t wall_offset_us;    /* That of the controller's host, or 0 if it has no wall clock. */
+    struct beat sql_beats[16]; /* The last heartbeat that asked each SQL daemon for a reply. */
     struct controller_options options;
     /* The last configuration that the controller sent. */
     struct cluster_configuration *configuration;

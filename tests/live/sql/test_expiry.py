@@ -1,6 +1,7 @@
 """Tests the reads and the purge of tables with a time to live (X17), with eight shards and two SQL daemons.
 
-tests/suite/tables/expiry.test has the writes and the definitions, and binlog/test_expiry_replica.py the copies.
+tests/suite/tables/expiry.test has the writes and the definitions, test_expiry_time.py the transactions and clocks,
+and binlog/test_expiry_replica.py the copies.
 """
 import concurrent.futures
 import contextlib
@@ -121,17 +122,6 @@ def test_only_an_administrator_sees_expired_rows(sessions, ports):
     run(sessions[0], "CREATE USER IF NOT EXISTS app")
     with connect(ports[0], user="app") as app:
         assert error_of(app, "SET tessera_show_expired_rows = ON") == ER_SPECIFIC_ACCESS_DENIED_ERROR
-
-
-def test_a_transaction_keeps_its_time(sessions):
-    ann, bob = sessions
-    run_all(ann, f"CREATE TABLE e (id INT PRIMARY KEY, t DATETIME(6)) {TTL}\nSET transaction_isolation = 'READ-COMMITTED'\n"
-                 "BEGIN\nSELECT * FROM e")
-    run(bob, "INSERT INTO e VALUES (1, UTC_TIMESTAMP(6) + INTERVAL 1000 MICROSECOND)")
-    assert wait_until(lambda: not run(bob, "SELECT * FROM e"))
-    assert run(ann, "SELECT id FROM e") == ((1,),)
-    run(ann, "COMMIT")
-    assert not run(ann, "SELECT id FROM e")
 
 
 @pytest.mark.parametrize("change, ids", [("n = 1", [1]), ("code = 8", [1, 2]), (f"t = {PAST}", [2])])
