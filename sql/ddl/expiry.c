@@ -108,19 +108,17 @@ static bool replaces_values(const struct ddl_alter *alter, const struct table_de
            (!is_generated(old) || !slice_equal(old->default_text, column->default_text));
 }
 
-/* Returns whether the session's time zone would shift the values of the expiry column. Any column
- * may be the input of a generated one. */
+/* Returns whether the session's time zone would shift the values of the expiry column. It may shift
+ * those of a generated column whenever they are computed again. */
 static bool shifts_values(const struct ddl_alter *alter, const struct table_definition *wanted) {
     const struct time_zone *zone = alter->table.session->settings->zone;
     if (time_zone_is_fixed(zone) && time_zone_offset(zone, 0) == 0) return false;
-    const bool has_inputs = is_generated(&wanted->columns[wanted->expiry_column]);
-    for (uint32_t i = 0; i < alter->table.column_count; i++) {
-        if (alter->sources[i] < 0 || (i != wanted->expiry_column && !has_inputs)) continue;
-        const bool was_timestamp =
-            alter->old->columns[alter->sources[i]].type.kind == COLUMN_TIMESTAMP;
-        if (was_timestamp != (wanted->columns[i].type.kind == COLUMN_TIMESTAMP)) return true;
-    }
-    return false;
+    const struct column_definition *column = &wanted->columns[wanted->expiry_column];
+    const int32_t source = alter->sources[wanted->expiry_column];
+    if (source < 0) return false;
+    if (is_generated(column)) return alter_copied_sources(alter, wanted)[wanted->expiry_column] < 0;
+    return (alter->old->columns[source].type.kind == COLUMN_TIMESTAMP) !=
+           (column->type.kind == COLUMN_TIMESTAMP);
 }
 
 /* DDL-EXPIRY-5 */
