@@ -623,6 +623,9 @@ struct scan_spec {
      * twice (the Halloween problem). With this flag it skips only what is written after scan_open.
      */
     uint8_t sees_statement;
+    /* A point of a unique index gives at most one row (SCAN-14). The scan may then ignore
+     * row_limit. */
+    uint8_t gives_one_row_per_key;
     /* A non-locking scan prefetches the next rows while the caller processes the current ones. Set
      * this only if all rows are needed and the transaction writes nothing during the scan. */
     uint8_t reads_ahead;

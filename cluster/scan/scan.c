@@ -39,6 +39,8 @@
  *       Waiting while holding the entry or the key's former row would therefore deadlock.
  *   (SCAN-13) The parts of a partition have disjoint sets of buckets, and each request names those
  *       of its part. A part whose buckets have moved is divided (scan_divide.c).
+ *   (SCAN-14) A transaction may see two rows with one unique key: its own, and one in its snapshot
+ *       that has lost the key since. As in InnoDB, a search for the key returns only the first.
  */
 #include "cluster/scan/scan.h"
 
@@ -346,6 +348,7 @@ enum scan_merge scan_merge_of(const struct scan *scan) {
 }
 
 static void scan_choose_order(struct scan *scan) {
+    scan_merge_watch_keys(scan);
     scan->locking.round = ROUND_NONE;
     scan->locking.lock_round = 0;
     scan->lock_flags = 0;
@@ -823,6 +826,7 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
         if (status == STATUS_END) scan_reject(scan, &scan->rows[0]);
         if (status != STATUS_OK) return status == STATUS_END ? status : scan_fail(scan, status);
     }
+    if (spec->gives_one_row_per_key) count = scan_merge_drop_repeated(scan, count);
     if (spec->row_limit != 0) count = MIN(count, spec->row_limit - scan->rows_given);
     if (count == 0) return STATUS_END;
     scan->rows_given += count;

@@ -168,8 +168,9 @@ struct scan {
      * reply is returned next. */
     uint32_t turn;
     uint32_t rows_given;
-    uint64_t waited_us; /* How long scan_next has waited for the shards. */
-    uint64_t examined;  /* The rows that the scan has looked at, before any filter. */
+    uint32_t ordinal_given; /* The point of the last row that was returned (SCAN-14). */
+    uint64_t waited_us;     /* How long scan_next has waited for the shards. */
+    uint64_t examined;      /* The rows that the scan has looked at, before any filter. */
     /* The size of the last batch, which the caller has processed by its next call. */
     uint32_t rows_in_use;
     /* Range scans skip the transaction's own writes from this statement number on. */
@@ -269,6 +270,10 @@ void scan_merge_begin_group(struct scan *scan);
 bool scan_merge_is_ready(struct scan *scan);
 /* Puts the next rows into scan->rows and returns their number, which may be 0. */
 uint32_t scan_merge_rows(struct scan *scan);
+/* Prepares the scan for gives_one_row_per_key, or clears that flag if no key can repeat. */
+void scan_merge_watch_keys(struct scan *scan);
+/* Keeps the first row of each key among the batch's `count` rows, and returns their number. */
+uint32_t scan_merge_drop_repeated(struct scan *scan, uint32_t count);
 /* Sets *cursor_out to the point just after the first row_count rows in the merged order of the
  * current replies, without consuming them. Returns false if there are fewer rows, or if the scan is
  * unordered. */

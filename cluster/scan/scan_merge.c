@@ -231,3 +231,36 @@ bool scan_merge_find_row(struct scan *scan, uint32_t row_count, struct scan_curs
     }
     return last != NULL;
 }
+
+/* ---- one row for each unique key (SCAN-14) ---- */
+
+/* Returns whether the scan could find two rows for one key of a unique index (SCAN-14). */
+static bool scan_may_repeat_keys(const struct scan *scan) {
+    const struct scan_spec *spec = &scan->spec;
+    if (spec->position_kind != POSITION_POINTS || spec->index == 0) return false;
+    if (spec->is_collected || spec->lock_mode != LOCK_NONE) return false;
+    for (uint32_t i = 0; i < scan->txn->shard_count; i++)
+        if ((scan->txn->shards[i].written_tables & txn_table_bit(spec->table)) != 0) return true;
+    return false;
+}
+
+void scan_merge_watch_keys(struct scan *scan) {
+    struct scan_spec *spec = &scan->spec;
+    spec->gives_one_row_per_key = spec->gives_one_row_per_key && scan_may_repeat_keys(scan);
+    if (spec->gives_one_row_per_key) {
+        /* The rows of a key must be adjacent, and the shards must not count the dropped ones. */
+        if (spec->order != SCAN_USUAL_ORDER) spec->order = SCAN_INDEX_ORDER;
+        spec->row_limit = 0;
+    }
+    scan->ordinal_given = UINT32_MAX;
+}
+
+uint32_t scan_merge_drop_repeated(struct scan *scan, uint32_t count) {
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (scan->rows[i].ordinal == scan->ordinal_given) continue;
+        scan->ordinal_given = scan->rows[i].ordinal;
+        scan->rows[kept++] = scan->rows[i];
+    }
+    return kept;
+}
