@@ -79,10 +79,10 @@ static enum status bind_responses(struct binder *binder, const struct ast_json_v
 static enum status returned_type(struct binder *binder, const struct ast_type *ast,
                                  struct column_type *out) {
     *out = (struct column_type){
-        .kind = COLUMN_VARCHAR, .length = 512, .collation = COLLATION_UTF8MB4_BIN};
+        .kind = COLUMN_VARCHAR, .length = 512, .collation = COLLATION_UTF8MB4_0900_BIN};
     if (ast == NULL) return STATUS_OK;
     enum status status =
-        bind_cast_type(ast, COLLATION_UTF8MB4_BIN, binder->arena, binder->diagnostics, out);
+        bind_cast_type(ast, COLLATION_UTF8MB4_0900_BIN, binder->arena, binder->diagnostics, out);
     if (out->kind == COLUMN_VARCHAR && !ast->has_length) out->kind = COLUMN_LONGTEXT;
     return status;
 }
@@ -102,11 +102,12 @@ enum status bind_json_value(struct binder *binder, const struct ast_expr *ast, s
     if (status == STATUS_OK) status = bind_responses(binder, ast->cast.json, column);
     if (status == STATUS_OK) status = bind_function(binder, "JSON_VALUE", args, 2, out);
     if (status != STATUS_OK) return status;
-    bool is_of_text = column_kind_is_string(column->type.kind) || column->type.kind == COLUMN_JSON;
     (*out)->json_column = column;
     (*out)->type = column->type;
     (*out)->collation = column->type.collation;
-    (*out)->coercibility = is_of_text ? COERCE_IMPLICIT : COERCE_NUMERIC;
+    (*out)->coercibility = column_kind_is_string(column->type.kind) ? COERCE_LITERAL
+                           : column->type.kind == COLUMN_JSON       ? COERCE_IMPLICIT
+                                                                    : COERCE_NUMERIC;
     return STATUS_OK;
 }
 

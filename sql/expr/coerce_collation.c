@@ -99,13 +99,13 @@ static bool mix_sets(struct collation_mix *mix, const struct collation_mix *next
  * come from an explicit COLLATE clause, which is an illegal mix. */
 static bool mix_equals(struct collation_mix *mix, const struct collation_mix *next) {
     if (mix->coercibility == COERCE_EXPLICIT) return false;
-    if (collation_find(mix->collation)->is_binary) return true;
-    if (!collation_find(next->collation)->is_binary) {
+    const bool is_binary = collation_find(mix->collation)->is_binary;
+    if (is_binary == collation_find(next->collation)->is_binary) {
         mix->coercibility = COERCE_NONE;
         mix->collation = collation_charset(mix->collation)->collation_binary;
         return true;
     }
-    *mix = *next;
+    if (!is_binary) *mix = *next;
     return true;
 }
 
