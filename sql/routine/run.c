@@ -209,8 +209,10 @@ static enum status run_unless(struct routine_run *run) {
 static enum status run_return(struct routine_run *run) {
     struct value value;
     const struct ast_step *step = routine_step_now(run);
-    const struct column_definition result = {.name = run->ast->name.object,
-                                             .type = run->routine->stored.returns};
+    struct column_definition result = {.name = run->ast->name.object,
+                                       .type = run->routine->stored.returns};
+    /* Like a variable, the result holds a TIMESTAMP as a local time. */
+    if (result.type.kind == COLUMN_TIMESTAMP) result.type.kind = COLUMN_DATETIME;
     enum status status =
         routine_eval(run, &step->fragment, &run->routine->queries[run->at], &value);
     if (status == STATUS_OK) status = routine_convert(run->session, &result, &value, &value);
