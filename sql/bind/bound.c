@@ -19,3 +19,21 @@ const struct bound_array *bound_array_of(const struct bound_table *table, uint32
     while (array != NULL && array->index != index) array = array->next;
     return array;
 }
+
+static bool hint_names(const struct ast_index_hint *hint, struct slice name) {
+    for (uint32_t i = 0; i < hint->indexes.count; i++) {
+        if (slice_equal_nocase(hint->indexes.items[i], name)) return true;
+    }
+    return false;
+}
+
+bool bound_hints_allow(const struct bound_table *table, struct slice index) {
+    bool is_allowed = true;
+    for (uint32_t i = 0; table->hints != NULL && i < table->hints->count; i++) {
+        const struct ast_index_hint *hint = &table->hints->items[i];
+        if (hint->scope != AST_HINT_FOR_ALL && hint->scope != AST_HINT_FOR_JOIN) continue;
+        bool is_named = hint_names(hint, index);
+        if (hint->action == AST_HINT_IGNORE ? is_named : !is_named) is_allowed = false;
+    }
+    return is_allowed;
+}

@@ -135,7 +135,7 @@ struct bound_table {
     /* number of columns, including hidden ones but not the generated row id */
     uint32_t column_count;
     /* The number of unnamed columns at the end of a derived table. They pass a base table's
-     * full-text word list on to a MATCH in the outer query (BIND-MATCH-3). */
+     * columns on to the outer query (bind/hidden_column.c). */
     uint32_t hidden_count;
     const struct slice *column_names; /* NULL for base and virtual tables */
     struct hash_index *name_index;    /* hash index on column_names, or NULL for a linear search */
@@ -167,6 +167,8 @@ static inline bool bound_is_temporary(const struct bound_table *table) {
 }
 /* Returns the entry for a multi-valued index, or NULL if no condition can use that index. */
 const struct bound_array *bound_array_of(const struct bound_table *table, uint32_t index);
+/* Returns whether the table's index hints let the statement search the index with this name. */
+bool bound_hints_allow(const struct bound_table *table, struct slice index);
 struct slice bound_column_name(const struct bound_table *table, uint32_t column);
 
 enum bound_from_kind { FROM_TABLE, FROM_JOIN };

@@ -17,20 +17,13 @@ static const struct access_path *arm_of(const struct access_path *path, uint32_t
 }
 
 /* EXPLAIN must not run a stored function, so a bound that calls one does not count as known. */
-static bool bound_is_known(const struct expr *bound) {
-    return bound == NULL ||
-           (bound->flags & (EXPR_STATEMENT_CONSTANT | EXPR_WAITS)) == EXPR_STATEMENT_CONSTANT;
+static bool bound_is_unknown(const struct expr *bound) {
+    return (bound->flags & (EXPR_STATEMENT_CONSTANT | EXPR_WAITS)) != EXPR_STATEMENT_CONSTANT;
 }
 
 static bool arm_is_known(const struct access_path *arm) {
-    for (uint32_t i = 0; i < arm->part_count; i++) {
-        for (uint32_t k = 0; k < arm->parts[i].interval_count; k++) {
-            const struct access_interval *interval = &arm->parts[i].intervals[k];
-            if (!bound_is_known(interval->low) || !bound_is_known(interval->high) ||
-                !bound_is_known(interval->only_if))
-                return false;
-        }
-    }
+    for (uint32_t i = 0; i < arm->part_count; i++)
+        if (access_part_has_bound(&arm->parts[i], bound_is_unknown)) return false;
     return true;
 }
 
@@ -155,7 +148,7 @@ static int32_t compared_column(const struct plan_scan *scan) {
         for (uint32_t side = 0; side < 2; side++) {
             const struct expr *column = condition->args[side];
             if (column->kind == EXPR_COLUMN && column->table == scan->bound &&
-                bound_is_known(condition->args[1 - side]))
+                !bound_is_unknown(condition->args[1 - side]))
                 return (int32_t)column->column;
         }
     }

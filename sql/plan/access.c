@@ -18,6 +18,8 @@
 /* ---- one index ---- */
 
 static double interval_fraction(const struct access_interval *interval) {
+    if ((interval->flags & (ACCESS_EXCEPT | ACCESS_NOT_NULL)) != 0) return 0.66;
+    if ((interval->flags & ACCESS_PADDED) != 0) return 1 / ASSUMED_TABLE_ROWS;
     if (interval->low != NULL && interval->high != NULL) return 0.02;
     return 0.33;
 }
@@ -76,11 +78,45 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     bool is_plain_range = path->part_count == 1 && !path->parts[0].is_points;
     path->rows = MAX(is_plain_range ? 1.0 : path->rows, rows * selectivity);
     path->weight = MAX(is_plain_range ? 1.0 : path->weight, rows * scale * selectivity);
+    if (path->is_broad && path->index > 0 && selectivity > ACCESS_SELECTIVE_MAX)
+        path->weight = rows * scale;
 }
 
 bool access_part_has_null(const struct access_part *part) {
     for (uint32_t i = 0; i < part->interval_count; i++) {
         if (access_interval_has_null(&part->intervals[i])) return true;
+    }
+    return false;
+}
+
+uint32_t access_part_size(const struct access_part *part) {
+    uint32_t size = 0;
+    for (; part != NULL; part = part->next) {
+        size += part->interval_count;
+        for (uint32_t i = 0; part->is_broad && i < part->interval_count; i++)
+            if (part->intervals[i].flags & ACCESS_EXCEPT) size += part->intervals[i].low->arg_count;
+    }
+    return size;
+}
+
+void access_part_slots(const struct access_part *part, uint64_t *set) {
+    for (; part != NULL; part = part->next) {
+        for (uint32_t i = 0; i < part->interval_count; i++) {
+            if (part->intervals[i].low != NULL) expr_slots(part->intervals[i].low, set);
+            if (part->intervals[i].high != NULL) expr_slots(part->intervals[i].high, set);
+            if (part->intervals[i].only_if != NULL) expr_slots(part->intervals[i].only_if, set);
+        }
+    }
+}
+
+bool access_part_has_bound(const struct access_part *part, bool (*test)(const struct expr *)) {
+    for (; part != NULL; part = part->next) {
+        for (uint32_t i = 0; i < part->interval_count; i++) {
+            const struct access_interval *interval = &part->intervals[i];
+            if (interval->low != NULL && test(interval->low)) return true;
+            if (interval->high != NULL && test(interval->high)) return true;
+            if (interval->only_if != NULL && test(interval->only_if)) return true;
+        }
     }
     return false;
 }
@@ -99,13 +135,7 @@ static enum access_kind path_kind(const struct access_path *path) {
 
 static void path_slots(struct access_path *path, const struct access_input *input) {
     path->slots = arena_alloc_zeroed(input->sets, MAX(input->slot_words, 1u) * sizeof(uint64_t));
-    for (uint32_t i = 0; i < path->part_count; i++) {
-        for (uint32_t k = 0; k < path->parts[i].interval_count; k++) {
-            const struct access_interval *interval = &path->parts[i].intervals[k];
-            if (interval->low != NULL) expr_slots(interval->low, path->slots);
-            if (interval->high != NULL) expr_slots(interval->high, path->slots);
-        }
-    }
+    for (uint32_t i = 0; i < path->part_count; i++) access_part_slots(&path->parts[i], path->slots);
 }
 
 struct access_path *access_from_part(const struct access_input *input, uint32_t index,
@@ -124,7 +154,9 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
         uint64_t covered = path->covered;
         access_find_part(input, path, part, &definition->parts[i]);
         part->is_paired = i > 0 && part->rows != NULL && part[-1].rows == part->rows;
-        if (!part->is_paired) product *= part->interval_count;
+        if (product * access_part_size(part) > ACCESS_POSITIONS_MAX) part->next = NULL;
+        if (!part->is_paired)
+            product *= part->is_broad ? access_part_size(part) : part->interval_count;
         if (part->interval_count == 0 || product > ACCESS_POSITIONS_MAX) {
             path->covered = covered;
             break;
@@ -135,6 +167,7 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
         path->used_columns = i + 1;
     }
     path->kind = path_kind(path);
+    path->is_broad = path->part_count > 0 && path->parts[0].is_broad;
     path_slots(path, input);
     return path;
 }
@@ -214,10 +247,27 @@ static struct access_input arm_input(const struct access_input *input, struct ex
 static void path_add_arm(struct access_path *path, struct access_path *arm, uint32_t slot_words) {
     path->arms[path->arm_count++] = arm;
     path->array = arm->array;
+    path->is_broad |= arm->is_broad;
     path->rows += arm->rows;
     path->weight += arm->weight;
     if (arm->kind != ACCESS_POINT) path->kind = ACCESS_RANGE;
     for (uint32_t i = 0; i < slot_words; i++) path->slots[i] |= arm->slots[i];
+}
+
+/* Makes the full scan for one arm of an OR depend on a constant among the arm's own conditions, as
+ * in `(? = 1 AND x > 0) OR c = 5`. Returns false if the arm has none. */
+static bool path_guard(struct access_path *path, const struct access_input *input,
+                       const struct expr *arm) {
+    const struct expr *guard = access_guard_of(input, arm);
+    if (guard == NULL || !input->locks || access_is_inverted(path)) return false;
+    struct access_interval *all = arena_new(input->arena, struct access_interval);
+    all->only_if = guard;
+    path->parts[0] = (struct access_part){.intervals = all, .interval_count = 1, .is_broad = 1};
+    path->part_count = path->is_broad = 1;
+    path->kind = ACCESS_RANGE;
+    path->weight *= interval_fraction(all);
+    path_slots(path, input);
+    return true;
 }
 
 /* Returns the path that reads the union of the paths of an OR's arms. Returns NULL if one arm does
@@ -237,7 +287,7 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
         *input->arm_work += input->conjunct_count;
         const struct access_input arm = arm_input(input, any->args[i], &own_count);
         struct access_path *found = access_of_index(&arm, index);
-        if (found->kind == ACCESS_FULL) return NULL;
+        if (found->kind == ACCESS_FULL && !path_guard(found, input, any->args[i])) return NULL;
         uint64_t own = own_count < 64 ? ((uint64_t)1 << own_count) - 1 : UINT64_MAX;
         is_exact &= own_count < 64 && (found->covered & own) == own;
         path_add_arm(path, found, input->slot_words);
@@ -293,26 +343,11 @@ struct access_path *access_of_index(const struct access_input *input, uint32_t i
 
 /* ---- all indexes ---- */
 
-static bool hint_names(const struct ast_index_hint *hint, struct slice name) {
-    for (uint32_t i = 0; i < hint->indexes.count; i++) {
-        if (slice_equal_nocase(hint->indexes.items[i], name)) return true;
-    }
-    return false;
-}
-
 bool access_allows_index(const struct access_input *input, uint32_t place) {
     const struct index_definition *index = &input->base->definition->indexes[place];
-    const struct bound_table *table = input->table;
     if (index->state != INDEX_PUBLIC || (index->is_invisible && !input->takes_invisible))
         return false;
-    bool is_allowed = true;
-    for (uint32_t i = 0; table->hints != NULL && i < table->hints->count; i++) {
-        const struct ast_index_hint *hint = &table->hints->items[i];
-        if (hint->scope != AST_HINT_FOR_ALL && hint->scope != AST_HINT_FOR_JOIN) continue;
-        bool is_named = hint_names(hint, index->name);
-        if (hint->action == AST_HINT_IGNORE ? is_named : !is_named) is_allowed = false;
-    }
-    return is_allowed;
+    return bound_hints_allow(input->table, index->name);
 }
 
 #define LONG_OR_ARMS 256
@@ -342,8 +377,8 @@ static double path_cost(const struct access_path *path, const struct access_inpu
 
 static void note_weighed(const struct access_input *input, const struct access_path *path) {
     struct access_ranges *weighed = input->weighed;
-    bool is_large = path->is_sampled && (double)input->statistics->rows > ASSUMED_TABLE_ROWS;
-    if (weighed == NULL || !is_large || weighed->count == ACCESS_RANGES_MAX) return;
+    bool matters = path->is_sampled && access_scan_is_costly(input);
+    if (weighed == NULL || !matters || weighed->count == ACCESS_RANGES_MAX) return;
     weighed->items[weighed->count++] = path;
 }
 
@@ -355,14 +390,20 @@ static bool reads_columns(const struct bound_table *table) {
 
 struct access_path *access_best(const struct access_input *input) {
     const struct table_definition *definition = input->base->definition;
-    struct access_path *best = NULL, *whole = NULL;
+    struct access_path *best = NULL, *whole = NULL, *equal = NULL;
     for (uint32_t i = 0; i < definition->index_count; i++) {
         if (!access_allows_index(input, i)) continue;
         struct access_path *path = access_of_index(input, i);
         if (path->kind == ACCESS_FULL && whole == NULL) whole = path;
         if (path->kind == ACCESS_FULL && i > 0) continue;
         note_weighed(input, path);
+        if (path->used_columns > 0 && (access_is_batched(path) || !path->is_sampled)) equal = path;
         if (best == NULL || path_cost(path, input) < path_cost(best, input)) best = path;
+    }
+    /* As in MySQL, the search for one frequent value does not lock the rows with other values. */
+    if (equal != NULL && best->kind == ACCESS_FULL && input->locks) {
+        equal->is_broad = 1;
+        return equal;
     }
     if (best != NULL) return best;
     /* No path was found, because the index hints exclude the primary key and no allowed index has a

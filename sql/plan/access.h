@@ -27,6 +27,9 @@
 /* Most keys or key ranges of one access path. A path that would have more uses fewer columns of the
  * index. */
 #define ACCESS_POSITIONS_MAX 131072
+/* An index is not used merely to lock fewer rows if it would read more than this fraction of them.
+ * MySQL then scans the table too, and applications see its rows in the order of the primary key. */
+#define ACCESS_SELECTIVE_MAX 0.3
 
 enum access_interval_flag {
     ACCESS_LOW_OPEN = 1,
@@ -36,12 +39,16 @@ enum access_interval_flag {
     ACCESS_LIKE = 16,     /* low is a LIKE pattern */
     ACCESS_NOT_NULL = 32, /* no bounds: all values but NULL */
     ACCESS_SEVERAL = 64,  /* `low` is a JSON document that may hold several array elements */
+    ACCESS_EXCEPT = 128,  /* all values but NULL and the arguments of `low`, which is an EXPR_ROW */
+    /* The value is compared in a stricter collation than the column's (ACCESS-INTERVAL-7). */
+    ACCESS_STRICTER = 256,
+    ACCESS_PADDED = 512, /* the value `low` with any number of trailing spaces */
 };
 struct access_interval {
     /* A NULL pointer means that this side is unbounded. If both are the same expression, the
      * interval is a point. */
     const struct expr *low, *high;
-    uint8_t flags;
+    uint16_t flags;
     uint16_t escape; /* the escape character, with ACCESS_LIKE */
     /* For the array column of a multi-valued index, the condition that searches the array, such as
      * MEMBER OF. `low` and `high` are then the argument that it searches for. */
@@ -66,9 +73,19 @@ struct access_part {
      * with the n-th value of the previous column, and not with all of them. */
     uint8_t is_paired;
     const struct expr *rows; /* the row-valued IN that gave the points, or NULL */
+    /* The intervals may span most of the index, as those of `c <> 5` do (ACCESS-INTERVAL-3). */
+    uint8_t is_broad;
+    /* The intervals of a further conjunct, in which a key must lie too (ACCESS-INTERVAL-2). */
+    struct access_part *next;
 };
 
 bool access_part_has_null(const struct access_part *part);
+/* Returns how many keys or ranges an execution computes for the part and its `next` ones. */
+uint32_t access_part_size(const struct access_part *part);
+/* Adds the slots that the part's bounds read to `set`. */
+void access_part_slots(const struct access_part *part, uint64_t *set);
+/* Returns whether `test` is true of some bound of the part. */
+bool access_part_has_bound(const struct access_part *part, bool (*test)(const struct expr *));
 
 enum access_kind {
     ACCESS_POINT, /* complete keys of the primary key or a unique index, without NULL parts */
@@ -89,6 +106,9 @@ struct access_path {
     uint8_t skips; /* A skip scan: exec/skip.c enumerates the values of the first index part. */
     /* `rows` was estimated from the actual bounds and a sample of the index's keys. */
     uint8_t is_sampled;
+    /* The path may read most of the table, so it has no advantage over a full scan that can stop
+     * early. */
+    uint8_t is_broad;
     /* `rows`, scaled up as if the table had at least ASSUMED_TABLE_ROWS rows. Paths are compared by
      * this figure, because a cached plan stays in use while a small table grows. */
     double weight;
@@ -145,7 +165,14 @@ struct access_input {
     /* The session's time zone has a fixed offset, so a local time can be converted into one key of
      * a TIMESTAMP index (ACCESS-INTERVAL-5). */
     uint8_t has_fixed_zone;
+    uint8_t locks; /* The statement may lock the rows that it reads from the table. */
 };
+
+/* Returns whether a full scan is worth avoiding, because the table is large or would be locked. */
+static inline bool access_scan_is_costly(const struct access_input *input) {
+    return input->locks ||
+           (input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS);
+}
 
 /* Returns the best path through one index. If no conjunct restricts the index, the path is
  * ACCESS_FULL. */

@@ -8,28 +8,33 @@
  *     e MEMBER OF (c) and the like     points, of the array part of a multi-valued index
  *     any of these OR any of these     the list of both, when all are about the same column
  *     ? IS NULL OR any of these        also all values, if the constant is true
- *     c <> e, c NOT BETWEEN e AND f    two ranges, of the values below and above
- *     NOT (c > e)                      c <= e
+ *     c <> e, c NOT IN (e, ..)         the ranges between the values
+ *     c NOT BETWEEN e AND f            two ranges, of the values below and above
+ *     c IS NOT NULL                    one range
  *     (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
  *
- *   (ACCESS-INTERVAL-1) One side of the comparison must be the bare column, because a cast may not
- *       preserve the order of the index. A string must be compared in the column's own collation. A
- *       TIMESTAMP must be compared in UTC, as it is with constants (expr/coerce.c).
+ * The binder has moved each NOT into the comparisons below it (bind/condition.c).
+ *
+ *   (ACCESS-INTERVAL-1) One side of the comparison must be the column, bare or under an implicit
+ *       cast whose relation to the order of the index is known (enum key_match). A TIMESTAMP is
+ *       compared with constants in UTC (expr/coerce.c).
  *   (ACCESS-INTERVAL-2) If several conjuncts restrict one part, points are preferred to ranges, and
- *       a lower and an upper bound are combined into one range. The other conjuncts stay filters.
- *   (ACCESS-INTERVAL-3) Search forms write `? IS NULL OR c = ?` for an optional field. Such an OR
- *       is used only for the first part of an index, not for an array (ACCESS-6), and only if no
- *       other conjunct restricts the part. The table must also be large enough to get separate
- *       plans for different parameter values (plan/range.c).
- *   (ACCESS-INTERVAL-4) An ENUM is compared by its name but indexed by its number, so only equality
- *       can use the index. The point is the member that the string would be stored as. The filter
- *       stays.
+ *       a lower and an upper bound are combined into one range. The other conjuncts stay filters,
+ *       but each execution also intersects their intervals with the preferred ones.
+ *   (ACCESS-INTERVAL-3) Search forms write `? IS NULL OR c = ?` for an optional field. Such "broad"
+ *       intervals are used only if a full scan is costly, because only then does the statement get
+ *       separate plans for different parameter values (plan/range.c). They are not used for an
+ *       array (ACCESS-6), or after a part that reads an outer row, whose lookups are batched.
+ *   (ACCESS-INTERVAL-4) An ENUM or SET is indexed by its number. If it is compared by its name,
+ *       only equality and inequality can use the index. The filter stays.
  *   (ACCESS-INTERVAL-5) A TIMESTAMP and another column are compared as local times. The other
  *       column gives a key only if the session's zone has a fixed offset, because otherwise a local
  *       time can stand for two moments. The filter stays.
- *   (ACCESS-INTERVAL-6) A negation usually matches most rows. So it is used under the same
- *       restrictions as an optional field (ACCESS-INTERVAL-3), only with constants, and not by a
- *       locking read.
+ *   (ACCESS-INTERVAL-6) A negation usually matches most rows, so its intervals are broad too. Its
+ *       values must not depend on an outer row.
+ *   (ACCESS-INTERVAL-7) Strings that are equal in a binary collation are equal in every other one,
+ *       so such an equality can use any index on the column. The filter stays. If only the
+ *       comparison ignores trailing spaces, the point becomes a short range.
  */
 #include "sql/plan/access_interval.h"
 
@@ -45,9 +50,7 @@ struct found {
     struct access_interval *intervals;
     uint32_t count;
     bool is_exact; /* the intervals are equivalent to the conjunct, so it needs no filter */
-    /* The intervals may span most of the index, so any other conjunct on the column is preferred
-     * (ACCESS-INTERVAL-3). */
-    bool is_optional;
+    bool is_broad; /* ACCESS-INTERVAL-3 */
 };
 
 static bool is_column(const struct expr *expr, const struct access_input *input, uint32_t column) {
@@ -67,41 +70,89 @@ static bool is_known(const struct expr *expr, const struct access_input *input) 
     return true;
 }
 
-/* Returns whether the comparison orders the column's values as its index does (ACCESS-INTERVAL-1).
- */
-static bool keeps_order(const struct expr *comparison, const struct expr *column) {
-    if (column->type.kind == COLUMN_TIMESTAMP) return column->eval == expr_eval_slot;
-    if (column->type.kind == COLUMN_JSON) return false;
-    if (column->type.kind == COLUMN_ENUM || column->type.kind == COLUMN_SET) return false;
-    if (!column_kind_is_text(column->type.kind)) return true;
-    return comparison->collation == column->type.collation;
+/* Returns whether the expression reads an outer row, so that it is evaluated for each of them. */
+static bool reads_row(const struct expr *expr) {
+    if ((expr->flags & EXPR_STATEMENT_CONSTANT) != 0) return false;
+    if (expr->kind == EXPR_SLOT)
+        return expr->subquery == NULL || expr->subquery->is_correlated ||
+               expr->subquery->operands != NULL;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (reads_row(expr->args[i])) return true;
+    return expr->kind == EXPR_COLUMN || expr->kind == EXPR_VALUES;
 }
 
-#define MEMBERS_SOUGHT_MAX 255 /* limits the linear search for an ENUM member by name */
+/* How a comparison relates to the keys of an index on the column (ACCESS-INTERVAL-1). */
+enum key_match {
+    KEY_UNUSABLE,
+    KEY_SAME_ORDER,
+    KEY_LOCAL_TIME,  /* ACCESS-INTERVAL-5 */
+    KEY_JSON_NUMBER, /* JSON orders numbers as the index does, but not its other values. */
+    KEY_MEMBER_NAME, /* ACCESS-INTERVAL-4 */
+    KEY_STRICTER,    /* ACCESS-INTERVAL-7 */
+    KEY_STRICTER_PADDED,
+};
 
-/* Returns whether `side` is the ENUM column cast to its member's name, so that an equality with it
- * can use the index (ACCESS-INTERVAL-4). */
-static bool is_name_of(const struct expr *comparison, const struct expr *side,
-                       const struct access_input *input, uint32_t column) {
-    if (side->kind != EXPR_CAST || !is_column(side->args[0], input, column)) return false;
-    const struct column_type *type = &side->args[0]->type;
-    if (type->member_count > MEMBERS_SOUGHT_MAX) return false;
-    /* An ENUM's error value, number 0, also has the name ''. An empty member name would thus stand
-     * for two keys. */
+static bool has_empty_member(const struct column_type *type) {
     for (uint32_t i = 0; i < type->member_count; i++)
-        if (type->members[i].size == 0) return false;
-    return type->kind == COLUMN_ENUM && side->operation == CAST_QUIET &&
-           column_kind_is_text(side->type.kind) && comparison->collation == type->collation;
+        if (type->members[i].size == 0) return true;
+    return false;
 }
 
-/* Returns whether the values that `side` is compared with for equality can be used as keys of the
- * column. */
-static bool has_points(const struct expr *comparison, const struct expr *side,
-                       const struct access_input *input, uint32_t column, struct found *found) {
-    if (!is_name_of(comparison, side, input, column))
-        return is_column(side, input, column) && keeps_order(comparison, side);
-    found->is_exact = false;
-    return true;
+/* Limits the linear searches for the names in one list among the members of an ENUM. */
+#define MEMBER_COMPARISONS_MAX (1u << 20)
+
+static enum key_match match_of_strings(const struct expr *comparison,
+                                       const struct column_type *type) {
+    const struct collation *compared = collation_find(comparison->collation);
+    if (type->member_count > 0) {
+        if ((uint64_t)type->member_count * comparison->arg_count > MEMBER_COMPARISONS_MAX ||
+            (type->kind == COLUMN_SET && has_empty_member(type)))
+            return KEY_UNUSABLE;
+        if (compared->id == type->collation) return KEY_MEMBER_NAME;
+        return compared->is_binary ? KEY_STRICTER : KEY_UNUSABLE;
+    }
+    if (!column_kind_is_string(type->kind)) return KEY_UNUSABLE;
+    if (compared->id == type->collation) return KEY_SAME_ORDER;
+    bool is_recoded = type->collation == COLLATION_BINARY && charset_is_recoded(compared->charset);
+    if (!compared->is_binary || is_recoded) return KEY_UNUSABLE;
+    bool keeps_spaces = !collation_find(type->collation)->pad_space && type->kind != COLUMN_CHAR;
+    return compared->pad_space && keeps_spaces ? KEY_STRICTER_PADDED : KEY_STRICTER;
+}
+
+static enum key_match match_of(const struct access_input *input, const struct expr *comparison,
+                               const struct expr *side, uint32_t column) {
+    const bool is_cast = side->kind == EXPR_CAST &&
+                         (side->operation == CAST_QUIET || side->operation == CAST_WARNING);
+    const struct expr *bare = is_cast ? side->args[0] : side;
+    if (!is_column(bare, input, column)) return KEY_UNUSABLE;
+    const struct column_type *type = &bare->type;
+    if (column_kind_is_string(side->type.kind)) return match_of_strings(comparison, type);
+    if (side->type.kind == COLUMN_JSON) {
+        if (column_kind_is_numeric(type->kind)) return KEY_JSON_NUMBER;
+        return column_kind_is_string(type->kind) && type->collation != COLLATION_BINARY
+                   ? KEY_STRICTER
+                   : KEY_UNUSABLE;
+    }
+    if (type->member_count > 0)
+        return side->type.kind == COLUMN_BIGINT ? KEY_SAME_ORDER : KEY_UNUSABLE;
+    if (is_cast) return KEY_UNUSABLE;
+    if (bare->eval != expr_eval_timestamp) return KEY_SAME_ORDER;
+    return input->has_fixed_zone ? KEY_LOCAL_TIME : KEY_UNUSABLE;
+}
+
+static bool match_has_order(enum key_match match) {
+    return match == KEY_SAME_ORDER || match == KEY_LOCAL_TIME || match == KEY_JSON_NUMBER;
+}
+
+static struct expr *bound_of(const struct access_input *input, enum key_match match,
+                             struct expr *value) {
+    bool is_local = match == KEY_LOCAL_TIME && value->type.kind != COLUMN_NULL;
+    return is_local ? coerce_to_utc(input->arena, value) : value;
+}
+
+static struct expr *zero_of(const struct access_input *input) {
+    const struct column_type type = column_type_bigint(0);
+    return expr_constant(input->arena, value_of_int(0), &type);
 }
 
 static void found_add(struct found *found, const struct access_input *input,
@@ -146,47 +197,62 @@ static bool interval_of_op(enum program_op op, const struct expr *bound,
     }
 }
 
-/* Finds the point for an equality between a TIMESTAMP column and a local time, by converting that
- * time to UTC (ACCESS-INTERVAL-5). */
-static bool find_local_time(const struct access_input *input, const struct expr *expr,
-                            uint32_t column, struct found *found) {
-    if (!input->has_fixed_zone || expr->operation != PROGRAM_EQ) return false;
-    for (uint32_t i = 0; i < 2; i++) {
-        struct expr *side = expr->args[i], *other = expr->args[1 - i];
-        bool is_key = is_column(side, input, column) && side->eval == expr_eval_timestamp &&
-                      (other->type.kind == COLUMN_DATETIME || other->type.kind == COLUMN_TIMESTAMP);
-        if (!is_key || !is_known(other, input)) continue;
-        const struct expr *utc = coerce_to_utc(input->arena, other);
-        found_add(found, input, (struct access_interval){.low = utc, .high = utc});
-        found->is_exact = false;
-        return true;
-    }
-    return false;
+/* Adds the interval of `column op value`. Returns false if the index cannot serve it. */
+static bool found_compare(struct found *found, const struct access_input *input,
+                          enum key_match match, enum program_op op, struct expr *value) {
+    const bool is_equality = op == PROGRAM_EQ || op == PROGRAM_NULL_SAFE_EQ;
+    struct access_interval interval;
+    if (match == KEY_UNUSABLE || !(is_equality || match_has_order(match))) return false;
+    if (!is_known(value, input) || !interval_of_op(op, bound_of(input, match, value), &interval))
+        return false;
+    if (match == KEY_STRICTER) interval.flags |= ACCESS_STRICTER;
+    if (match == KEY_STRICTER_PADDED) interval.flags |= ACCESS_STRICTER | ACCESS_PADDED;
+    found_add(found, input, interval);
+    found->is_exact &= match == KEY_SAME_ORDER;
+    return true;
 }
 
-/* Finds the interval for a comparison that has the column on either side. `op` is the comparison's
- * operator, or the opposite operator under a NOT. */
-static bool find_compare(const struct access_input *input, const struct expr *expr,
-                         enum program_op op, uint32_t column, struct found *found) {
+/* A longer NOT IN leaves so many ranges that it serves only to lock fewer rows. */
+#define EXCEPTIONS_FEW 32
+
+/* Adds the interval of all but `count` values (ACCESS-INTERVAL-6). */
+static bool found_except(struct found *found, const struct access_input *input,
+                         enum key_match match, struct expr *const *values, uint32_t count) {
+    if (!match_has_order(match) && match != KEY_MEMBER_NAME) return false;
+    if (!access_scan_is_costly(input) || (count > EXCEPTIONS_FEW && !input->locks)) return false;
+    struct expr *list = expr_new(input->arena, EXPR_ROW, count);
+    for (uint32_t i = 0; i < count; i++) list->args[i] = bound_of(input, match, values[i]);
+    expr_inherit(list);
+    if (!is_known(list, input) || reads_row(list)) return false;
+    found_add(found, input, (struct access_interval){.low = list, .flags = ACCESS_EXCEPT});
+    found->is_broad = true;
+    found->is_exact = false;
+    return true;
+}
+
+/* Finds the interval for a comparison that has the column on either side. */
+static bool find_compare(const struct access_input *input, const struct expr *expr, uint32_t column,
+                         struct found *found) {
+    enum program_op op = expr->operation;
     for (uint32_t i = 0; i < 2; i++, op = op_turned(op)) {
-        const struct expr *side = expr->args[i], *other = expr->args[1 - i];
-        bool is_key = op == PROGRAM_EQ ? has_points(expr, side, input, column, found)
-                                       : is_column(side, input, column) && keeps_order(expr, side);
-        struct access_interval interval;
-        if (!is_key || !is_known(other, input) || !interval_of_op(op, other, &interval)) continue;
-        found_add(found, input, interval);
-        return true;
+        const enum key_match match = match_of(input, expr, expr->args[i], column);
+        if (op == PROGRAM_NE ? found_except(found, input, match, &expr->args[1 - i], 1)
+                             : found_compare(found, input, match, op, expr->args[1 - i]))
+            return true;
     }
     return false;
 }
 
-static bool find_opposite(const struct access_input *input, const struct expr *expr,
-                          uint32_t column, struct found *found) {
-    static const uint8_t opposites[] = {
-        [PROGRAM_EQ] = PROGRAM_NE, [PROGRAM_NE] = PROGRAM_EQ, [PROGRAM_LT] = PROGRAM_GE,
-        [PROGRAM_LE] = PROGRAM_GT, [PROGRAM_GT] = PROGRAM_LE, [PROGRAM_GE] = PROGRAM_LT};
-    return expr->kind == EXPR_COMPARE && expr->operation != PROGRAM_NULL_SAFE_EQ &&
-           find_compare(input, expr, opposites[expr->operation], column, found);
+static bool is_guard(const struct access_input *input, const struct expr *condition) {
+    return (condition->flags & EXPR_WAITS) == 0 && !reads_row(condition) &&
+           is_known(condition, input);
+}
+
+const struct expr *access_guard_of(const struct access_input *input, const struct expr *arm) {
+    if (is_guard(input, arm)) return arm;
+    for (uint32_t i = 0; arm->kind == EXPR_AND && i < arm->arg_count; i++)
+        if (is_guard(input, arm->args[i])) return arm->args[i];
+    return NULL;
 }
 
 /* Adds an interval of all values for a constant branch of an OR, such as `? IS NULL` in `? IS NULL
@@ -194,63 +260,32 @@ static bool find_opposite(const struct access_input *input, const struct expr *e
  * (ACCESS-INTERVAL-3). */
 static bool find_optional(const struct access_input *input, const struct expr *arm,
                           struct found *found) {
-    bool is_constant = (arm->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
-                       (arm->flags & (EXPR_WAITS | EXPR_HAS_SUBQUERY)) == 0;
-    bool is_large =
-        input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS;
-    if (!is_constant || !is_large) return false;
-    found_add(found, input, (struct access_interval){.only_if = arm});
-    found->is_optional = true;
+    const struct expr *guard = access_guard_of(input, arm);
+    if (guard == NULL || !access_scan_is_costly(input)) return false;
+    found_add(found, input, (struct access_interval){.only_if = guard});
+    found->is_exact &= guard == arm;
+    found->is_broad = true;
     return true;
-}
-
-/* Adds the two ranges below `low` and above `high`, for <> and NOT BETWEEN (ACCESS-INTERVAL-6). */
-static bool find_outside(const struct access_input *input, const struct expr *low,
-                         const struct expr *high, struct found *found) {
-    bool is_large =
-        input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS;
-    bool are_constant = (low->flags & high->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
-                        is_known(low, input) && is_known(high, input);
-    if (!is_large || !are_constant || input->table->lock_mode != LOCK_NONE) return false;
-    found_add(found, input, (struct access_interval){.high = low, .flags = ACCESS_HIGH_OPEN});
-    found_add(found, input, (struct access_interval){.low = high, .flags = ACCESS_LOW_OPEN});
-    found->is_optional = true;
-    /* The condition stays a filter, because a string that is too long for a key gives no bound, and
-     * the range is then wider than the condition. */
-    found->is_exact = false;
-    return true;
-}
-
-static bool find_unequal(const struct access_input *input, const struct expr *expr, uint32_t column,
-                         struct found *found) {
-    for (uint32_t i = 0; i < 2 && expr->operation == PROGRAM_NE; i++)
-        if (is_column(expr->args[i], input, column) && keeps_order(expr, expr->args[i]))
-            return find_outside(input, expr->args[1 - i], expr->args[1 - i], found);
-    return false;
 }
 
 /* Treats a bare integer column, as in WHERE is_active, like `column <> 0`. */
 static bool find_flag(const struct access_input *input, const struct expr *expr, uint32_t column,
                       struct found *found) {
-    if (!is_column(expr, input, column) || !column_kind_is_integer(expr->type.kind)) return false;
-    const struct column_type type = column_type_bigint(0);
-    const struct expr *zero = expr_constant(input->arena, value_of_int(0), &type);
-    return find_outside(input, zero, zero, found);
+    const struct expr *flag = expr->kind == EXPR_NOT ? expr->args[0] : expr;
+    if (!is_column(flag, input, column) || !column_kind_is_integer(flag->type.kind)) return false;
+    struct expr *zero = zero_of(input);
+    return flag == expr ? found_except(found, input, KEY_SAME_ORDER, &zero, 1)
+                        : found_compare(found, input, KEY_SAME_ORDER, PROGRAM_EQ, zero);
 }
 
 static bool find_in(const struct access_input *input, const struct expr *expr, uint32_t column,
                     struct found *found) {
-    const struct expr *needle = expr->args[0];
-    if ((expr->flags & EXPR_IS_NEGATED) != 0 || expr->arg_count > ACCESS_INTERVALS_MAX)
-        return false;
-    if (!has_points(expr, needle, input, column, found)) return false;
-    for (uint32_t i = 1; i < expr->arg_count; i++) {
-        if (!is_known(expr->args[i], input)) return false;
-    }
-    for (uint32_t i = 1; i < expr->arg_count; i++) {
-        found_add(found, input,
-                  (struct access_interval){.low = expr->args[i], .high = expr->args[i]});
-    }
+    if (expr->arg_count > ACCESS_INTERVALS_MAX) return false;
+    const enum key_match match = match_of(input, expr, expr->args[0], column);
+    if ((expr->flags & EXPR_IS_NEGATED) != 0)
+        return found_except(found, input, match, expr->args + 1, expr->arg_count - 1);
+    for (uint32_t i = 1; i < expr->arg_count; i++)
+        if (!found_compare(found, input, match, PROGRAM_EQ, expr->args[i])) return false;
     return true;
 }
 
@@ -265,24 +300,54 @@ static bool find_in_rows(const struct access_input *input, const struct expr *ex
     return false;
 }
 
+/* Finds the interval for `e BETWEEN c AND d`, in which the column is one of the limits. */
+static bool find_limit(const struct access_input *input, const struct expr *expr, uint32_t column,
+                       struct found *found) {
+    found->is_exact = false;
+    for (uint32_t i = 1; i <= 2; i++) {
+        const enum key_match match = match_of(input, expr, expr->args[i], column);
+        if (found_compare(found, input, match, i == 1 ? PROGRAM_LE : PROGRAM_GE, expr->args[0]))
+            return true;
+    }
+    return false;
+}
+
 static bool find_between(const struct access_input *input, const struct expr *expr, uint32_t column,
                          struct found *found) {
-    const struct expr *needle = expr->args[0];
-    if (!is_column(needle, input, column) || !keeps_order(expr, needle)) return false;
-    if ((expr->flags & EXPR_IS_NEGATED) != 0)
-        return find_outside(input, expr->args[1], expr->args[2], found);
-    if (!is_known(expr->args[1], input) || !is_known(expr->args[2], input)) return false;
-    found_add(found, input, (struct access_interval){.low = expr->args[1], .high = expr->args[2]});
+    const enum key_match match = match_of(input, expr, expr->args[0], column);
+    struct expr *low = expr->args[1], *high = expr->args[2];
+    if ((expr->flags & EXPR_IS_NEGATED) != 0) {
+        found->is_broad = true;
+        found->is_exact = false;
+        return access_scan_is_costly(input) && !reads_row(low) && !reads_row(high) &&
+               found_compare(found, input, match, PROGRAM_LT, low) &&
+               found_compare(found, input, match, PROGRAM_GT, high);
+    }
+    if (!match_has_order(match)) return find_limit(input, expr, column, found);
+    const struct access_interval interval = {
+        .low = is_known(low, input) ? bound_of(input, match, low) : NULL,
+        .high = is_known(high, input) ? bound_of(input, match, high) : NULL};
+    if (interval.low == NULL && interval.high == NULL) return false;
+    found_add(found, input, interval);
+    found->is_exact &= match == KEY_SAME_ORDER && interval.low != NULL && interval.high != NULL;
     return true;
+}
+
+/* Returns whether the expression is a NOT NULL column of the table. */
+static bool is_never_null(const struct access_input *input, const struct expr *expr) {
+    return expr->kind == EXPR_COLUMN && expr->table == input->table &&
+           !column_type_is_nullable(&input->base->definition->columns[expr->column].type);
 }
 
 static bool find_null(const struct access_input *input, const struct expr *expr, uint32_t column,
                       struct found *found) {
     if (!is_column(expr->args[0], input, column)) return false;
-    bool is_negated = (expr->flags & EXPR_IS_NEGATED) != 0;
-    /* IS NOT NULL usually matches nearly all rows, so an index would not help */
-    if (is_negated) return false;
-    found_add(found, input, (struct access_interval){.flags = ACCESS_IS_NULL});
+    const bool is_negated = (expr->flags & EXPR_IS_NEGATED) != 0;
+    if (is_negated && (!access_scan_is_costly(input) || is_never_null(input, expr->args[0])))
+        return false;
+    found_add(found, input,
+              (struct access_interval){.flags = is_negated ? ACCESS_NOT_NULL : ACCESS_IS_NULL});
+    found->is_broad |= is_negated;
     return true;
 }
 
@@ -299,7 +364,9 @@ static bool find_like(const struct access_input *input, const struct expr *expr,
     const struct expr *needle = expr->args[0];
     if (expr->arg_count > 2) return false; /* the ESCAPE is not a constant */
     if ((expr->flags & EXPR_IS_NEGATED) != 0 || !is_column(needle, input, column)) return false;
-    if (!keeps_order(expr, needle) || !column_kind_is_string(needle->type.kind)) return false;
+    if (match_of(input, expr, needle, column) != KEY_SAME_ORDER ||
+        !column_kind_is_string(needle->type.kind))
+        return false;
     if (!is_known(expr->args[1], input)) return false;
     found->is_exact = false;
     if (begins_with_wildcard(expr->args[1])) return false;
@@ -335,12 +402,9 @@ static bool find_elements(const struct access_input *input, const struct expr *e
 static bool find_intervals(const struct access_input *input, const struct expr *expr,
                            uint32_t column, struct found *found) {
     switch ((enum expr_kind)expr->kind) {
-    case EXPR_COMPARE:
-        return find_compare(input, expr, expr->operation, column, found) ||
-               find_local_time(input, expr, column, found) ||
-               find_unequal(input, expr, column, found);
-    case EXPR_COLUMN: return find_flag(input, expr, column, found);
-    case EXPR_NOT: return find_opposite(input, expr->args[0], column, found);
+    case EXPR_COMPARE: return find_compare(input, expr, column, found);
+    case EXPR_COLUMN:
+    case EXPR_NOT: return find_flag(input, expr, column, found);
     case EXPR_IN: return find_in(input, expr, column, found);
     case EXPR_IN_ROWS: return find_in_rows(input, expr, column, found);
     case EXPR_BETWEEN: return find_between(input, expr, column, found);
@@ -352,8 +416,11 @@ static bool find_intervals(const struct access_input *input, const struct expr *
     }
     bool is_about = false;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        if (find_optional(input, expr->args[i], found)) continue;
-        is_about = find_intervals(input, expr->args[i], column, found);
+        const struct expr *arm = expr->args[i];
+        bool is_false = arm->kind == EXPR_IS_NULL && (arm->flags & EXPR_IS_NEGATED) == 0 &&
+                        is_never_null(input, arm->args[0]);
+        if (is_false || find_optional(input, arm, found)) continue;
+        is_about = find_intervals(input, arm, column, found);
         if (!is_about || found->count > ACCESS_INTERVALS_MAX) return false;
     }
     return is_about;
@@ -363,7 +430,7 @@ static bool find_intervals(const struct access_input *input, const struct expr *
 
 bool access_interval_is_point(const struct access_interval *interval) {
     if ((interval->flags & ACCESS_IS_NULL) != 0) return true;
-    return (interval->flags & ACCESS_LIKE) == 0 && interval->low != NULL &&
+    return (interval->flags & (ACCESS_LIKE | ACCESS_PADDED)) == 0 && interval->low != NULL &&
            interval->low == interval->high;
 }
 
@@ -375,7 +442,8 @@ static bool found_is_points(const struct found *found) {
 }
 
 static bool is_half(const struct access_interval *interval) {
-    return (interval->flags & ACCESS_LIKE) == 0 && !access_interval_is_point(interval) &&
+    return (interval->flags & (ACCESS_LIKE | ACCESS_EXCEPT)) == 0 &&
+           !access_interval_is_point(interval) &&
            (interval->low == NULL) != (interval->high == NULL);
 }
 
@@ -395,37 +463,69 @@ static bool join_halves(struct access_part *part, const struct found *found) {
     return true;
 }
 
-/* If several conjuncts restrict the column, points are preferred to ranges, and a lower and an
- * upper bound are combined (ACCESS-INTERVAL-2). */
+/* Returns the index part that has the intervals of one conjunct. */
+static struct access_part part_of(const struct access_input *input, const struct expr *conjunct,
+                                  uint32_t column, struct found *found) {
+    /* An ENUM's error value, number 0, has the name '', so an empty name stands for two keys. */
+    const bool has_two_keys =
+        !found->is_exact && has_empty_member(&input->base->definition->columns[column].type);
+    if (has_two_keys) {
+        const struct expr *zero = zero_of(input);
+        found_add(found, input, (struct access_interval){.low = zero, .high = zero});
+    }
+    return (struct access_part){.intervals = found->intervals,
+                                .interval_count = found->count,
+                                .is_points = found_is_points(found),
+                                .is_broad = found->is_broad,
+                                .rows = conjunct->kind == EXPR_IN_ROWS && !has_two_keys ? conjunct
+                                                                                        : NULL};
+}
+
+/* Returns whether the parts before `part` have the same keys for all outer rows. Those that a skip
+ * scan fills in have not. */
+static bool follows_constants(const struct access_path *path, const struct access_part *part) {
+    for (const struct access_part *earlier = path->parts; earlier != part; earlier++)
+        if (earlier->interval_count == 0 || access_part_has_bound(earlier, reads_row)) return false;
+    return true;
+}
+
+#define INTERSECTED_MAX 8 /* most further conjuncts that narrow one part */
+
+/* ACCESS-INTERVAL-2 describes how several conjuncts are combined. */
 void access_find_part(const struct access_input *input, struct access_path *path,
                       struct access_part *part, const struct index_part *definition) {
-    uint64_t taken = 0, exact = 0;
-    const bool may_be_optional = part == path->parts && (definition->flags & INDEX_PART_ARRAY) == 0;
-    /* The intervals found so far may span most of the index, as those of `? IS NULL OR c = ?` or `c
-     * <> 5` do. Any other condition on the column replaces them (ACCESS-INTERVAL-3). */
-    bool is_optional = false;
+    const bool is_read_once =
+        (definition->flags & INDEX_PART_ARRAY) == 0 && follows_constants(path, part);
+    struct access_part *others = NULL;
+    uint32_t other_count = 0;
+    uint64_t exact = 0;
     for (uint32_t i = 0; i < input->conjunct_count; i++) {
         struct found found = {.is_exact = true};
         if (!find_intervals(input, input->conjuncts[i], definition->column, &found)) continue;
-        uint64_t bit = i < 64 ? (uint64_t)1 << i : 0;
-        bool is_points = found_is_points(&found);
-        if (found.is_optional && !(may_be_optional && part->interval_count == 0)) continue;
-        if (part->interval_count == 0 || is_optional || (is_points && !part->is_points)) {
-            is_optional = found.is_optional;
-            const struct expr *conjunct = input->conjuncts[i];
-            *part = (struct access_part){.intervals = found.intervals,
-                                         .interval_count = found.count,
-                                         .is_points = is_points,
-                                         .rows = conjunct->kind == EXPR_IN_ROWS ? conjunct : NULL};
-            taken = bit;
-            exact = found.is_exact ? bit : 0;
+        if (found.is_broad && !is_read_once) continue;
+        const uint64_t bit = i < 64 && found.is_exact ? BIT(i) : 0;
+        struct access_part other = part_of(input, input->conjuncts[i], definition->column, &found);
+        if (part->interval_count == 0 || (part->is_broad && !other.is_broad) ||
+            (other.is_points && !part->is_points)) {
+            const struct access_part preferred = other;
+            other = *part;
+            *part = preferred;
+            exact = bit;
         } else if (!part->is_points && join_halves(part, &found)) {
-            taken |= bit;
-            exact |= found.is_exact ? bit : 0;
+            exact |= bit;
+            continue;
         }
+        if (other.interval_count == 0 || other_count == INTERSECTED_MAX ||
+            access_part_has_bound(&other, reads_row))
+            continue;
+        other.next = others;
+        others = arena_new(input->arena, struct access_part);
+        *others = other;
+        other_count++;
     }
-    bool is_whole = definition->prefix_chars == 0;
-    if (is_whole) path->covered |= taken & exact;
+    if (others != NULL && is_read_once && !access_part_has_bound(part, reads_row))
+        part->next = others;
+    if (definition->prefix_chars == 0) path->covered |= exact;
 }
 
 /* ---- MATCH ---- */

@@ -9,6 +9,8 @@
  * allow for its column. Adds the conjuncts that need no filter any more to path->covered. */
 void access_find_part(const struct access_input *input, struct access_path *path,
                       struct access_part *part, const struct index_part *definition);
+/* Returns a constant condition without which one arm of an OR cannot be true, or NULL. */
+const struct expr *access_guard_of(const struct access_input *input, const struct expr *arm);
 /* Returns the first MATCH that searches the column, and the number of its conjunct. Returns NULL if
  * there is none. */
 const struct expr *access_find_match(const struct access_input *input, uint32_t column,

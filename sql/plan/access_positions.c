@@ -9,6 +9,8 @@
  *       value, the direction of the change decides whether the bound is open or closed (ACCESS-2).
  */
 #include "base/abbreviated_sort.h"
+#include "row/json/json.h"
+#include "row/text/collation.h"
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
 #include "sql/expr/full_text.h"
@@ -62,6 +64,7 @@ struct bound {
     struct value value; /* converted to the column's type */
     int moved;          /* the sign of (converted value - original value) */
     bool is_null;
+    bool is_foreign; /* The value equals no key, and has no place in their order. */
 };
 
 /* Clamps and truncates a TIMESTAMP bound to a value that the column can hold. The ordinary
@@ -88,6 +91,41 @@ static struct value near_number(const struct value *original, const struct colum
     return near;
 }
 
+/* Converts the number or the name with which an ENUM or SET is compared (ACCESS-INTERVAL-4). */
+static struct bound bound_of_member(const struct value *original, const struct column_type *type,
+                                    struct arena *arena) {
+    struct bound bound = {.value = {.kind = (uint8_t)column_type_value_kind(type)}};
+    struct value compared;
+    if (original->kind == VALUE_STRING) {
+        /* An unknown name is taken as the number 0, whose name is the empty string. */
+        if (value_convert(original, type, NULL, arena, &compared) == STATUS_OK)
+            bound.value = compared;
+        compared = value_named(&bound.value, type, arena);
+    } else {
+        const uint64_t most = type->kind == COLUMN_ENUM ? type->member_count
+                                                        : UINT64_MAX >> (64 - type->member_count);
+        const struct column_type bits = {.kind = COLUMN_BIT, .length = 64};
+        bound.value.u = MIN(near_number(original, &bits).u, most);
+        compared = value_of_uint(bound.value.u);
+    }
+    if (value_compare(&compared, original, &bound.moved) != STATUS_OK) bound.moved = 0;
+    return bound;
+}
+
+/* Replaces a JSON scalar by its SQL value. Returns false unless it is a string for a string column,
+ * or a number for a numeric one. */
+static bool json_unwrap(struct maker *maker, const struct column_type *type, struct value *value) {
+    const enum json_kind kind = json_root_kind(value_slice(value));
+    const bool is_string = column_kind_is_string(type->kind);
+    struct json_reading reading = {.is_normal = true};
+    struct json json;
+    if (is_string ? kind != JSON_STRING : kind < JSON_INT || kind > JSON_DECIMAL) return false;
+    if (json_read(value_slice(value), maker->arena, &reading, &json) != STATUS_OK) return false;
+    *value = is_string ? value_of_string(json.text, COLLATION_UTF8MB4_BIN)
+                       : json_number_value(&json, maker->arena);
+    return true;
+}
+
 /* Evaluates a bound, converts it to the type of the part's column, and records in which direction
  * the conversion moved it (ACCESS-POSITIONS-2). */
 static enum status bound_eval(struct maker *maker, const struct expr *expr, uint32_t part,
@@ -98,6 +136,8 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
     *out = (struct bound){.is_null = value_is_null(&original)};
     if (out->is_null) return STATUS_OK;
     const struct column_type *type = &part_column(maker, part)->type;
+    out->is_foreign = original.kind == VALUE_JSON && !json_unwrap(maker, type, &original);
+    if (out->is_foreign) return STATUS_OK;
     struct convert_options options = {.temporal_flags = BOUND_TEMPORAL_FLAGS,
                                       .now_epoch_us = maker->context->now_epoch_us};
     if (value_fits(&original, type)) {
@@ -106,6 +146,10 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
     }
     if (original.kind == VALUE_TIMESTAMP && type->kind == COLUMN_TIMESTAMP) {
         *out = bound_of_timestamp(original.i, type->scale);
+        return STATUS_OK;
+    }
+    if (type->member_count > 0) {
+        *out = bound_of_member(&original, type, maker->arena);
         return STATUS_OK;
     }
     struct column_type wide = *type;
@@ -117,12 +161,6 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
         out->value = near_number(&original, type);
     else
         status = value_convert(&original, &wide, &options, maker->arena, &out->value);
-    /* A string that names no member of the ENUM is looked up as the error value 0, whose name is
-     * the empty string. */
-    if (type->kind == COLUMN_ENUM) {
-        if (out->value.kind != VALUE_ENUM) out->value = column_type_zero(type);
-        return STATUS_OK;
-    }
     if (status == STATUS_INVALID) out->is_null = true;
     if (!out->is_null && value_compare(&out->value, &original, &out->moved) != STATUS_OK)
         out->moved = 0;
@@ -173,11 +211,13 @@ static enum status add_between(struct maker *maker, uint32_t part,
 /* Returns whether a lower bound is inclusive after its conversion to the column's type. If the
  * conversion rounded it down, `c >= 5.2` becomes c > 5. If it rounded it up, `c > 5.7` becomes c >=
  * 6 (ACCESS-2). */
-static enum key_bound low_kind(const struct bound *bound, uint8_t flags) {
+static enum key_bound low_kind(const struct bound *bound, uint16_t flags) {
+    if (bound->is_foreign) return KEY_BOUND_NOT_NULL;
     if (bound->moved != 0) return bound->moved < 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
     return (flags & ACCESS_LOW_OPEN) != 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
 }
-static enum key_bound high_kind(const struct bound *bound, uint8_t flags) {
+static enum key_bound high_kind(const struct bound *bound, uint16_t flags) {
+    if (bound->is_foreign) return KEY_BOUND_OPEN;
     if (bound->moved != 0) return bound->moved > 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
     return (flags & ACCESS_HIGH_OPEN) != 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
 }
@@ -191,7 +231,8 @@ static enum status add_range(struct maker *maker, uint32_t part,
         enum status status = expr_truth(interval->only_if, maker->context, &truth);
         if (status != STATUS_OK || truth <= 0) return status;
     }
-    if ((interval->flags & ACCESS_NOT_NULL) != 0) bounds.low_kind = KEY_BOUND_NOT_NULL;
+    if ((interval->flags & ACCESS_NOT_NULL) != 0 || interval->high != NULL)
+        bounds.low_kind = KEY_BOUND_NOT_NULL;
     if (interval->low != NULL) {
         enum status status = bound_eval(maker, interval->low, part, &bound);
         if (status != STATUS_OK || bound.is_null) return status; /* NULL matches no row */
@@ -237,85 +278,7 @@ static enum status add_like(struct maker *maker, uint32_t part,
     return STATUS_OK;
 }
 
-/* ---- the product ---- */
-
-/* Evaluates the value that an index column must equal into maker->values[part]. Sets *is_empty_out
- * if no key can equal it. */
-static enum status point_value(struct maker *maker, uint32_t part,
-                               const struct access_interval *interval, bool *is_empty_out) {
-    *is_empty_out = false;
-    maker->values[part] = value_null();
-    if ((interval->flags & ACCESS_IS_NULL) != 0) return STATUS_OK;
-    struct bound bound;
-    enum status status = bound_eval(maker, interval->low, part, &bound);
-    if (status != STATUS_OK) return status;
-    bool takes_null = (interval->flags & ACCESS_NULL_SAFE) != 0;
-    *is_empty_out = bound.is_null ? !takes_null : bound.moved != 0;
-    if (!bound.is_null) maker->values[part] = bound.value;
-    return STATUS_OK;
-}
-
-static enum status make_part(struct maker *maker, uint32_t part, uint32_t place);
-
-/* Adds a key for each array element that a condition such as MEMBER OF or JSON_OVERLAPS looks for
- * in a multi-valued index. */
-static enum status make_elements(struct maker *maker, uint32_t part,
-                                 const struct access_interval *interval) {
-    uint32_t document = interval->search->args[0] == interval->low ? 1 : 0;
-    struct array_wanted wanted;
-    enum status status = json_array_wanted(interval->search, document, maker->context, &wanted);
-    maker->is_whole |= wanted.is_any;
-    for (uint32_t i = 0; i < wanted.count && status == STATUS_OK && !maker->is_whole; i++) {
-        bool has_key = json_array_element(&maker->path->array->element, &wanted.items[i],
-                                          maker->arena, &maker->values[part]);
-        if (has_key && part + 1 == maker->path->part_count)
-            add_point(maker, part + 1);
-        else if (has_key)
-            status = make_part(maker, part + 1, 0);
-        maker->element_count++;
-        maker->is_whole = MAX(maker->count, maker->element_count) > ACCESS_POSITIONS_MAX;
-        if (status == STATUS_OK && maker->element_count % POINTS_A_TURN == 0)
-            status = expr_yield(maker->context);
-    }
-    return status;
-}
-
-/* Adds the keys and key ranges for all intervals of index column `part` and the columns after it.
- * `place` is the number of the value chosen for the previous column. For (a, b) IN ((1, 2), ..), b
- * takes only its value with the same number. */
-static enum status make_part(struct maker *maker, uint32_t part, uint32_t place) {
-    const struct access_part *intervals = &maker->path->parts[part];
-    bool is_last = part + 1 == maker->path->part_count;
-    uint32_t from = intervals->is_paired ? place : 0;
-    uint32_t to = intervals->is_paired ? place + 1 : intervals->interval_count;
-    for (uint32_t i = from; i < to && !maker->is_whole; i++) {
-        const struct access_interval *interval = &intervals->intervals[i];
-        enum status status;
-        if (interval->search != NULL) {
-            status = make_elements(maker, part, interval);
-        } else if (intervals->is_points) {
-            bool is_empty;
-            status = point_value(maker, part, interval, &is_empty);
-            if (status == STATUS_OK && !is_empty && is_last) add_point(maker, part + 1);
-            if (status == STATUS_OK && !is_empty && !is_last)
-                status = make_part(maker, part + 1, i);
-        } else if ((interval->flags & ACCESS_LIKE) != 0) {
-            status = add_like(maker, part, interval);
-        } else if (access_interval_is_point(interval)) {
-            bool is_empty;
-            status = point_value(maker, part, interval, &is_empty);
-            if (status == STATUS_OK && !is_empty) add_point(maker, part + 1);
-        } else {
-            status = add_range(maker, part, interval);
-        }
-        if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
-            status = expr_yield(maker->context);
-        if (status != STATUS_OK) return status;
-    }
-    return STATUS_OK;
-}
-
-/* ---- sorting and packing ---- */
+/* ---- sets of positions ---- */
 
 /* Compares two key ranges by their lower bounds. The parameters have a shape fixed by struct
  * full_key_order. */
@@ -364,6 +327,205 @@ static void positions_join(struct maker *maker) {
     }
     maker->count = kept + 1;
 }
+
+/* Returns a maker of ranges that has the same points in the earlier parts, and no positions yet. */
+static struct maker maker_beside(const struct maker *maker) {
+    struct maker beside = *maker;
+    beside.kind = ACCESS_RANGE;
+    beside.positions = NULL;
+    beside.count = beside.capacity = 0;
+    return beside;
+}
+
+static bool ends_by(const struct access_position *range, struct slice key) {
+    return !range->has_no_upper && slice_compare(range->upper, key) <= 0;
+}
+
+/* Keeps of the maker's keys or ranges only what lies within the ranges of `allowed`. */
+static void positions_intersect(struct maker *maker, struct maker *allowed) {
+    positions_join(maker);
+    positions_join(allowed);
+    const struct maker all = *maker;
+    maker->count = maker->capacity = 0;
+    for (uint32_t i = 0, k = 0; i < all.count && k < allowed->count;) {
+        const struct access_position *own = &all.positions[i], *limit = &allowed->positions[k];
+        const bool starts_within = slice_compare(own->lower, limit->lower) >= 0;
+        const bool ends_within = maker->kind == ACCESS_POINT
+                                     ? !ends_by(limit, own->lower)
+                                     : limit->has_no_upper || ends_by(own, limit->upper);
+        struct access_position common = ends_within ? *own : *limit;
+        common.lower = starts_within ? own->lower : limit->lower;
+        if (maker->kind == ACCESS_POINT ? starts_within && ends_within
+                                        : !ends_by(&common, common.lower))
+            maker_add(maker, &common);
+        i += ends_within;
+        k += !ends_within;
+    }
+}
+
+/* Replaces the maker's ranges by the gaps between them. */
+static void positions_invert(struct maker *maker) {
+    positions_join(maker);
+    const struct maker all = *maker;
+    struct slice lower = SLICE_EMPTY;
+    maker->count = maker->capacity = 0;
+    for (uint32_t i = 0; i < all.count; i++) {
+        maker_add(maker, &(struct access_position){lower, all.positions[i].lower, false});
+        if (all.positions[i].has_no_upper) return;
+        lower = all.positions[i].upper;
+    }
+    maker_add(maker, &(struct access_position){.lower = lower, .has_no_upper = true});
+}
+
+static void positions_append(struct maker *maker, const struct maker *more) {
+    for (uint32_t i = 0; i < more->count; i++) maker_add(maker, &more->positions[i]);
+}
+
+/* ---- the product ---- */
+
+/* Evaluates the value that an index column must equal into maker->values[part]. Sets *is_empty_out
+ * if no key can equal it. */
+static enum status point_value(struct maker *maker, uint32_t part,
+                               const struct access_interval *interval, bool *is_empty_out) {
+    *is_empty_out = false;
+    maker->values[part] = value_null();
+    if ((interval->flags & ACCESS_IS_NULL) != 0) return STATUS_OK;
+    struct bound bound;
+    enum status status = bound_eval(maker, interval->low, part, &bound);
+    if (status != STATUS_OK) return status;
+    bool takes_null = (interval->flags & ACCESS_NULL_SAFE) != 0;
+    bool differs = bound.moved != 0 && (interval->flags & ACCESS_STRICTER) == 0;
+    *is_empty_out = bound.is_null ? !takes_null : differs || bound.is_foreign;
+    if (!bound.is_null) maker->values[part] = bound.value;
+    return STATUS_OK;
+}
+
+/* Adds a range that has the string maker->values[part] with any number of trailing spaces. A digit
+ * sorts after a space in every collation (ACCESS-INTERVAL-7). */
+static enum status add_padded(struct maker *maker, uint32_t part) {
+    struct key_bounds bounds = {.low = maker->values[part],
+                                .low_kind = KEY_BOUND_INCLUSIVE,
+                                .high_kind = KEY_BOUND_INCLUSIVE};
+    while (bounds.low.size > 0 && bounds.low.bytes[bounds.low.size - 1] == ' ') bounds.low.size--;
+    struct buffer high = buffer_of(maker->arena);
+    buffer_append(&high, value_slice(&bounds.low));
+    buffer_append(&high, SLICE_LITERAL("  0"));
+    bounds.high = value_of_string(buffer_slice(&high), bounds.low.collation);
+    return add_between(maker, part, &bounds);
+}
+
+/* Adds the ranges around the values of `list`. A key of a prefix index also stands for longer
+ * values, so none is left out there. */
+static enum status add_except(struct maker *maker, uint32_t part, const struct expr *list) {
+    const struct index_definition *index =
+        &maker->path->table->definition->indexes[maker->path->index];
+    struct maker ranges = maker_beside(maker), listed = ranges;
+    enum status status =
+        add_range(&ranges, part, &(struct access_interval){.flags = ACCESS_NOT_NULL});
+    const uint32_t count = index->parts[part].prefix_chars == 0 ? list->arg_count : 0;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        bool is_empty;
+        status =
+            point_value(&listed, part, &(struct access_interval){.low = list->args[i]}, &is_empty);
+        if (status == STATUS_OK && !is_empty) add_point(&listed, part + 1);
+        if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
+            status = expr_yield(maker->context);
+    }
+    positions_invert(&listed);
+    positions_intersect(&ranges, &listed);
+    positions_append(maker, &ranges);
+    return status;
+}
+
+/* Adds the positions of one interval, without restricting the parts after `part`. */
+static enum status add_interval(struct maker *maker, uint32_t part,
+                                const struct access_interval *interval) {
+    const bool is_padded = (interval->flags & ACCESS_PADDED) != 0;
+    if ((interval->flags & ACCESS_LIKE) != 0) return add_like(maker, part, interval);
+    if ((interval->flags & ACCESS_EXCEPT) != 0) return add_except(maker, part, interval->low);
+    if (!is_padded && !access_interval_is_point(interval)) return add_range(maker, part, interval);
+    bool is_empty;
+    enum status status = point_value(maker, part, interval, &is_empty);
+    if (status != STATUS_OK || is_empty) return status;
+    if (is_padded && !value_is_null(&maker->values[part])) return add_padded(maker, part);
+    add_point(maker, part + 1);
+    return STATUS_OK;
+}
+
+static enum status make_part(struct maker *maker, uint32_t part, uint32_t place);
+
+/* Adds a key for each array element that a condition such as MEMBER OF or JSON_OVERLAPS looks for
+ * in a multi-valued index. */
+static enum status make_elements(struct maker *maker, uint32_t part,
+                                 const struct access_interval *interval) {
+    uint32_t document = interval->search->args[0] == interval->low ? 1 : 0;
+    struct array_wanted wanted;
+    enum status status = json_array_wanted(interval->search, document, maker->context, &wanted);
+    maker->is_whole |= wanted.is_any;
+    for (uint32_t i = 0; i < wanted.count && status == STATUS_OK && !maker->is_whole; i++) {
+        bool has_key = json_array_element(&maker->path->array->element, &wanted.items[i],
+                                          maker->arena, &maker->values[part]);
+        if (has_key && part + 1 == maker->path->part_count)
+            add_point(maker, part + 1);
+        else if (has_key)
+            status = make_part(maker, part + 1, 0);
+        maker->element_count++;
+        maker->is_whole = MAX(maker->count, maker->element_count) > ACCESS_POSITIONS_MAX;
+        if (status == STATUS_OK && maker->element_count % POINTS_A_TURN == 0)
+            status = expr_yield(maker->context);
+    }
+    return status;
+}
+
+/* Adds the keys and key ranges for all intervals of index column `part` and the columns after it.
+ * `place` is the number of the value chosen for the previous column. For (a, b) IN ((1, 2), ..), b
+ * takes only its value with the same number. */
+static enum status make_intervals(struct maker *maker, uint32_t part, uint32_t place) {
+    const struct access_part *intervals = &maker->path->parts[part];
+    bool is_last = part + 1 == maker->path->part_count;
+    uint32_t from = intervals->is_paired ? place : 0;
+    uint32_t to = intervals->is_paired ? place + 1 : intervals->interval_count;
+    for (uint32_t i = from; i < to && !maker->is_whole; i++) {
+        const struct access_interval *interval = &intervals->intervals[i];
+        enum status status;
+        if (interval->search != NULL) {
+            status = make_elements(maker, part, interval);
+        } else if (is_last) {
+            status = add_interval(maker, part, interval);
+        } else {
+            bool is_empty;
+            status = point_value(maker, part, interval, &is_empty);
+            if (status == STATUS_OK && !is_empty) status = make_part(maker, part + 1, i);
+        }
+        if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
+            status = expr_yield(maker->context);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+/* Works like make_intervals, but keeps only what the part's further conjuncts allow too
+ * (ACCESS-INTERVAL-2). */
+static enum status make_part(struct maker *maker, uint32_t part, uint32_t place) {
+    const struct access_part *other = maker->path->parts[part].next;
+    if (other == NULL || maker->path->array != NULL) return make_intervals(maker, part, place);
+    struct maker common = maker_beside(maker);
+    common.kind = maker->kind;
+    enum status status = make_intervals(&common, part, place);
+    for (; other != NULL && status == STATUS_OK; other = other->next) {
+        struct maker allowed = maker_beside(maker);
+        for (uint32_t i = 0; i < other->interval_count && status == STATUS_OK; i++) {
+            status = add_interval(&allowed, part, &other->intervals[i]);
+            if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
+                status = expr_yield(maker->context);
+        }
+        positions_intersect(&common, &allowed);
+    }
+    positions_append(maker, &common);
+    return status;
+}
+
+/* ---- whole paths ---- */
 
 /* Builds one key range for each word of a full-text search. A row that contains several of the
  * words is still returned only once, because the shard removes such duplicates

@@ -11,10 +11,12 @@
  *       READ UNCOMMITTED a row can change between two scans, and it must still appear only once.
  *   (INDEX-MERGE-2) The merge is chosen only if statistics show that it is cheaper. The overlap of
  *       the arms is unknown, so their rows are added up.
+ *   (INDEX-MERGE-3) A statement that locks its rows uses the merge if it locks far fewer of them,
+ *       whatever it costs. The rows are then sorted by primary key, which is MySQL's order.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
-#include "sql/plan/private.h"
+#include "sql/plan/join.h"
 
 #define PARTS_MAX 8
 #define ARMS_MAX  256
@@ -82,19 +84,32 @@ static bool parts_find(struct planner *planner, const struct scan_goal *all, uin
     return parts->count > 1;
 }
 
+/* The fraction of the rows of the best single path that a merge may lock (INDEX-MERGE-3). */
+#define MERGED_SELECTIVE_MAX 0.5
+/* Under a LIMIT, a single path locks only the rows up to the last one that is needed. */
+#define LIMITED_SELECTIVE_MAX 0.1
+
+static bool has_limit(const struct planner *planner) {
+    return planner->has_limit || (planner->modify != NULL && planner->modify->limit != NULL);
+}
+
 /* Returns whether the merge costs clearly less than reading `rows` rows through a single path
- * (INDEX-MERGE-2). */
+ * (INDEX-MERGE-2), or locks far fewer rows (INDEX-MERGE-3). */
 static bool pays(struct planner *planner, const struct scan_goal *all, uint32_t conjunct,
                  struct parts *parts, double rows) {
-    double cost = 0;
+    double cost = 0, merged_rows = 0;
     for (uint32_t i = 0; i < parts->count; i++) {
         struct part *part = &parts->items[i];
         part->want = want_of(planner, all, conjunct, part->arms, part->count);
         const struct access_path *path = plan_path_best(planner, &part->want);
         if (path->kind == ACCESS_FULL) return false;
         cost += COST_REQUEST + path->weight * (COST_KEY + COST_HASH_PROBE);
+        merged_rows += path->weight;
     }
-    return cost * COST_MARGIN < rows;
+    bool locks_fewer =
+        plan_may_lock(planner, all->table) &&
+        merged_rows < rows * (has_limit(planner) ? LIMITED_SELECTIVE_MAX : MERGED_SELECTIVE_MAX);
+    return locks_fewer || cost * COST_MARGIN < rows;
 }
 
 /* ---- the operators ---- */
@@ -178,6 +193,24 @@ static enum status scans_make(struct planner *planner, struct parts *parts, stru
     return STATUS_OK;
 }
 
+static struct plan_node *sort_by_primary_key(struct planner *planner,
+                                             const struct bound_table *table,
+                                             struct plan_node *input) {
+    const struct index_definition *primary = table_primary(table->base->definition);
+    struct bound_order *order =
+        arena_array(planner->arena, struct bound_order, primary->part_count);
+    for (uint32_t i = 0; i < primary->part_count; i++) {
+        const struct bound_column *column = table->columns[primary->parts[i].column];
+        order[i] = (struct bound_order){.expr = item_of(planner, column->slot, &column->type).expr,
+                                        .is_descending =
+                                            (primary->parts[i].flags & INDEX_PART_DESCENDING) != 0};
+    }
+    struct plan_node *sort = node_new(planner, PLAN_SORT, input);
+    sort->sort.order = order;
+    sort->sort.order_count = primary->part_count;
+    return sort;
+}
+
 static enum status merge_make(struct planner *planner, const struct scan_goal *all,
                               struct parts *parts, struct plan_node **out) {
     struct plan_node *set = node_new(planner, PLAN_SET, NULL);
@@ -197,31 +230,49 @@ static enum status merge_make(struct planner *planner, const struct scan_goal *a
     distinct->project.count = key_count;
     distinct->project.hidden_count = set->set.item_count - key_count;
     rule_fired(planner, RULE_INDEX_MERGE);
-    *out = distinct;
+    /* Under a LIMIT, a sort would lock rows that the statement does not need. */
+    bool is_sorted = plan_may_lock(planner, all->table) && !has_limit(planner);
+    *out = is_sorted ? sort_by_primary_key(planner, all->table, distinct) : distinct;
     return status;
+}
+
+/* Finds an OR among the conditions that is best read by a merge, and fills `parts` for it. */
+static bool merge_find(struct planner *planner, const struct scan_goal *all, struct parts *parts) {
+    const struct access_input input = plan_access_input(planner, all);
+    bool is_on = rule_is_on(planner, RULE_INDEX_MERGE) &&
+                 (all->table->rules_off & HINT_RULE_INDEX_MERGE) == 0;
+    if (!access_scan_is_costly(&input) || !is_on) return false;
+    /* A plan cannot read the hidden row id of a table without a primary key. DISTINCT would then
+     * merge different rows that have equal values. */
+    if (table_row_id_column(all->table->base->definition) >= 0) return false;
+    const struct access_path *best = NULL;
+    for (uint32_t i = 0; i < all->conjunct_count; i++) {
+        if (all->conjuncts[i]->kind != EXPR_OR) continue;
+        if (best == NULL) best = plan_path_best(planner, all);
+        if (best->kind == ACCESS_POINT ||
+            (!input.locks && best->weight < 2 * COST_REQUEST * COST_MARGIN))
+            return false;
+        if (parts_find(planner, all, i, parts) && pays(planner, all, i, parts, best->weight))
+            return true;
+    }
+    return false;
 }
 
 enum status plan_index_merge(struct planner *planner, const struct scan_goal *all,
                              struct plan_node **out) {
-    const struct table_statistics *statistics = plan_statistics(planner, all->table->base);
-    bool is_large = statistics != NULL && (double)statistics->rows > ASSUMED_TABLE_ROWS;
+    struct parts parts;
     *out = NULL;
-    bool is_on = rule_is_on(planner, RULE_INDEX_MERGE) &&
-                 (all->table->rules_off & HINT_RULE_INDEX_MERGE) == 0;
-    if (!is_large || !is_on) return STATUS_OK;
-    /* A plan cannot read the hidden row id of a table without a primary key. DISTINCT would then
-     * merge different rows that have equal values. */
-    if (table_row_id_column(all->table->base->definition) >= 0) return STATUS_OK;
-    const struct access_path *best = NULL;
-    for (uint32_t i = 0; i < all->conjunct_count; i++) {
-        struct parts parts;
-        if (all->conjuncts[i]->kind != EXPR_OR) continue;
-        if (best == NULL) best = plan_path_best(planner, all);
-        if (best->weight < 2 * COST_REQUEST * COST_MARGIN) return STATUS_OK;
-        bool is_better = parts_find(planner, all, i, &parts) &&
-                         pays(planner, all, i, &parts, best->weight) &&
-                         columns_complete(planner, all->table);
-        if (is_better) return merge_make(planner, all, &parts, out);
-    }
-    return STATUS_OK;
+    if (!merge_find(planner, all, &parts) || !columns_complete(planner, all->table))
+        return STATUS_OK;
+    return merge_make(planner, all, &parts, out);
+}
+
+bool join_has_index_merge(struct planner *planner, const struct scan_goal *all,
+                          const uint64_t *outer) {
+    struct parts parts;
+    if (all->table->lock_mode == LOCK_NONE || !merge_find(planner, all, &parts)) return false;
+    for (uint32_t i = 0; i < parts.count; i++)
+        if (slots_intersect(planner, plan_path_best(planner, &parts.items[i].want)->slots, outer))
+            return true;
+    return false;
 }

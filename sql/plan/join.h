@@ -44,6 +44,7 @@ struct join_step {
     /* For a bushy tree, the number of steps, starting with this one, that are first joined with
      * each other and then form one inner side. It is 0 if the step joins a single relation. */
     uint8_t inner_count;
+    bool is_index_merge; /* The table is read by an index merge for each outer row. */
 };
 /* Chooses the join order and writes one step for each relation to `steps_out`. Sets
  * where->has_leader if the first table was chosen because its first rows are enough to fill the
@@ -179,5 +180,10 @@ struct access_path *join_access_path(struct planner *planner, const struct condi
 /* Returns whether the join locks rows and has a LIMIT above it (FIRST-ROWS-5). */
 bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
                            const struct join_relations *relations);
+
+/* Returns whether a locked table is best read by an index merge whose keys come from the slots
+ * `outer`. The merge then runs for each outer row (plan/index_merge.c). */
+bool join_has_index_merge(struct planner *planner, const struct scan_goal *all,
+                          const uint64_t *outer);
 
 #endif

@@ -83,6 +83,7 @@ struct found_lookup {
     uint64_t relations; /* the relations that supply the lookup keys */
     bool is_possible;
     bool is_constant; /* an index can be used, but its keys need no outer row */
+    bool is_index_merge;
     struct lookup_cost cost;
 };
 
@@ -302,7 +303,7 @@ static void facts_of_table(struct search *search, uint32_t relation, struct boun
     /* A full scan costs at least ROWS_FEW. This favours lookups even in a tiny table, which may
      * grow before the statement is planned again. */
     facts->cost = path->kind == ACCESS_FULL ? MAX(path->rows, ROWS_FEW) : path->rows;
-    bool locks_all = path->kind == ACCESS_FULL && table->lock_mode != LOCK_NONE;
+    bool locks_all = (path->kind == ACCESS_FULL || path->is_broad) && table->lock_mode != LOCK_NONE;
     if (locks_all) facts->cost *= COST_LOCKED; /* a locking scan blocks others (JOIN-ORDER-3) */
     facts->rows = MAX(1.0, facts->rows * plan_selectivity(search->planner, &want, path->covered));
 }
@@ -343,6 +344,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
         join_access_path(planner, conditions_of(search, relation), table, have, &want);
     found.is_possible = path->kind != ACCESS_FULL && slots_intersect(planner, path->slots, outer);
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
+    found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);
     if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path);
     const enum plan_join_kind kind = search->relations->items[relation].kind;
     bool needs_one = (kind == JOIN_SEMI || kind == JOIN_ANTI) && table->lock_mode == LOCK_NONE &&
@@ -472,7 +474,10 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     const struct found_lookup *lookup = lookup_find(search, relation, set);
     bool follows_one_row =
         lookup->is_constant && join_path->rows <= 1 && is_locked(search, relation);
-    if (lookup->is_possible || follows_one_row) {
+    next.last.is_index_merge = lookup->is_index_merge;
+    if (lookup->is_index_merge) {
+        cost = MIN(cost, outer_rows * COST_REQUEST);
+    } else if (lookup->is_possible || follows_one_row) {
         double other = lookup->cost.once + outer_rows * lookup->cost.each;
         next.last.is_lookup = other < cost || is_locked(search, relation);
         if (next.last.is_lookup) cost = other;

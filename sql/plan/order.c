@@ -142,9 +142,11 @@ static void prefer_ordered_path(struct planner *planner, struct plan_scan *scan,
         rule_fired(planner, RULE_ORDERING_INDEX);
 }
 
+#define SORTED_LOCKS_FEW 10 /* so few rows may be locked only to be sorted */
+
 /* A sort would lock all rows of the scan, although LIMIT needs only the first ones. So a locking
  * scan prefers an index range in the right order, provided that the range enforces every condition
- * that the chosen path enforces. */
+ * that the chosen path enforces. A path that may read most rows yields to any ordered one. */
 static void prefer_ordered_locking_path(struct planner *planner, struct plan_scan *scan,
                                         const struct bound_query *query,
                                         const struct bound_select *select) {
@@ -160,8 +162,9 @@ static void prefer_ordered_locking_path(struct planner *planner, struct plan_sca
     for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
         if (!access_allows_index(&input, i)) continue;
         const struct plan_scan other = {.bound = scan->bound, .path = access_of_index(&input, i)};
-        bool is_usable = other.path->kind == ACCESS_RANGE &&
-                         (other.path->covered & chosen->covered) == chosen->covered &&
+        bool is_as_narrow = other.path->kind == ACCESS_RANGE &&
+                            (other.path->covered & chosen->covered) == chosen->covered;
+        bool is_usable = (is_as_narrow || (chosen->is_broad && chosen->rows > SORTED_LOCKS_FEW)) &&
                          plan_path_has_order(planner, &other, query, select, &goes_back);
         if (is_usable && (best == NULL || other.path->rows < best->rows)) best = other.path;
     }

@@ -86,6 +86,7 @@ static struct access_input input_on(struct planner *planner, const struct scan_g
      * rows. */
     input.known_slots = slots_new(planner);
     input.statistics = NULL;
+    input.locks = 0;
     return input;
 }
 

@@ -180,6 +180,23 @@ static enum status yield_after_pass(struct planner *planner, const struct scan_g
     return plan_yield(planner);
 }
 
+/* Waits for a table's first statistics if an OR or a negation may use an index to lock fewer rows.
+ * A guess would change the order in which the statement visits the rows. */
+static void await_statistics(const struct planner *planner, const struct scan_goal *goal) {
+    const struct plan_input *input = planner->input;
+    const struct table *table = goal->table->base;
+    if (input->statistics_await == NULL || table->definition->index_count == 1) return;
+    bool needs_them = false;
+    for (uint32_t i = 0; i < goal->conjunct_count; i++) {
+        const struct expr *expr = goal->conjuncts[i];
+        needs_them |= expr->kind == EXPR_OR || expr->kind == EXPR_COLUMN ||
+                      (expr->flags & EXPR_IS_NEGATED) != 0 ||
+                      (expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_NE);
+    }
+    if (needs_them && plan_may_lock(planner, goal->table))
+        (void)input->statistics_await(input->statistics_context, table);
+}
+
 static enum status plan_base(struct planner *planner, struct bound_table *table,
                              struct conditions *conditions, const uint64_t *known,
                              struct plan_node **out) {
@@ -192,6 +209,7 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     struct scan_goal want = {
         .table = table, .known = known, .row_slot = plan_row_slot(planner, table)};
     conditions_take(planner, conditions, have, &want.conjuncts, &want.conjunct_count);
+    await_statistics(planner, &want);
     enum status status = plan_index_merge(planner, &want, out);
     if (status == STATUS_OK && *out == NULL) status = plan_automatic_index(planner, &want, out);
     if (status != STATUS_OK || *out != NULL) return status;
@@ -351,6 +369,32 @@ static uint64_t *known_with(struct planner *planner, const uint64_t *known,
     return set;
 }
 
+static void add_with_subqueries(struct planner *planner, struct expr *const *list, uint32_t count,
+                                struct conditions *conditions) {
+    for (uint32_t i = 0; i < count; i++)
+        if ((list[i]->flags & EXPR_HAS_SUBQUERY) != 0) conditions_add(planner, conditions, list[i]);
+}
+
+static void add_ons_with_subqueries(struct planner *planner, const struct bound_from *from,
+                                    struct conditions *conditions) {
+    if (from->kind != FROM_JOIN) return;
+    add_with_subqueries(planner, from->conditions, from->condition_count, conditions);
+    add_ons_with_subqueries(planner, from->left, conditions);
+    add_ons_with_subqueries(planner, from->right, conditions);
+}
+
+/* Plans the uncorrelated scalar subqueries of WHERE and ON. They run before any table is read, so
+ * that their results can be keys. */
+static enum status plan_first_subqueries(struct planner *planner, const struct conditions *where,
+                                         const uint64_t *known, struct plan_node **out) {
+    struct conditions all = {0};
+    for (uint32_t i = 0; i < where->count; i++)
+        if (!where->items[i].is_used) add_with_subqueries(planner, &where->items[i].expr, 1, &all);
+    add_ons_with_subqueries(planner, where->block->from, &all);
+    const struct apply_want want = {.place = APPLY_FIRST, .have = known, .conditions = &all};
+    return plan_apply_make(planner, &want, out);
+}
+
 static enum status plan_block_rows(struct planner *planner, const struct bound_select *select,
                                    const uint64_t *known, struct plan_node **out) {
     struct conditions where = {.block = select};
@@ -362,9 +406,8 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
     }
     plan_factor_ors(planner, select, &where);
     struct plan_node *first = NULL, *node;
-    struct apply_want want = {.place = APPLY_FIRST, .have = known, .conditions = &where};
     enum status status = STATUS_OK;
-    if (select->from != NULL) status = plan_apply_make(planner, &want, &first);
+    if (select->from != NULL) status = plan_first_subqueries(planner, &where, known, &first);
     if (status != STATUS_OK) return status;
     if (first != NULL) slots_add(planner, planner->filled, node_slots(planner, first));
     known = known_with(planner, known, first);
@@ -373,10 +416,10 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
     if (subqueries_wait(planner) || plan_merged_calls_routine(planner, select))
         node = plan_first_rows(planner, node, &where);
     node = plan_merged_slots(planner, select, node);
-    want = (struct apply_want){.place = APPLY_ROWS,
-                               .input = node,
-                               .have = known_with(planner, known, node),
-                               .where = &where};
+    const struct apply_want want = {.place = APPLY_ROWS,
+                                    .input = node,
+                                    .have = known_with(planner, known, node),
+                                    .where = &where};
     status = plan_apply_make(planner, &want, &node);
     if (status != STATUS_OK) return status;
     where.has_whole_rows = true;
@@ -440,6 +483,14 @@ static enum status plan_arm(struct planner *planner, const struct bound_arm *arm
                             const uint64_t *known, const struct bound_query *query,
                             struct plan_query **out) {
     if (arm->query != NULL) return plan_query_make(planner, arm->query, known, out);
+    if (query->arm_count > 1 && arm->select != NULL && planner->input->bound->assigns_variables) {
+        struct bound_query *alone = arena_new(planner->arena, struct bound_query);
+        *alone = (struct bound_query){.arms = (struct bound_arm *)(uintptr_t)arm,
+                                      .arm_count = 1,
+                                      .items = arm->select->items,
+                                      .column_count = query->column_count};
+        if (plan_has_sequential_items(alone)) return plan_query_make(planner, alone, known, out);
+    }
     struct plan_query *plan = arena_new(planner->arena, struct plan_query);
     *out = plan;
     plan->item_count = query->column_count;

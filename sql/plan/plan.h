@@ -201,7 +201,7 @@ struct plan_apply {
     /* The subquery's scans that are fetched for many outer rows at once (plan/gather.c). */
     struct plan_node **gathered;
     uint32_t gathered_count;
-    /* The subquery uses user variables, so it runs for each row even if it is not correlated. */
+    /* The subquery is volatile, and runs for each row even if it is not correlated. */
     uint8_t uses_variables;
 };
 
@@ -422,11 +422,14 @@ struct plan_input {
     /* Requests a table's statistics without waiting, so that several requests can overlap. May be
      * NULL. */
     const struct table_statistics *(*statistics_request)(void *context, const struct table *table);
+    /* Works like `statistics`, but always waits briefly for missing ones. It may be NULL. */
+    const struct table_statistics *(*statistics_await)(void *context, const struct table *table);
     void *statistics_context;
     /* Supplies the values of literals and parameters, for estimates only. Errors and warnings of
      * such evaluations are discarded. NULL if there are no values yet. */
     struct eval_context *eval;
-    uint64_t rules_off; /* the disabled rules, as bits of enum plan_rule */
+    uint64_t rules_off;      /* the disabled rules, as bits of enum plan_rule */
+    uint8_t is_serializable; /* The isolation level may make plain reads lock their rows. */
 };
 /* Plans a bound statement. The plan is allocated in input->arena. Errors are reported in
  * input->diagnostics, for example ER_NOT_SUPPORTED_YET (1235) if no operator implements a

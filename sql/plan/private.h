@@ -254,6 +254,10 @@ void plan_factor_ors(struct planner *planner, const struct bound_select *select,
 struct expr *plan_make_logic(struct planner *planner, enum expr_kind kind, struct expr **parts,
                              uint32_t count);
 
+/* Returns whether the statement may lock the rows that it reads from a base table. A statement that
+ * writes also locks its sources, and SERIALIZABLE makes plain reads lock. */
+bool plan_may_lock(const struct planner *planner, const struct bound_table *table);
+
 /* Returns the expression `value IS NULL`. */
 struct expr *plan_make_is_null(struct planner *planner, struct expr *value);
 

@@ -9,7 +9,7 @@
  * cache keeps one plan for each combination of their size classes. Each class covers a quarter of
  * the selectivity of the one before.
  *
- *   (RANGE-1) A range gets a class only if its table has more than ASSUMED_TABLE_ROWS rows and
+ *   (RANGE-1) A range gets a class only if its table is large or is read with locks, and
  *       there was a real choice. A single range of the primary key is read the same way at any
  *       size. So is a range that covers all conditions of a one-table statement without LIMIT,
  *       because it costs at most a fifth more than the best path.
@@ -26,26 +26,21 @@
 #define POSITIONS_WEIGHED 64 /* a path with more keys is not estimated from the sample */
 #define CLASS_MAX         8
 
-static bool waits(const struct expr *bound) {
-    return bound != NULL && (bound->flags & EXPR_WAITS) != 0;
-}
+static bool waits(const struct expr *bound) { return (bound->flags & EXPR_WAITS) != 0; }
 
 /* Returns whether a bound calls a stored function. Such a bound is not evaluated here, because no
  * statement may run while another one is planned. */
 static bool calls_routine(const struct access_path *path) {
-    for (uint32_t i = 0; i < path->part_count; i++) {
-        const struct access_part *part = &path->parts[i];
-        for (uint32_t k = 0; k < part->interval_count; k++)
-            if (waits(part->intervals[k].low) || waits(part->intervals[k].high)) return true;
-    }
-    return path->match != NULL && waits(path->match_above);
+    for (uint32_t i = 0; i < path->part_count; i++)
+        if (access_part_has_bound(&path->parts[i], waits)) return true;
+    return path->match_above != NULL && waits(path->match_above);
 }
 
 static bool has_values(const struct access_path *path, const struct access_input *input) {
     double positions = 1;
     for (uint32_t i = 0; i < input->slot_words; i++)
         if (path->slots[i] != 0) return false;
-    for (uint32_t i = 0; i < path->part_count; i++) positions *= path->parts[i].interval_count;
+    for (uint32_t i = 0; i < path->part_count; i++) positions *= access_part_size(&path->parts[i]);
     return positions <= POSITIONS_WEIGHED && !calls_routine(path);
 }
 
@@ -60,6 +55,21 @@ static bool lacks_null_mark(const struct access_path *path) {
 
 static struct slice without_mark(struct slice key) {
     return key.size == 0 ? key : slice_part(key, 1, key.size - 1);
+}
+
+/* Returns the keys that have NULL in the first column of the index, which must be nullable. */
+static struct key_range null_range(const struct access_path *path, struct arena *arena) {
+    const struct value null = value_null();
+    struct buffer key = buffer_of(arena);
+    enum status status = key_of_values(path->table->index_keys[path->index], &null, 1, &key);
+    CHECK(status == STATUS_OK);
+    return key_range_prefix(buffer_slice(&key), arena);
+}
+
+static bool range_contains(const struct key_range *outer, const struct key_range *inner) {
+    if (slice_compare(outer->lower, inner->lower) > 0) return false;
+    return outer->upper.size == 0 ||
+           (inner->upper.size > 0 && slice_compare(inner->upper, outer->upper) <= 0);
 }
 
 /* Returns the fraction of the sampled rows that have NULL in the first column of the index. */
@@ -82,20 +92,19 @@ static bool selectivity_of_positions(const struct access_path *path,
     struct access_list list;
     const double nulls = lacks_null_mark(path) ? null_fraction(path, statistics, arena) : 0;
     *selectivity_out = 0;
-    if (lacks_null_mark(path) && path->part_count > 0 && access_part_has_null(&path->parts[0])) {
-        /* The index is unique, so each value other than NULL matches at most one row, which is
-         * negligible. */
-        *selectivity_out = nulls;
-        return path->part_count == 1 && path->parts[0].is_points;
-    }
     if (access_find(path, eval, arena, &list) != STATUS_OK) return false;
     for (uint32_t i = 0; i < list.count; i++) {
         const struct access_position *position = &list.items[i];
         struct key_range range = {position->lower, position->upper};
         double selectivity;
         if (position->has_no_upper) range.upper = SLICE_EMPTY;
-        if (lacks_null_mark(path))
+        if (lacks_null_mark(path)) {
+            const struct key_range null = null_range(path, arena);
+            if (range_contains(&range, &null)) *selectivity_out += nulls;
+            if (range_contains(&null, &range) && path->part_count > 1) return false;
+            if (range_contains(&null, &range)) continue;
             range = (struct key_range){without_mark(range.lower), without_mark(range.upper)};
+        }
         if (!statistics_selectivity(statistics, path->index, &range, &selectivity)) return false;
         *selectivity_out = MIN(1.0, *selectivity_out + selectivity * (1 - nulls));
     }

@@ -8,6 +8,12 @@
 #include "sql/expr/aggregate.h"
 #include "sql/plan/private.h"
 
+bool plan_may_lock(const struct planner *planner, const struct bound_table *table) {
+    const struct plan_input *input = planner->input;
+    return !bound_is_temporary(table) && (table->lock_mode != LOCK_NONE || input->is_serializable ||
+                                          input->bound->kind != BOUND_QUERY);
+}
+
 struct access_input plan_access_input(struct planner *planner, const struct scan_goal *want) {
     return (struct access_input){.arena = planner->arena,
                                  .sets = planner->sets,
@@ -20,6 +26,7 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
                                  .eval = planner->input->eval,
                                  .takes_invisible = rule_is_on(planner, RULE_INVISIBLE_INDEXES),
                                  .has_fixed_zone = rule_is_on(planner, RULE_TIMESTAMP_KEYS),
+                                 .locks = plan_may_lock(planner, want->table),
                                  .statistics = plan_statistics(planner, want->table->base)};
 }
 

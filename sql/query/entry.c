@@ -115,7 +115,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
                            enum key_owner owner, struct arena *arena) {
     struct slice database = session->frame->database;
     uint32_t value_count = query->literal_count + query->parameter_count;
-    size_t size = query->key.size + database.size + 47 + 3 * (size_t)value_count;
+    size_t size = query->key.size + database.size + 48 + 3 * (size_t)value_count;
     if (query->parameter_types != NULL) size += TYPE_KEY_BYTES * (size_t)query->parameter_count;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_bytes(&writer, query->key);
@@ -128,6 +128,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u8(&writer, session->settings->client_charset);
     writer_u8(&writer, session->settings->division_scale);
     writer_u64(&writer, rules_off_of(session));
+    writer_u8(&writer, transaction_is_serializable(session));
     writer_u8(&writer, session_auto_is_null_id(session) != 0);
     for (uint32_t i = 0; i < value_count && !query->only_stores_parameters; i++) {
         writer_u8(&writer, query->parameters[i].kind);
@@ -345,6 +346,8 @@ static enum status entry_compile(struct session *session, const struct query *qu
                               .statistics =
                                   entry->bound->table_count > 1 ? statistics_first : statistics_of,
                               .statistics_request = statistics_of,
+                              .statistics_await = statistics_first,
+                              .is_serializable = transaction_is_serializable(session),
                               .statistics_context = session,
                               .rules_off = rules_off_of(session)};
     planning_values(session, query, &plan);

@@ -83,6 +83,13 @@ static enum isolation isolation_of(enum ast_isolation chosen, const struct setti
     return (enum isolation)settings->isolation;
 }
 
+bool transaction_is_serializable(const struct session *session) {
+    const struct transaction *transaction = session->transaction;
+    const enum ast_isolation next = (enum ast_isolation)transaction->next_isolation;
+    if (transaction->txn != NULL) return transaction->isolation == ISOLATION_SERIALIZABLE;
+    return isolation_of(next, session->settings) == ISOLATION_SERIALIZABLE;
+}
+
 static bool is_read_only_with(const struct session *session, enum ast_access access) {
     if (access == AST_ACCESS_UNSET) access = (enum ast_access)session->transaction->next_access;
     return access == AST_ACCESS_UNSET ? session->settings->is_read_only != 0

@@ -169,4 +169,7 @@ MUST_USE enum status transaction_span_end(struct session *session,
  * or shard. The error's number stays, because clients retry after ER_LOCK_DEADLOCK (1213). */
 void transaction_explain_failure(struct session *session);
 
+/* Returns whether the open transaction, or else the next one, is SERIALIZABLE. */
+bool transaction_is_serializable(const struct session *session);
+
 #endif

@@ -9,11 +9,14 @@
  *   (IN-TO-SEMIJOIN-1) The IN must be a whole conjunct of WHERE, where NULL and false have the same
  *       effect, and must not be correlated. PLAN_APPLY runs the subqueries that no rule turns into
  *       joins.
- *   (IN-TO-SEMIJOIN-2) DISTINCT and the comparison must agree on which values are equal. So the
- *       inner side must not be cast, and must be compared in its own collation.
+ *   (IN-TO-SEMIJOIN-2) DISTINCT and the comparison must agree on which values are equal. If the
+ *       inner side is cast or compared in another collation, it is converted before the DISTINCT.
+ *       That is done only to avoid a costly scan of the outer table.
  *   (IN-TO-SEMIJOIN-3) The rule is skipped for ORDER BY .. LIMIT over one table if the subquery has
  *       many values. The join would lose the order of an index, which lets the scan stop early.
  */
+#include "sql/expr/coerce.h"
+#include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
@@ -45,16 +48,37 @@ static bool compares_as_they_are(const struct bound_subquery *subquery) {
     return true;
 }
 
+/* Returns whether the inner side can be converted as the comparison needs, and a lookup of its
+ * values may avoid a costly scan (IN-TO-SEMIJOIN-2). */
+static bool may_convert(struct planner *planner, const struct bound_subquery *subquery) {
+    bool is_costly = false;
+    for (uint32_t i = 0; i < subquery->column_count; i++) {
+        const struct expr *comparison = subquery->comparisons[i];
+        if (comparison->kind != EXPR_COMPARE || comparison->operation != PROGRAM_EQ) return false;
+        const struct expr *operand = plan_merged_expr(planner, comparison->args[0]);
+        if ((operand->flags & EXPR_HAS_SUBQUERY) != 0 || operand->type.kind == COLUMN_JSON)
+            return false;
+        if (operand->kind == EXPR_CAST) operand = operand->args[0];
+        if (operand->kind != EXPR_COLUMN || operand->table->kind != BOUND_BASE) continue;
+        const struct scan_goal goal = {.table = (struct bound_table *)(uintptr_t)operand->table};
+        const struct access_input input = plan_access_input(planner, &goal);
+        is_costly |= access_scan_is_costly(&input);
+    }
+    return is_costly;
+}
+
 /* Returns the subquery if the condition is an uncorrelated IN that can become a join
  * (IN-TO-SEMIJOIN-1), or else NULL. */
-static const struct bound_subquery *subquery_of(const struct condition_pending *condition) {
+static const struct bound_subquery *subquery_of(struct planner *planner,
+                                                const struct condition_pending *condition) {
     const struct expr *expr = condition->expr;
     if (condition->is_used || expr->kind != EXPR_SLOT || expr->subquery == NULL) return NULL;
     const struct bound_subquery *subquery = expr->subquery;
     const struct bound_select *select = subquery->query->arms[0].select;
     if (select != NULL && (select->semijoins_off & SEMIJOIN_MATERIALIZATION) != 0) return NULL;
     bool is_member = subquery->kind == SUBQUERY_IN && !subquery->is_correlated &&
-                     subquery->query->limit == NULL && compares_as_they_are(subquery);
+                     subquery->query->limit == NULL &&
+                     (compares_as_they_are(subquery) || may_convert(planner, subquery));
     return is_member ? subquery : NULL;
 }
 
@@ -67,6 +91,44 @@ struct plan_node *join_distinct_values(struct planner *planner, struct plan_node
     for (uint32_t i = 0; i < count; i++) slots_set(slots, items[i].slot);
     node_set_slots(planner, distinct, slots);
     return distinct;
+}
+
+/* Returns the distinct values of the subquery, and adds their comparisons to `where`. Returns NULL
+ * if the statement has no slots left for converted values. */
+static struct plan_node *values_of(struct planner *planner, const struct bound_subquery *subquery,
+                                   const struct plan_query *plan, struct conditions *where) {
+    const uint32_t count = subquery->column_count;
+    if (compares_as_they_are(subquery)) {
+        for (uint32_t i = 0; i < count; i++)
+            conditions_add(planner, where, subquery->comparisons[i]);
+        return join_distinct_values(planner, plan->root, plan->items, count);
+    }
+    if (planner->slot_count + count > planner->slot_words * 64) return NULL;
+    struct bound_item *computed = arena_array(planner->arena, struct bound_item, 2 * count);
+    struct bound_item *distinct = computed + count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct expr *comparison = expr_copy(planner->arena, subquery->comparisons[i]);
+        const struct column_type real = column_type_double();
+        if (is_floating(comparison->args[0]))
+            comparison->args[1] = coerce_cast(planner->arena, comparison->args[1], &real);
+        struct expr *value = expr_new(planner->arena, EXPR_SLOT, 0);
+        value->slot = planner->slot_count++;
+        value->flags = EXPR_NULLABLE;
+        value->type = comparison->args[1]->type;
+        value->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
+        value->type.collation = value->collation = comparison->collation;
+        distinct[i] = (struct bound_item){.expr = value, .type = value->type, .slot = value->slot};
+        computed[i] = distinct[i];
+        computed[i].expr = comparison->args[1];
+        comparison->args[1] = value;
+        conditions_add(planner, where, comparison);
+    }
+    struct plan_node *project = node_new(planner, PLAN_PROJECT, plan->root);
+    project->project.items = computed;
+    project->project.count = count;
+    struct plan_node *values = join_distinct_values(planner, project, distinct, count);
+    node_set_slots(planner, project, node_slots(planner, values));
+    return values;
 }
 
 /* Returns false if the join would replace a cheap ORDER BY .. LIMIT over one table by the lookup of
@@ -88,23 +150,21 @@ enum status join_add_in_subqueries(struct planner *planner, struct conditions *w
     if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_MATERIALIZATION))
         return STATUS_OK;
     for (uint32_t i = 0; i < count && relations->count < JOIN_RELATIONS_MAX; i++) {
-        const struct bound_subquery *subquery = subquery_of(&where->items[i]);
+        const struct bound_subquery *subquery = subquery_of(planner, &where->items[i]);
         if (subquery == NULL || !subquery_is_pending(planner, subquery)) continue;
         struct plan_query *plan;
         const struct bound_query *query = plan_without_order(planner, subquery->query);
         enum status status = plan_query_make(planner, query, known, &plan);
         const struct join_outer_side side = {where, known, relations};
-        if (status == STATUS_OK)
+        if (status == STATUS_OK && compares_as_they_are(subquery))
             status = join_consider_probe(planner, &side, plan, &where->items[i]);
         if (status != STATUS_OK) return status;
         if (where->items[i].is_probed || !keeps_order(planner, relations, plan)) continue;
+        struct join_relation relation = {.node = values_of(planner, subquery, plan, where)};
+        if (relation.node == NULL) continue;
         subquery_place(planner, subquery);
         where->items[i].is_used = true;
         rule_fired(planner, RULE_MATERIALIZATION);
-        for (uint32_t k = 0; k < subquery->column_count; k++)
-            conditions_add(planner, where, subquery->comparisons[k]);
-        struct join_relation relation = {
-            .node = join_distinct_values(planner, plan->root, plan->items, plan->item_count)};
         relation.slots = node_slots(planner, relation.node);
         status = join_relation_add(planner, relations, &relation);
         if (status != STATUS_OK) return status;

@@ -66,11 +66,10 @@ static void note_path(struct pruning *pruning, const struct access_path *path) {
     if (path == NULL) return;
     for (uint32_t i = 0; i < path->arm_count; i++) note_path(pruning, path->arms[i]);
     for (uint32_t i = 0; i < path->part_count; i++) {
+        access_part_slots(&path->parts[i], pruning->read);
         for (uint32_t k = 0; k < path->parts[i].interval_count; k++) {
             const struct access_interval *interval = &path->parts[i].intervals[k];
-            if (interval->low != NULL) expr_slots(interval->low, pruning->read);
             if (interval->search != NULL) expr_slots(interval->search, pruning->read);
-            if (interval->high != NULL) expr_slots(interval->high, pruning->read);
         }
     }
 }
