@@ -159,6 +159,8 @@ struct bound_table {
      * clauses and the check for ER_VIEW_PREVENT_UPDATE (1443) treat it as if the statement named
      * the view's base tables. */
     uint8_t is_mergeable_view;
+    /* A subquery of an INSERT reads the target here, and sees the rows written so far. */
+    uint8_t sees_statement;
 };
 
 /* Returns whether the table is a temporary table. Those need no privilege checks. */
@@ -214,6 +216,9 @@ struct bound_subquery {
     uint32_t column_count;
     uint16_t collation;
     uint8_t is_correlated;
+    /* The statement changes a user variable or a table that the subquery reads, so the same outer
+     * values may give another result. */
+    uint8_t is_volatile;
     uint32_t *outer_slots; /* slots of enclosing query blocks that the subquery reads */
     uint32_t outer_slot_count;
     /* The outer slots that the subquery reads only through aliases of the outer select list.
@@ -454,6 +459,7 @@ struct bound_insert {
     uint32_t on_duplicate_count;
     /* ON DUPLICATE KEY UPDATE reads columns of the tables of INSERT .. SELECT. */
     uint8_t reads_source_columns;
+    uint8_t reads_target; /* A subquery reads the table that receives the rows. */
     /* `named` is a view that omits the AUTO_INCREMENT column, so LAST_INSERT_ID() is not set. */
     uint8_t hides_auto_increment;
     struct bound_checks checks;

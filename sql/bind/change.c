@@ -403,15 +403,6 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
                              bind_text(binder, named->schema), bind_text(binder, named->name));
 }
 
-/* Returns whether a subquery reads the target table under an alias, as in VALUES ((SELECT MAX(a)
- * FROM t x)). MySQL allows this. It is safe because the subquery runs before any row is written. */
-static bool reads_under_alias(const struct bound_insert *insert) {
-    bool is_plain = insert->on_duplicate_count == 0 && insert->named == insert->table;
-    const struct bound_table *reader =
-        bind_find_reader(insert->table, insert->subqueries, insert->subquery_count);
-    return is_plain && reader != NULL && reader->kind == BOUND_BASE && !reader->has_own_name;
-}
-
 static bool hides_auto_increment(const struct bound_insert *insert) {
     if (insert->named->kind != BOUND_VIEW) return false;
     int32_t counter = table_auto_increment_column(insert->table->base->definition);
@@ -442,7 +433,7 @@ static enum status bind_insert_parts(struct binder *binder, const struct ast_ins
         status = bind_view_check(binder, insert->named, &insert->view_check, &insert->subqueries,
                                  &insert->subquery_count);
     if (status != STATUS_OK) return status;
-    if (reads_under_alias(insert)) return STATUS_OK;
+    bind_admit_readers(insert);
     return bind_check_target(binder, insert->named, insert->table, insert->subqueries,
                              insert->subquery_count);
 }

@@ -21,68 +21,11 @@ enum status bind_exprs(struct binder *binder, struct ast_expr *const *list, uint
     return STATUS_OK;
 }
 
-static void set_boolean_type(struct expr *expr) {
+void bind_set_boolean(struct expr *expr) {
     expr->type = column_type_bigint(0);
     expr->type.length = 1;
     expr->coercibility = COERCE_NUMERIC;
     expr_inherit(expr);
-}
-
-/* Returns the value that `column IS NULL` finds in a NOT NULL column, or NULL if there is none. For
- * the sake of ODBC clients, MySQL finds the zero date in a DATE or DATETIME column and, under
- * sql_auto_is_null, the last inserted id in an AUTO_INCREMENT column (MySQL manual, "Comparison
- * Functions and Operators"). */
-static struct expr *value_found_by_is_null(struct binder *binder, const struct expr *column) {
-    bool is_plain = column->kind == EXPR_COLUMN && !column_type_is_nullable(&column->type);
-    if (!is_plain) return NULL;
-    if (column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME) {
-        enum value_kind kind = column->type.kind == COLUMN_DATE ? VALUE_DATE : VALUE_DATETIME;
-        return expr_constant(binder->arena, value_of_temporal(kind, 0, column->type.scale),
-                             &column->type);
-    }
-    const struct table *base = column->table->base;
-    if (binder->input->inserted_id == 0 || column->table->kind != BOUND_BASE) return NULL;
-    if (table_auto_increment_column(base->definition) != (int32_t)column->column) return NULL;
-    binder->statement->depends_on_values = 1;
-    const struct column_type type = column_type_bigint(COLUMN_UNSIGNED);
-    return expr_constant(binder->arena, value_of_uint(binder->input->inserted_id), &type);
-}
-
-/* Rewrites `column IS NULL` in a condition as `column = value` in MySQL's two special cases: zero
- * dates and sql_auto_is_null. The IS NULL test is kept too if an outer join can make the column
- * NULL. */
-static enum status rewrite_is_null(struct binder *binder, struct expr **condition) {
-    struct expr *expr = *condition, *column = expr->arg_count > 0 ? expr->args[0] : NULL;
-    enum status status = STATUS_OK;
-    if (expr->kind == EXPR_AND || expr->kind == EXPR_OR) {
-        for (uint32_t i = 0; i < expr->arg_count && status == STATUS_OK; i++)
-            status = rewrite_is_null(binder, &expr->args[i]);
-        return status;
-    }
-    if (expr->kind != EXPR_IS_NULL || (expr->flags & EXPR_IS_NEGATED) != 0) return STATUS_OK;
-    struct expr *asked = value_found_by_is_null(binder, column);
-    if (asked == NULL) return STATUS_OK;
-    struct expr *either = expr_new(binder->arena, EXPR_OR, 2);
-    status = bind_compare(binder, PROGRAM_EQ, column, asked, condition);
-    if (status != STATUS_OK || !column->table->is_nullable) return status;
-    either->args[0] = expr;
-    either->args[1] = *condition;
-    set_boolean_type(either);
-    *condition = either;
-    return STATUS_OK;
-}
-
-enum status bind_condition(struct binder *binder, const struct ast_expr *ast, struct expr ***list,
-                           uint32_t *count) {
-    struct expr *condition;
-    if (ast == NULL) return STATUS_OK;
-    enum status status = bind_expr(binder, ast, &condition);
-    if (status == STATUS_OK) status = bind_scalar(binder, condition);
-    if (status == STATUS_OK) status = rewrite_is_null(binder, &condition);
-    if (status != STATUS_OK) return status;
-    expr_conjuncts(expr_all_places(binder->arena, condition), binder->arena, list, count);
-    bind_note_match_conditions(binder, *list, *count);
-    return STATUS_OK;
 }
 
 /* ---- logic ---- */
@@ -90,9 +33,15 @@ enum status bind_condition(struct binder *binder, const struct ast_expr *ast, st
 static enum status bind_logic(struct binder *binder, const struct ast_expr *ast,
                               enum expr_kind kind, struct expr **out) {
     struct expr *expr = expr_new(binder->arena, kind, ast->arg_count);
-    enum status status = bind_exprs(binder, ast->args, ast->arg_count, expr->args);
-    if (status != STATUS_OK) return status;
-    set_boolean_type(expr);
+    const bool has_predicates = binder->predicate == ast && kind != EXPR_XOR;
+    const bool is_negated = binder->is_predicate_negated != (kind == EXPR_NOT);
+    for (uint32_t i = 0; i < ast->arg_count; i++) {
+        if (has_predicates) binder->predicate = ast->args[i];
+        binder->is_predicate_negated = is_negated;
+        enum status status = bind_exprs(binder, &ast->args[i], 1, &expr->args[i]);
+        if (status != STATUS_OK) return status;
+    }
+    bind_set_boolean(expr);
     *out = expr;
     return STATUS_OK;
 }
@@ -103,7 +52,7 @@ static enum status bind_test(struct binder *binder, const struct ast_expr *ast, 
     struct expr *expr = expr_new(binder->arena, kind, 1);
     enum status status = bind_exprs(binder, ast->args, 1, expr->args);
     if (status != STATUS_OK) return status;
-    set_boolean_type(expr);
+    bind_set_boolean(expr);
     expr->flags &= (uint8_t)~EXPR_NULLABLE;
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
     *out = expr;
@@ -129,12 +78,20 @@ static void set_variable(struct expr *expr, const struct column_type *type) {
     expr_inherit(expr);
 }
 
+static bool is_assigned(const struct ast_expr *ast) {
+    const struct ast_assigned_variables *assigned = ast->variable.assigned;
+    if (assigned == NULL) return false;
+    for (uint32_t i = 0; i < assigned->count; i++)
+        if (slice_equal_nocase(assigned->names[i], ast->variable.name)) return true;
+    return assigned->has_others;
+}
+
 /* Returns whether a user variable may be treated as constant during the statement, so that an index
- * lookup can use its value. That holds in WHERE and ON if the statement assigns no variables. */
+ * lookup can use its value. That holds in WHERE and ON if the statement does not assign it. */
 static bool is_constant_variable(const struct binder *binder, const struct ast_expr *ast) {
     const struct scope *scope = binder->scope;
     return scope != NULL && (scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON) &&
-           !*ast->variable.are_set;
+           !is_assigned(ast);
 }
 
 static enum status bind_user_variable(struct binder *binder, const struct ast_expr *ast,
@@ -143,6 +100,8 @@ static enum status bind_user_variable(struct binder *binder, const struct ast_ex
     expr->name = bind_copy(binder, ast->variable.name);
     struct column_type type = type_of_variable(binder, expr->name);
     set_variable(expr, &type);
+    expr->operation = is_assigned(ast);
+    binder->changing_variable_count += expr->operation;
     if (is_constant_variable(binder, ast)) expr->flags = EXPR_STATEMENT_CONSTANT | EXPR_NULLABLE;
     binder->statement->is_deterministic = 0;
     *out = expr;
@@ -155,6 +114,7 @@ static enum status bind_assign(struct binder *binder, const struct ast_expr *ast
     struct expr *expr = expr_new(binder->arena, EXPR_VARIABLE, 1);
     enum status status = bind_exprs(binder, &ast->args[1], 1, expr->args);
     if (status != STATUS_OK) return status;
+    binder->changing_variable_count++;
     binder->statement->assigns_variables = 1;
     expr->name = bind_copy(binder, ast->args[0]->variable.name);
     if (expr->args[0]->type.member_count > 0)

@@ -14,6 +14,10 @@
  *   (BIND-GENERATED-3) In WHERE, ON and ORDER BY, an expression that equals the definition of an
  *       indexed generated column is replaced by that column. The planner then finds the index, or
  *       prunes partitions, as for any column.
+ *   (BIND-GENERATED-4) That column must hold the expression's values unchanged, except where MySQL
+ *       asks for less: in ORDER BY, and in a predicate with =, <, >, BETWEEN or IN. A predicate
+ *       only needs it to be of the same class of types as the other operand. The column's collation
+ *       and rounding then apply (MySQL manual, "Optimizer Use of Generated Column Indexes").
  */
 #include "sql/bind/private.h"
 #include "sql/parse/parse.h"
@@ -162,7 +166,11 @@ const struct bind_computed *bind_computed_of(struct binder *binder, struct bound
     scope_open(binder, &scope, NULL);
     scope.tables = &table;
     scope.table_count = 1;
+    /* The table's own expression needs no privileges, which the reader of a view may lack. */
+    const uint8_t was_stored_text = binder->is_stored_text;
+    binder->is_stored_text = 1;
     enum status status = bind_expr(binder, ast, &bound);
+    binder->is_stored_text = was_stored_text;
     scope_close(binder, &scope);
     if (status != STATUS_OK) return NULL;
     computed->expr = bound;
@@ -200,46 +208,138 @@ struct expr *bind_with_values(struct binder *binder, struct expr *expr, const st
     return copy;
 }
 
-static struct expr *column_for(struct binder *binder, struct bound_table *table,
-                               struct expr *expr) {
+enum type_class { CLASS_INTEGER, CLASS_DECIMAL, CLASS_REAL, CLASS_STRING };
+
+static enum type_class class_of(const struct column_type *type) {
+    if (column_kind_is_integer(type->kind) || type->kind == COLUMN_YEAR) return CLASS_INTEGER;
+    if (type->kind == COLUMN_DECIMAL) return CLASS_DECIMAL;
+    return column_kind_is_real(type->kind) ? CLASS_REAL : CLASS_STRING;
+}
+
+/* Returns whether a column of this type may stand for `expr` where that is compared with `value`
+ * (BIND-GENERATED-4). Drivers often send an integer as a string, which MySQL converts first. */
+static bool suits_predicate(const struct column_type *column, const struct expr *expr,
+                            const struct expr *value) {
+    const enum type_class class = class_of(column);
+    return class == class_of(&value->type) ||
+           (class == CLASS_INTEGER && class_of(&expr->type) == CLASS_INTEGER);
+}
+
+static bool has_usable_index(const struct bound_table *table, uint32_t column) {
     const struct table_definition *definition = table->base->definition;
-    for (uint32_t i = 0; i < table->column_count; i++) {
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        const struct index_definition *index = &definition->indexes[i];
+        if (index->state != INDEX_PUBLIC || index->is_invisible || index_has_key_list(index))
+            continue;
+        for (uint32_t p = 0; p < index->part_count; p++)
+            if (index->parts[p].column == column && bound_hints_allow(table, index->name))
+                return true;
+    }
+    return false;
+}
+
+static bool is_call_of(const struct expr *expr, const char *name) {
+    return expr->kind == EXPR_CALL && strcmp(function_name(expr->function), name) == 0;
+}
+
+/* Returns whether `expr` repeats a column's expression `own`. */
+static bool repeats(struct binder *binder, struct expr *expr, const struct expr *own) {
+    const uint8_t depends_on_values = binder->statement->depends_on_values;
+    if (expr_equal(own, bind_with_values(binder, expr, own))) return true;
+    binder->statement->depends_on_values = depends_on_values;
+    return false;
+}
+
+/* Returns the operand of a column's expression that only unquotes or converts a string, or NULL.
+ * MySQL matches that operand too. */
+static const struct expr *unwrapped(const struct expr *own) {
+    const bool converts = own->kind == EXPR_CAST && coerce_is_text(own) &&
+                          (coerce_is_text(own->args[0]) || own->args[0]->type.kind == COLUMN_JSON);
+    return converts || is_call_of(own, "JSON_UNQUOTE") ? own->args[0] : NULL;
+}
+
+static struct expr *column_for(struct binder *binder, struct bound_table *table, struct expr *expr,
+                               const struct expr *value) {
+    const struct table_definition *definition = table->base->definition;
+    for (uint32_t i = 0; i < table->column_count && expr->arg_count > 0; i++) {
         const struct column_definition *column = &definition->columns[i];
-        bool is_candidate = (column->options & COLUMN_GENERATED) != 0 &&
-                            keeps_values(&column->type, expr) && is_indexed(definition, i);
-        if (!is_candidate) continue;
+        if ((column->options & COLUMN_GENERATED) == 0 || !is_indexed(definition, i)) continue;
+        const bool is_searched =
+            value != NULL && has_usable_index(table, i) &&
+            (binder->scope->clause == CLAUSE_ORDER || suits_predicate(&column->type, expr, value));
+        if (!is_searched && !keeps_values(&column->type, expr)) continue;
         const struct bind_computed *computed = bind_computed_of(binder, table, i);
-        if (computed == NULL) continue;
-        const struct expr *own = computed->expr;
-        uint8_t depends_on_values = binder->statement->depends_on_values;
-        if (expr_equal(own, bind_with_values(binder, expr, own)))
-            return bind_column_of(binder, table, i);
-        binder->statement->depends_on_values = depends_on_values;
+        const struct expr *own = computed != NULL ? computed->expr : NULL;
+        if (own != NULL && repeats(binder, expr, own)) return bind_column_of(binder, table, i);
+        if (own == NULL || !is_searched || own->collation != expr->collation) continue;
+        while ((own = unwrapped(own)) != NULL)
+            if (repeats(binder, expr, own)) return bind_column_of(binder, table, i);
     }
     return expr;
 }
 
+/* A larger expression is not traced into a view, because each level of views copies it. */
+#define TRACED_NODES_MAX 64
+
+/* Returns the expression with the derived table's select items in place of its columns, or NULL if
+ * it reads another table. */
+static struct expr *inside_of(struct arena *arena, const struct bound_table *table,
+                              struct expr *expr) {
+    if (expr->kind == EXPR_COLUMN)
+        return expr->table == table ? table->query->items[expr->column].expr : NULL;
+    struct expr *inner = expr->arg_count > 0 ? expr_copy(arena, expr) : expr;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if ((inner->args[i] = inside_of(arena, table, expr->args[i])) == NULL) return NULL;
+    return inner;
+}
+
 static struct expr *column_among(struct binder *binder, struct bound_table *const *tables,
-                                 uint32_t count, struct expr *expr) {
+                                 uint32_t count, struct expr *expr, const struct expr *value);
+
+static struct expr *column_of_derived(struct binder *binder, struct bound_table *table,
+                                      struct expr *expr, const struct expr *value) {
+    const struct bound_select *select = table->query->arms[0].select;
+    expr_measure(expr);
+    struct expr *inner =
+        expr->size <= TRACED_NODES_MAX ? inside_of(binder->arena, table, expr) : NULL;
+    if (inner == NULL) return expr;
+    struct expr *column = column_among(binder, select->tables, select->table_count, inner, value);
+    return column != inner ? bind_pass_on(binder, table, column) : expr;
+}
+
+static struct expr *column_among(struct binder *binder, struct bound_table *const *tables,
+                                 uint32_t count, struct expr *expr, const struct expr *value) {
     struct expr *column = expr;
     for (uint32_t i = 0; i < count && column == expr; i++) {
         struct bound_table *table = tables[i];
         if (table->kind == BOUND_VIEW)
             column = column_among(binder, table->view->select->tables,
-                                  table->view->select->table_count, expr);
+                                  table->view->select->table_count, expr, value);
         else if (table->kind == BOUND_BASE && has_generated(table->base->definition))
-            column = column_for(binder, table, expr);
+            column = column_for(binder, table, expr, value);
+        else if (bind_may_pass_on(table) && !table->is_nullable)
+            column = column_of_derived(binder, table, expr, value);
     }
     return column;
 }
 
-struct expr *bind_indexed(struct binder *binder, struct expr *expr) {
+struct expr *bind_indexed_for(struct binder *binder, struct expr *expr, const struct expr *value) {
     const struct scope *scope = binder->scope;
     uint32_t never = EXPR_STATEMENT_CONSTANT | EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY |
                      EXPR_HAS_AGGREGATE | EXPR_WAITS;
     bool applies = scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON ||
                    scope->clause == CLAUSE_ORDER;
-    if (!applies || expr->arg_count == 0 || expr->kind == EXPR_ROW) return expr;
-    if ((expr->flags & never) != 0) return expr;
-    return column_among(binder, scope->tables, scope->table_count, expr);
+    if (!applies || (expr->flags & never) != 0) return expr;
+    if (expr->kind != EXPR_ROW)
+        return column_among(binder, scope->tables, scope->table_count, expr, value);
+    const bool is_paired =
+        value != NULL && value->kind == EXPR_ROW && value->arg_count == expr->arg_count;
+    struct expr *row = expr_copy(binder->arena, expr);
+    for (uint32_t i = 0; i < row->arg_count; i++)
+        row->args[i] = bind_indexed_for(binder, row->args[i], is_paired ? value->args[i] : NULL);
+    return row;
+}
+
+struct expr *bind_indexed(struct binder *binder, struct expr *expr) {
+    return bind_indexed_for(binder, expr, NULL);
 }

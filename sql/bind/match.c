@@ -29,16 +29,6 @@ static struct bound_table *table_of(struct expr *const *columns, uint32_t count)
     return (struct bound_table *)(uintptr_t)columns[0]->table;
 }
 
-/* Returns whether a derived table can expose its base table's word list, the hidden column that
- * MATCH searches. It must return one result row per input row (BIND-MATCH-3). */
-static bool passes_words(const struct bound_table *table) {
-    if (table->kind != BOUND_DERIVED || table->query->arm_count != 1) return false;
-    const struct bound_select *select = table->query->arms[0].select;
-    return select != NULL && !select->is_grouped && !select->is_distinct &&
-           select->window_call_count == 0 && table->query->limit == NULL &&
-           !table->query->is_correlated && table->query->outer_slot_count == 0;
-}
-
 /* Traces `columns` through derived tables, and replaces them by the base table columns that they
  * come from. Returns that table in *table_out. */
 static enum status find_stored(struct binder *binder, struct expr **columns, uint32_t count,
@@ -50,7 +40,7 @@ static enum status find_stored(struct binder *binder, struct expr **columns, uin
         if (table->kind == BOUND_CTE)
             return diagnostics_unsupported(binder->diagnostics,
                                            "MATCH of a common table expression's columns");
-        if (!passes_words(table))
+        if (!bind_may_pass_on(table))
             return diagnostics_error(binder->diagnostics, ER_TABLE_CANT_HANDLE_FT);
         for (uint32_t i = 0; i < count; i++)
             columns[i] = table->query->items[columns[i]->column].expr;
@@ -121,35 +111,6 @@ static enum status bind_search(struct binder *binder, const struct ast_expr *ast
     return status == STATUS_OK ? search_add(binder, match, number_out) : status;
 }
 
-/* Returns a copy of the array with a zeroed element inserted at position `at`. */
-static void *with_gap(struct arena *arena, const void *list, uint32_t count, uint32_t at,
-                      size_t size) {
-    uint8_t *longer = arena_alloc_zeroed(arena, (count + 1) * size);
-    memcpy(longer, list, at * size);
-    memcpy(longer + (at + 1) * size, (const uint8_t *)list + at * size, (count - at) * size);
-    return longer;
-}
-
-/* Adds `words`, the word list that MATCH searches, to a derived table as a hidden column, and
- * returns the column's position (BIND-MATCH-3). */
-static uint32_t pass_on(struct binder *binder, struct bound_table *table, struct expr *words) {
-    struct bound_select *select = table->query->arms[0].select;
-    struct arena *arena = binder->arena;
-    uint32_t at = table->column_count;
-    for (uint32_t i = at - table->hidden_count; i < at; i++)
-        if (expr_equal(select->items[i].expr, words)) return i;
-    select->items =
-        with_gap(arena, select->items, at + select->hidden_item_count, at, sizeof *select->items);
-    select->items[at].expr = words;
-    bind_finish_item(binder, &select->items[at]);
-    table->query->items = select->items;
-    table->columns = with_gap(arena, table->columns, at, at, sizeof *table->columns);
-    table->column_names = with_gap(arena, table->column_names, at, at, sizeof *table->column_names);
-    table->column_count = table->query->column_count = select->item_count = at + 1;
-    table->hidden_count++;
-    return at;
-}
-
 /* Returns an expression that reads the full-text word list, which is column number `list` of the
  * base table. The expression is a column of the same table as the searched column `text`. If that
  * is a derived table, a hidden column is added to it and to each derived table below it. */
@@ -157,7 +118,7 @@ static struct expr *word_list_column(struct binder *binder, struct expr *text, u
     struct bound_table *table = table_of(&text, 1);
     if (table->kind == BOUND_BASE) return bind_column_of(binder, table, list);
     struct expr *inner = word_list_column(binder, table->query->items[text->column].expr, list);
-    return bind_column_of(binder, table, pass_on(binder, table, inner));
+    return bind_pass_on(binder, table, inner);
 }
 
 /* Returns the expression that reads the row's word list, the hidden column that MATCH searches. If
@@ -230,7 +191,7 @@ static void add_key(struct binder *binder, const struct bound_table *table,
 }
 
 static bool has_no_order(const struct bound_table *table) {
-    return table->kind == BOUND_BASE || (passes_words(table) && table->query->order_count == 0);
+    return table->kind == BOUND_BASE || (bind_may_pass_on(table) && table->query->order_count == 0);
 }
 
 const struct ast_orders *bind_match_order(struct binder *binder, const struct ast_select *ast,

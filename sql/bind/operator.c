@@ -21,13 +21,6 @@
  * each column. */
 #define ROW_COLUMNS_MAX 64
 
-static void set_boolean_type(struct expr *expr) {
-    expr->type = column_type_bigint(0);
-    expr->type.length = 1;
-    expr->coercibility = COERCE_NUMERIC;
-    expr_inherit(expr);
-}
-
 static enum status report_columns(struct binder *binder, uint32_t count) {
     return diagnostics_error(binder->diagnostics, ER_OPERAND_COLUMNS, (int)count);
 }
@@ -37,7 +30,7 @@ static struct expr *node_of_two(struct binder *binder, enum expr_kind kind, stru
     struct expr *expr = expr_new(binder->arena, kind, 2);
     expr->args[0] = a;
     expr->args[1] = b;
-    set_boolean_type(expr);
+    bind_set_boolean(expr);
     return expr;
 }
 
@@ -87,7 +80,7 @@ static enum status compare_scalars(struct binder *binder, enum program_op op, st
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 2);
     if (status != STATUS_OK) return status;
     align_scales(binder->arena, expr->args);
-    set_boolean_type(expr);
+    bind_set_boolean(expr);
     if (op == PROGRAM_NULL_SAFE_EQ) expr->flags &= (uint8_t)~EXPR_NULLABLE;
     *out = expr;
     return STATUS_OK;
@@ -138,7 +131,7 @@ static enum status compare_rows(struct binder *binder, enum program_op op, const
         enum status status = bind_compare(binder, op, left->args[i], right->args[i], &all->args[i]);
         if (status != STATUS_OK) return status;
     }
-    set_boolean_type(all);
+    bind_set_boolean(all);
     *out = all;
     return STATUS_OK;
 }
@@ -166,12 +159,16 @@ enum program_op bind_comparison_op(enum ast_expr_kind kind) {
 
 static enum status bind_comparison(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out) {
+    const enum ast_expr_kind unequal =
+        binder->is_predicate_negated ? AST_EXPR_EQUAL : AST_EXPR_NOT_EQUAL;
+    const bool is_search =
+        binder->predicate == ast && ast->kind != unequal && ast->kind != AST_EXPR_NULL_SAFE_EQUAL;
     struct expr *left, *right;
     enum status status = bind_expr(binder, ast->args[0], &left);
     if (status == STATUS_OK) status = bind_expr(binder, ast->args[1], &right);
     if (status != STATUS_OK) return status;
-    left = bind_indexed(binder, left);
-    right = bind_indexed(binder, right);
+    left = bind_indexed_for(binder, left, is_search ? right : NULL);
+    right = bind_indexed_for(binder, right, is_search ? left : NULL);
     return bind_compare(binder, bind_comparison_op(ast->kind), left, right, out);
 }
 
@@ -182,7 +179,7 @@ static struct expr *negate_if(struct binder *binder, const struct ast_expr *ast,
     if (!ast->is_negated) return condition;
     struct expr *negation = expr_new(binder->arena, EXPR_NOT, 1);
     negation->args[0] = condition;
-    set_boolean_type(negation);
+    bind_set_boolean(negation);
     return negation;
 }
 
@@ -196,7 +193,7 @@ static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
         enum status status = bind_compare(binder, PROGRAM_EQ, args[0], args[i + 1], &any->args[i]);
         if (status != STATUS_OK) return status;
     }
-    set_boolean_type(any);
+    bind_set_boolean(any);
     *out = negate_if(binder, ast, count == 1 ? any->args[0] : any);
     return STATUS_OK;
 }
@@ -239,10 +236,10 @@ static enum status bind_in_rows(struct binder *binder, const struct ast_expr *as
         struct function_call call = bind_call_of(binder, column);
         enum status status = coerce_comparison(&call, 0, count);
         if (status != STATUS_OK) return status;
-        set_boolean_type(column);
+        bind_set_boolean(column);
         rows->args[i] = column;
     }
-    set_boolean_type(rows);
+    bind_set_boolean(rows);
     if (ast->is_negated) rows->flags |= EXPR_IS_NEGATED;
     rows->ordinal = ++binder->statement->in_set_count;
     *out = rows;
@@ -251,12 +248,13 @@ static enum status bind_in_rows(struct binder *binder, const struct ast_expr *as
 
 static enum status bind_in_list(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out) {
+    const bool is_search = binder->predicate == ast;
     struct expr *expr = expr_new(binder->arena, EXPR_IN, ast->arg_count);
     for (uint32_t i = 0; i < ast->arg_count; i++) {
         enum status status = bind_expr(binder, ast->args[i], &expr->args[i]);
         if (status != STATUS_OK) return status;
     }
-    expr->args[0] = bind_indexed(binder, expr->args[0]);
+    expr->args[0] = bind_indexed_for(binder, expr->args[0], is_search ? expr->args[1] : NULL);
     bool is_row = expr->args[0]->kind == EXPR_ROW;
     if (is_row) {
         enum status status = bind_in_rows(binder, ast, expr, out);
@@ -267,7 +265,7 @@ static enum status bind_in_list(struct binder *binder, const struct ast_expr *as
     struct function_call call = bind_call_of(binder, expr);
     enum status status = coerce_comparison(&call, 0, expr->arg_count);
     if (status != STATUS_OK) return status;
-    set_boolean_type(expr);
+    bind_set_boolean(expr);
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
     if (expr->arg_count > IN_SET_ITEMS_MIN && list_is_constant(expr))
         expr->ordinal = ++binder->statement->in_set_count;
@@ -277,13 +275,15 @@ static enum status bind_in_list(struct binder *binder, const struct ast_expr *as
 
 static enum status bind_between(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out) {
+    const bool is_search = binder->predicate == ast;
     struct expr *expr = expr_new(binder->arena, EXPR_BETWEEN, 3);
     enum status status = bind_exprs(binder, ast->args, 3, expr->args);
-    if (status == STATUS_OK) expr->args[0] = bind_indexed(binder, expr->args[0]);
+    if (status == STATUS_OK)
+        expr->args[0] = bind_indexed_for(binder, expr->args[0], is_search ? expr->args[1] : NULL);
     struct function_call call = bind_call_of(binder, expr);
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 3);
     if (status != STATUS_OK) return status;
-    set_boolean_type(expr);
+    bind_set_boolean(expr);
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
     *out = expr;
     return STATUS_OK;
@@ -335,7 +335,7 @@ static enum status bind_like(struct binder *binder, const struct ast_expr *ast, 
     if (status == STATUS_OK) status = coerce_texts_to_compare(&call, 0, 2);
     if (status == STATUS_OK) status = escape_of(binder, ast, expr);
     if (status != STATUS_OK) return status;
-    set_boolean_type(expr);
+    bind_set_boolean(expr);
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
     *out = expr;
     return STATUS_OK;

@@ -148,6 +148,11 @@ struct binder {
     /* the security context of the view that is being bound, or NULL */
     const struct bound_security *security;
     uint32_t select_depth; /* number of nested query blocks that are being bound */
+    /* Counts the assignments to user variables, and the reads of assigned ones. */
+    uint32_t changing_variable_count;
+    /* The node that is about to be bound, if only AND, OR and NOT are above it in a condition. */
+    const struct ast_expr *predicate;
+    bool is_predicate_negated; /* An odd number of NOTs is above it. */
     /* Names are resolved as targets of a write, so they need no SELECT privilege. */
     uint8_t names_a_target;
     uint8_t target_privileges; /* needed on a table that is named while names_a_target is set */
@@ -271,6 +276,8 @@ MUST_USE enum status bind_exprs(struct binder *binder, struct ast_expr *const *l
 /* Binds a condition and appends its conjuncts to the list. `ast` may be NULL. */
 MUST_USE enum status bind_condition(struct binder *binder, const struct ast_expr *ast,
                                     struct expr ***list, uint32_t *count);
+/* Gives a node whose arguments are set the type of a condition, and its arguments' flags. */
+void bind_set_boolean(struct expr *expr);
 MUST_USE enum status bind_scalar(struct binder *binder,
                                  /* Raises ER_OPERAND_COLUMNS (1241) if the expression is a row such
                                   * as (a, b). */
@@ -512,6 +519,10 @@ MUST_USE enum status bind_virtuals(struct binder *binder);
 /* Returns an indexed generated column that is defined by the same expression. Returns `expr` itself
  * if there is none, or if the current clause cannot use an index. */
 struct expr *bind_indexed(struct binder *binder, struct expr *expr);
+/* Works like bind_indexed for an expression that a predicate compares with `value`, or that is
+ * sorted by if it is `value` itself (BIND-GENERATED-4). If both are rows, it pairs their
+ * columns. */
+struct expr *bind_indexed_for(struct binder *binder, struct expr *expr, const struct expr *value);
 /* Returns the bound expression of a generated column. For a multi-valued index, that is the
  * document inside the cast. Returns NULL unless the statement reads all columns that the expression
  * names. */
@@ -614,6 +625,15 @@ MUST_USE enum status bind_view_check(struct binder *binder, const struct bound_t
                                      struct bound_view_check *check,
                                      struct bound_subquery ***subqueries, uint32_t *subquery_count);
 
+/* ---- bind/hidden_column.c ---- */
+
+/* Returns whether the table is a derived table with one result row per input row, which can pass
+ * further values of its input on. */
+bool bind_may_pass_on(const struct bound_table *table);
+/* Adds `inner`, an expression of the derived table's query, to the table as a hidden column, and
+ * returns that column. */
+struct expr *bind_pass_on(struct binder *binder, struct bound_table *table, struct expr *inner);
+
 /* ---- bind/target.c ---- */
 
 /* Returns the table or mergeable view through which one of the subqueries reads `target`, or NULL.
@@ -621,6 +641,10 @@ MUST_USE enum status bind_view_check(struct binder *binder, const struct bound_t
 const struct bound_table *bind_find_reader(const struct bound_table *target,
                                            struct bound_subquery *const *subqueries,
                                            uint32_t count);
+
+/* Marks the tables through which subqueries of an INSERT may read its target, so that
+ * bind_check_target accepts them. */
+void bind_admit_readers(struct bound_insert *insert);
 
 /* Raises ER_UPDATE_TABLE_USED (1093) if one of the subqueries reads the table that the statement
  * changes, or ER_VIEW_PREVENT_UPDATE (1443) if a view is involved. */

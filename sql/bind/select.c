@@ -500,7 +500,7 @@ static enum status bind_order_items(struct binder *binder, const struct ast_orde
         if (expr->kind == EXPR_CONSTANT || (is_one_group && !is_computed)) continue;
         bool is_plain =
             !select->is_distinct && select->group_count == 0 && select->aggregate_count == 0;
-        if (is_plain) expr = bind_indexed(binder, expr);
+        if (is_plain) expr = bind_indexed_for(binder, expr, expr);
         items[i] = find_item(binder, expr);
         if (items[i] >= 0) continue;
         bool is_checked =
@@ -543,6 +543,7 @@ enum status bind_order(struct binder *binder, const struct ast_orders *ast,
     for (uint32_t i = 0; i < ast->count; i++) {
         enum status status = bind_exprs(binder, &ast->items[i].expr, 1, &(*order_out)[i].expr);
         if (status != STATUS_OK) return status;
+        (*order_out)[i].expr = bind_indexed_for(binder, (*order_out)[i].expr, (*order_out)[i].expr);
         (*order_out)[i].is_descending = ast->items[i].descending;
     }
     return STATUS_OK;

@@ -44,8 +44,10 @@ static struct bound_subquery *subquery_new(struct binder *binder, enum bound_sub
 static enum status bind_inner(struct binder *binder, const struct ast_expr *ast,
                               struct bound_subquery *subquery) {
     struct query_context context = {.owner = subquery, .outer = binder->scope};
+    const uint32_t variable_count = binder->changing_variable_count;
     enum status status = bind_query(binder, ast->subquery.query, &context, &subquery->query);
     if (status != STATUS_OK) return status;
+    subquery->is_volatile = binder->changing_variable_count != variable_count;
     subquery->column_count = subquery->query->column_count;
     return register_subquery(binder, subquery);
 }
@@ -155,6 +157,7 @@ static enum status bind_pairs(struct binder *binder, struct bound_subquery *subq
     for (uint32_t i = 0; i < count; i++) {
         struct expr *operand = left->kind == EXPR_ROW ? left->args[i] : (struct expr *)left;
         struct expr *inner = inner_node(binder, subquery->query, i), *pair;
+        operand = bind_indexed_for(binder, operand, subquery->kind == SUBQUERY_IN ? inner : NULL);
         enum status status = bind_compare(binder, subquery->comparison, operand, inner, &pair);
         if (status != STATUS_OK) return status;
         subquery->comparisons[i] = pair;

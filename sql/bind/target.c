@@ -4,6 +4,9 @@
  * rows change. Derived tables, CTEs and the query of INSERT .. SELECT may read the target, because
  * they are read once, before any change. A view that MySQL would merge counts as its base tables,
  * and raises ER_VIEW_PREVENT_UPDATE (1443).
+ *
+ * MySQL lets the subqueries of an INSERT read the target under an alias, and those of INSERT ..
+ * SELECT under any name. They see the rows that the statement has written so far.
  */
 #include "sql/bind/private.h"
 
@@ -18,7 +21,8 @@ static const struct bound_table *list_reads(struct bound_subquery *const *list, 
 }
 
 static bool is_reader(const struct bound_table *table, uint64_t table_id) {
-    if (table->kind == BOUND_BASE) return table->base->definition->id == table_id;
+    if (table->kind == BOUND_BASE)
+        return table->base->definition->id == table_id && !table->sees_statement;
     return table->is_mergeable_view && query_reads(table->query, table_id) != NULL;
 }
 
@@ -48,6 +52,20 @@ const struct bound_table *bind_find_reader(const struct bound_table *target,
                                            struct bound_subquery *const *subqueries,
                                            uint32_t count) {
     return list_reads(subqueries, count, target->base->definition->id);
+}
+
+void bind_admit_readers(struct bound_insert *insert) {
+    for (uint32_t i = 0; i < insert->subquery_count; i++) {
+        struct bound_subquery *subquery = insert->subqueries[i];
+        const struct bound_table *reader;
+        while ((reader = bind_find_reader(insert->table, &subquery, 1)) != NULL) {
+            if (reader->kind != BOUND_BASE) return;
+            if (insert->query == NULL && slice_equal(reader->alias, insert->table->alias)) return;
+            ((struct bound_table *)(uintptr_t)reader)->sees_statement = 1;
+            subquery->is_volatile |= subquery->is_correlated;
+            insert->reads_target = 1;
+        }
+    }
 }
 
 static const char *operation_of(const struct bound_statement *statement) {

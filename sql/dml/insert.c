@@ -19,8 +19,8 @@
  *       bounded memory. Results of subqueries share the evaluation arena, so that arena is kept if
  *       the statement has any.
  *   (DML-INSERT-7) A batch computes all its rows before it writes the first. That must not be
- *       observable, so rows are written one by one if a stored function may read the target, or if
- *       ON DUPLICATE KEY UPDATE shares user variables with the rows.
+ *       observable, so rows are written one by one if a subquery or a stored function may read the
+ *       target, or if ON DUPLICATE KEY UPDATE shares user variables with the rows.
  */
 #include "sql/dml/insert.h"
 #include "row/text/collation.h"
@@ -335,9 +335,36 @@ static enum status fill_named_default(struct insertion *insertion, uint32_t colu
     return STATUS_OK;
 }
 
+/* Runs the subqueries that a value of the VALUES list reads. The statement lists its subqueries in
+ * the order of their slots, each after those that it reads. */
+static enum status run_subqueries(struct insertion *insertion, const struct expr *value) {
+    struct execution *execution = insertion->execution;
+    const struct bound_insert *plan = insertion->plan;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < value->arg_count && status == STATUS_OK; i++)
+        status = run_subqueries(insertion, value->args[i]);
+    while (status == STATUS_OK && value->subquery != NULL &&
+           insertion->subquery_at < plan->subquery_count) {
+        const struct bound_subquery *subquery = plan->subqueries[insertion->subquery_at];
+        if (subquery->slot > value->subquery->slot) break;
+        const struct plan_query *query =
+            execution->context->plan->subquery_plans[insertion->subquery_at++];
+        struct stage *root;
+        if (query == NULL) continue;
+        status = stage_open(execution, query->root, &root);
+        if (status == STATUS_OK) status = exec_subquery(execution, subquery, root);
+    }
+    return status;
+}
+
 static enum status insert_listed_row(struct insertion *insertion, struct expr **row) {
     struct execution *execution = insertion->execution;
     execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
+    for (uint32_t i = 0; insertion->plan->subquery_count > 0 && i < insertion->plan->column_count;
+         i++) {
+        enum status status = run_subqueries(insertion, row[i]);
+        if (status != STATUS_OK) return status;
+    }
     begin_row(insertion);
     for (uint32_t i = 0; i < insertion->plan->column_count; i++) {
         enum status status;
@@ -457,7 +484,7 @@ static enum status insert_selected(struct insertion *insertion) {
 static bool is_row_by_row(const struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
     const bool assigns = insertion->execution->context->plan->bound->assigns_variables;
-    if (dml_target_is_observed(insertion->execution)) return true;
+    if (plan->reads_target || dml_target_is_observed(insertion->execution)) return true;
     for (uint32_t i = 0; assigns && i < plan->on_duplicate_count; i++)
         if (expr_has_variable(plan->on_duplicate[i].value)) return true;
     return plan->reads_source_columns && insertion->source == NULL;
@@ -533,29 +560,10 @@ static void insertion_result(const struct insertion *insertion, struct exec_resu
                      (unsigned)execution->eval->diagnostics->warning_count));
 }
 
-/* Runs the subqueries of VALUES and ON DUPLICATE KEY UPDATE. */
-static enum status insertion_subqueries(struct insertion *insertion) {
-    struct execution *execution = insertion->execution;
-    for (uint32_t i = 0; i < insertion->plan->subquery_count; i++) {
-        const struct bound_subquery *subquery = insertion->plan->subqueries[i];
-        /* This subquery is part of an assignment of ON DUPLICATE KEY UPDATE, and runs when that
-         * assignment is evaluated. */
-        if (execution->context->plan->subquery_plans[i] == NULL) continue;
-        struct stage *root;
-        enum status status =
-            stage_open(execution, execution->context->plan->subquery_plans[i]->root, &root);
-        if (status == STATUS_OK) status = exec_subquery(execution, subquery, root);
-        if (status != STATUS_OK) return status;
-    }
-    return STATUS_OK;
-}
-
 enum status dml_insert(struct execution *execution, struct exec_result *result) {
     struct insertion insertion;
     insertion_open(&insertion, execution);
-    enum status status = insertion_subqueries(&insertion);
-    if (status != STATUS_OK) return status;
-    status =
+    enum status status =
         insertion.plan->query != NULL ? insert_selected(&insertion) : insert_listed(&insertion);
     if (status != STATUS_OK) return status;
     /* If the last batch is the whole statement, its request may also carry the commit. */

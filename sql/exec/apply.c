@@ -178,7 +178,7 @@ static enum status apply_run(struct apply_stage *self, struct execution *executi
     const struct bound_subquery *subquery = plan->subquery;
     subquery_begin(self, execution);
     enum status status = root_begin(execution, plan, applied);
-    if (status == STATUS_OK && is_kept(subquery)) {
+    if (status == STATUS_OK && is_kept(subquery) && !plan->always_runs) {
         status = member_set_make(execution, subquery, applied->root, &applied->members);
     } else if (status == STATUS_OK) {
         if (applied->arena == NULL) applied->arena = exec_arena_open(execution);
@@ -200,7 +200,7 @@ static enum status apply_one(struct apply_stage *self, struct execution *executi
                              const struct plan_apply *plan, struct applied *applied) {
     const struct bound_subquery *subquery = plan->subquery;
     enum status status = STATUS_OK;
-    if (plan->uses_variables || !is_current(applied, subquery, execution->slots)) {
+    if (plan->always_runs || !is_current(applied, subquery, execution->slots)) {
         status = apply_run(self, execution, plan, applied);
     } else {
         for (uint32_t i = 0; i < width_of(subquery); i++) /* restore the cached result */

@@ -138,6 +138,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .lock_mode = plan->bound->lock_mode,
                              .wait_policy = plan->bound->wait_policy,
                              .locks_ranges = 1,
+                             .sees_statement = plan->bound->sees_statement,
                              .gives_one_row_per_key = 1,
                              .reads_ahead = run->reads_ahead,
                              .locks_on_demand = run->locks_on_demand,

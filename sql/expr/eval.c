@@ -517,7 +517,12 @@ enum status expr_eval_variable(const struct expr *expr, struct eval_context *con
     if (expr->arg_count == 0) {
         status = context->get_variable(context->session, expr->name, out);
         if (status == STATUS_OK) status = note_long_read(context, out->size);
-        return status == STATUS_OK ? variable_as(expr, context, out) : status;
+        if (status != STATUS_OK) return status;
+        /* An assignment overwrites the variable's bytes, while the row may still need them. A short
+         * value is always copied, because a stored function may assign it too. */
+        if (expr->operation != 0 || out->size < COLLATION_BYTES_SHORT)
+            *out = value_copy_yielding(out, context->arena, context->waiter);
+        return variable_as(expr, context, out);
     }
     status = expr_eval(expr->args[0], context, out);
     if (status != STATUS_OK) return status;

@@ -145,7 +145,7 @@ struct expr {
      * for ARITHMETIC, the escape character for LIKE, and an enum cast_mode for CAST. It is 1 for
      * the COALESCE of IFNULL, for a boolean CONSTANT or SLOT, and for a PARAMETER that replaces a
      * literal of the SQL text. RAND(n) keeps the number of its generator state here, and MATCH
-     * the number of its search. */
+     * the number of its search. It is 1 for the read of a VARIABLE that the statement assigns. */
     uint16_t operation;
     uint16_t collation; /* the collation in which comparisons, LIKE and string functions work */
     uint32_t arg_count;

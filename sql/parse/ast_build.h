@@ -40,9 +40,8 @@ struct parser {
      * the plan cache replaces by parameters, or AST_NOT_LIFTED for any other token. */
     uint32_t ordinal, ordinal_ahead;
     uint32_t parameter_count, literal_count;
-    /* Points to the flag "this statement assigns user variables", which all user variable nodes
-     * share (ast_expr.variable.are_set). NULL until the first variable is parsed. */
-    bool *sets_variables;
+    /* All user variable nodes share this list. It is NULL until the first variable is parsed. */
+    struct ast_assigned_variables *assigned_variables;
     bool is_done, is_failed;
     /* A synthetic first token that makes the grammar parse an expression, a type or a SET item. 0
      * for a statement. */
@@ -250,9 +249,8 @@ struct ast_expr *build_column(struct parser *p, const struct token *schema,
 struct ast_expr *build_parameter(struct parser *p, const struct token *token);
 struct ast_expr *build_default(struct parser *p, const struct token *token);
 struct ast_expr *build_user_variable(struct parser *p, const struct token *token);
-/* Records that the statement assigns user variables, through := or LOAD DATA. Call it after
- * building the variable's node. */
-void build_sets_variables(struct parser *p);
+/* Records that the statement assigns a user variable. LOAD DATA passes NULL for all variables. */
+void build_sets_variable(struct parser *p, const struct ast_expr *variable);
 struct ast_expr *build_system_variable(struct parser *p, const struct token *token);
 struct ast_expr *build_literal(struct parser *p, const struct token *token);
 struct ast_expr *build_literal_word(struct parser *p, int kind, const struct token *token);

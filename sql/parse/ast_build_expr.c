@@ -285,13 +285,19 @@ struct ast_expr *build_user_variable(struct parser *p, const struct token *token
     struct ast_expr *expr = expr_new(p, AST_EXPR_USER_VARIABLE, token->data);
     expr->source.size = token->size;
     expr->variable.name = build_at_name(p, token);
-    if (p->sets_variables == NULL) p->sets_variables = arena_new(p->arena, bool);
-    expr->variable.are_set = p->sets_variables;
+    if (p->assigned_variables == NULL)
+        p->assigned_variables = arena_new(p->arena, struct ast_assigned_variables);
+    expr->variable.assigned = p->assigned_variables;
     return expr;
 }
 
-void build_sets_variables(struct parser *p) {
-    if (p->sets_variables != NULL) *p->sets_variables = true;
+void build_sets_variable(struct parser *p, const struct ast_expr *variable) {
+    struct ast_assigned_variables *assigned = p->assigned_variables;
+    if (assigned == NULL) return;
+    if (variable == NULL || assigned->count == AST_ASSIGNED_VARIABLES_MAX)
+        assigned->has_others = true;
+    else
+        assigned->names[assigned->count++] = variable->variable.name;
 }
 
 static enum ast_scope scope_of(struct slice word) {

@@ -250,6 +250,13 @@ struct ast_json_value {
     struct ast_expr *empty_default, *error_default;
 };
 
+#define AST_ASSIGNED_VARIABLES_MAX 16
+struct ast_assigned_variables {
+    struct slice names[AST_ASSIGNED_VARIABLES_MAX];
+    uint32_t count;
+    bool has_others; /* Any other variable may be assigned too. */
+};
+
 struct ast_expr {
     uint8_t kind;    /* enum ast_expr_kind */
     bool is_negated; /* Set for the NOT forms, such as NOT IN, NOT LIKE and IS NOT NULL. */
@@ -283,10 +290,8 @@ struct ast_expr {
             enum ast_scope scope;
             struct slice name; /* The variable's name without the @ signs. */
             struct slice base; /* The first part of a structured system variable, @@base.name. */
-            /* All user variables of a statement point to one shared flag. It is true if the
-             * statement assigns any user variable, in which case values may change from row to row.
-             */
-            bool *are_set;
+            /* The user variables that the statement assigns, which may change from row to row. */
+            const struct ast_assigned_variables *assigned;
         } variable;
         struct {
             struct slice schema, name;

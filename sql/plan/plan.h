@@ -202,7 +202,7 @@ struct plan_apply {
     struct plan_node **gathered;
     uint32_t gathered_count;
     /* The subquery is volatile, and runs for each row even if it is not correlated. */
-    uint8_t uses_variables;
+    uint8_t always_runs;
 };
 
 struct plan_set_arm {

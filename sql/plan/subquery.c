@@ -198,6 +198,9 @@ enum status plan_assignments(struct planner *planner, const struct bound_assignm
         enum status status = plan_apply_make(planner, &want, &(*applies_out)[i]);
         if (status == STATUS_OK) status = plan_yield(planner);
         if (status != STATUS_OK) return status;
+        const struct plan_node *apply = (*applies_out)[i];
+        for (uint32_t k = 0; apply != NULL && k < apply->apply.count; k++)
+            apply->apply.items[k].always_runs = apply->apply.items[k].subquery->is_volatile;
     }
     return STATUS_OK;
 }

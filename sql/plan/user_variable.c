@@ -7,8 +7,8 @@
  *
  *   - The select list is computed when a row is sent, after the sort, the OFFSET and the LIMIT.
  *     That also avoids calls of stored functions for rows that are not sent.
- *   - Its items are computed from left to right, subqueries included. A subquery that uses a
- *     variable runs again for each row.
+ *   - Its items are computed from left to right, subqueries included. A subquery that uses an
+ *     assigned variable runs again for each row, also in the SET of an UPDATE.
  *   - A derived table without FROM is computed before any other table is read.
  *   - A sorted derived table comes first in its join, so its rows keep their order.
  *   - Groups are returned in the order of an index that begins with their keys.
@@ -27,20 +27,6 @@ static bool block_assigns(const struct bound_select *select) {
 bool plan_assigns_variables(const struct bound_query *query) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     return select != NULL && block_assigns(select);
-}
-
-static bool block_uses_variables(const struct bound_select *select) {
-    for (uint32_t i = 0; i < select->item_count; i++)
-        if (expr_has_variable(select->items[i].expr)) return true;
-    for (uint32_t i = 0; i < select->where_count; i++)
-        if (expr_has_variable(select->where[i])) return true;
-    return false;
-}
-
-static bool uses_variables(const struct bound_subquery *subquery) {
-    const struct bound_query *query = subquery->query;
-    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
-    return subquery->operands == NULL && select != NULL && block_uses_variables(select);
 }
 
 /* Returns whether the expression reads the subquery's result, also through an operand of IN. */
@@ -69,12 +55,9 @@ bool plan_has_sequential_items(const struct bound_query *query) {
         return false;
     for (uint32_t i = 0; i < select->item_count; i++)
         if (select->items[i].is_read_by_subquery) return true;
-    const bool assigns = block_assigns(select);
     for (uint32_t i = 0; i < select->row_subquery_count; i++) {
         const struct bound_subquery *subquery = select->row_subqueries[i];
-        if (uses_variables(subquery) && (assigns || plan_assigns_variables(subquery->query)) &&
-            is_in_items(select, subquery))
-            return true;
+        if (subquery->is_volatile && is_in_items(select, subquery)) return true;
     }
     return false;
 }
@@ -154,7 +137,7 @@ static enum status subquery_add(struct planner *planner, struct bound_subquery *
                                 const uint64_t *known, struct plan_node **node) {
     struct plan_node *apply = node_new(planner, PLAN_APPLY, *node);
     struct plan_apply *item = arena_new(planner->arena, struct plan_apply);
-    *item = (struct plan_apply){.subquery = subquery, .uses_variables = uses_variables(subquery)};
+    *item = (struct plan_apply){.subquery = subquery, .always_runs = subquery->is_volatile};
     apply->apply.items = item;
     apply->apply.count = 1;
     uint64_t *have = node_slots(planner, *node), *slots = node_slots(planner, *node);

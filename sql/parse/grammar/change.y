@@ -104,7 +104,7 @@ delete_target(A) ::= table_name(A).
 delete_target(A) ::= IDENT(T) DOT STAR. { A = build_name(p, NULL, &T); }
 delete_target(A) ::= IDENT(S) DOT IDENT(T) DOT STAR. { A = build_name(p, &S, &T); }
 
-statement ::= load(L). { build_statement(p, AST_LOAD, L); build_sets_variables(p); }
+statement ::= load(L). { build_statement(p, AST_LOAD, L); build_sets_variable(p, NULL); }
 %type load {struct ast_load *}
 load(A) ::= load_head(A) load_duplicate(D) INTO TABLE table_name(N) partitions_opt(P)
             file_charset(C) load_tag(G) file_fields(F) file_lines(L) load_ignore(I)

@@ -78,8 +78,9 @@ primary(A) ::= literal(A).
 primary(A) ::= parameter(A).
 primary(A) ::= AT_NAME(T). [ASSIGN] { A = build_user_variable(p, &T); }
 primary(A) ::= AT_NAME(T) ASSIGN expr(E). [ASSIGN] {
-    A = build_binary(p, AST_EXPR_ASSIGN, build_user_variable(p, &T), E);
-    build_sets_variables(p);
+    struct ast_expr *variable = build_user_variable(p, &T);
+    A = build_binary(p, AST_EXPR_ASSIGN, variable, E);
+    build_sets_variable(p, variable);
     build_start_at(p, A, T.data); }
 primary(A) ::= SYSTEM_VARIABLE(T). { A = build_system_variable(p, &T); }
 primary(A) ::= primary(L) COLLATE collation_name(N). { A = build_collate(p, L, N); }
