@@ -123,6 +123,7 @@ live_tests = {
     'security/reload_tls': ['extended'],
     'security/removed_hosts': ['full'],
     'security/statement_privileges': [],
+    'sql/access': [],
     'sql/conversions': [],
     'sql/differential': ['extended'],
     'sql/events': ['extended'],

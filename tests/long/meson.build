@@ -1,6 +1,7 @@
 # The long tests of `./runtests --full`. Each script takes the seconds that it may use as its
 # argument, which `meson test --suite long --test-args SECONDS` passes.
 foreach script : [
+    'access.sh',
     'binlog_consumers.py',
     'backup_faults.py',
     'backup.py',
