@@ -150,7 +150,11 @@ def test_own_writes_meet_the_snapshot(connect, kind):
         reader(f"UPDATE t SET n = 1 WHERE id = {i}", f"INSERT INTO t (id, code) VALUES ({2000 + i}, {1000 + 10 * i})")
         assert len(reader.compare("t", "k", f"code = -{i}")) == 1
         assert len(reader.compare("t", "k", f"code = {10 * i}")) == 0
-        assert len(reader.compare("t", "k", f"code = {1000 + 10 * i}")) == 2
+        condition = f"code = {1000 + 10 * i}"
+        rows = reader(f"SELECT * FROM t IGNORE INDEX (k) WHERE {condition} ORDER BY id")
+        assert len(rows) == 2
+        # As on MySQL, a search for a unique key stops at its first row.
+        assert reader(f"SELECT * FROM t FORCE INDEX (k) WHERE {condition} ORDER BY id") == (rows[:1] if "UNIQUE" in kind else rows)
         reader("ROLLBACK")
 
 
