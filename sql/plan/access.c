@@ -388,6 +388,15 @@ static bool reads_columns(const struct bound_table *table) {
     return false;
 }
 
+/* Returns whether a path of equalities is used even if it is estimated to read most rows. Values
+ * that are unknown at planning may be rare ones. And as in MySQL, the search for one frequent value
+ * or for NULL does not lock the rows with other values. */
+static bool beats_full_scan(const struct access_path *path, const struct access_input *input) {
+    if (path->used_columns == 0) return false;
+    if (!path->is_sampled) return access_scan_is_costly(input);
+    return input->locks && (access_is_batched(path) || access_part_has_null(&path->parts[0]));
+}
+
 struct access_path *access_best(const struct access_input *input) {
     const struct table_definition *definition = input->base->definition;
     struct access_path *best = NULL, *whole = NULL, *equal = NULL;
@@ -397,11 +406,10 @@ struct access_path *access_best(const struct access_input *input) {
         if (path->kind == ACCESS_FULL && whole == NULL) whole = path;
         if (path->kind == ACCESS_FULL && i > 0) continue;
         note_weighed(input, path);
-        if (path->used_columns > 0 && (access_is_batched(path) || !path->is_sampled)) equal = path;
+        if (beats_full_scan(path, input)) equal = path;
         if (best == NULL || path_cost(path, input) < path_cost(best, input)) best = path;
     }
-    /* As in MySQL, the search for one frequent value does not lock the rows with other values. */
-    if (equal != NULL && best->kind == ACCESS_FULL && input->locks) {
+    if (equal != NULL && best->kind == ACCESS_FULL) {
         equal->is_broad = 1;
         return equal;
     }
