@@ -227,11 +227,15 @@ static enum status fill_generated(struct insertion *insertion) {
     return STATUS_OK;
 }
 
+bool insertion_counter_is_zero(const struct insertion *insertion) {
+    return is_zero(&insertion->values[insertion->counter_column]);
+}
+
 bool insertion_needs_counter(const struct insertion *insertion, const struct value *given) {
     if (insertion->counter_column < 0) return false;
     bool keeps_zero = insertion->execution->context->no_auto_value_on_zero;
     return given == NULL || value_is_null(given) ||
-           (is_zero(&insertion->values[insertion->counter_column]) && !keeps_zero);
+           (insertion_counter_is_zero(insertion) && !keeps_zero);
 }
 
 void insertion_note_last_counter(struct insertion *insertion, const struct value *values) {

@@ -190,7 +190,7 @@ static enum status fire(struct insertion *insertion, enum ast_trigger_time time)
 }
 
 /* Runs the BEFORE INSERT triggers. They see 0 for an AUTO_INCREMENT value that is still to be
- * generated. A value that a trigger sets counts as explicit. */
+ * generated. Any other value that a trigger sets counts as explicit. */
 static enum status fire_before(struct insertion *insertion, bool *is_given_io) {
     int32_t column = insertion->counter_column;
     if (!dml_has_triggers(insertion->execution)) return STATUS_OK;
@@ -203,6 +203,8 @@ static enum status fire_before(struct insertion *insertion, bool *is_given_io) {
     if (status == STATUS_OK) status = fire(insertion, AST_BEFORE);
     if (status == STATUS_OK) status = check_nulls(insertion);
     if (status != STATUS_OK || column < 0) return status;
+    /* NO_AUTO_VALUE_ON_ZERO keeps only a 0 that the statement has supplied. */
+    if (needs_generated && insertion_counter_is_zero(insertion)) return STATUS_OK;
     *is_given_io = true;
     insertion->counter_given = insertion->values[column];
     return STATUS_OK;

@@ -79,6 +79,8 @@ MUST_USE enum status insertion_encode(struct insertion *insertion, struct slice 
 
 /* ---- AUTO_INCREMENT and hidden row ids (dml/counter.c) ---- */
 
+/* Returns whether the current row has 0 in its AUTO_INCREMENT column. */
+bool insertion_counter_is_zero(const struct insertion *insertion);
 /* Returns whether the current row needs a generated AUTO_INCREMENT value. `given` is the value that
  * the statement supplies, or NULL if it supplies none. */
 bool insertion_needs_counter(const struct insertion *insertion, const struct value *given);

@@ -63,6 +63,12 @@ static enum status store_row(const struct firing *firing, struct routine_run *ru
         const struct column_definition *column = &row->table->definition->columns[place];
         struct value before = shown_value(firing, &row->new[place], &column->type), stored;
         if (is_same(&before, &run->variables[i].value)) continue;
+        /* NULL asks for a generated value, as it does in the INSERT itself. */
+        if (row->event == AST_ON_INSERT && (column->options & COLUMN_AUTO_INCREMENT) != 0 &&
+            value_is_null(&run->variables[i].value)) {
+            row->new[place] = value_null();
+            continue;
+        }
         struct eval_context context;
         query_context(firing->session, firing->session->frame->arena, &context);
         status = dml_assign(&context, column, &run->variables[i].value, &stored);
