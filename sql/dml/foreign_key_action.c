@@ -298,12 +298,21 @@ enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
 enum status dml_children_restrict_early(const struct dml_sending *sending,
                                         const struct write_spec *spec) {
     struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
-    if (spec->count != 1 || spec->writes[0].kind != ROW_UPDATE || txn_is_in_attempt(sending->txn))
+    if (foreign_keys->child_count == 0 || spec->count == 0 || txn_is_in_attempt(sending->txn))
         return STATUS_OK;
+    const enum row_write_kind kind = spec->writes[0].kind;
+    /* The order matters to a DELETE only if it has to wait for one of its row's unique keys. So it
+     * first tries without waiting, and pays for the early check only after it has met a lock. */
+    if (kind == ROW_DELETE) txn_begin_optimistic_locking(sending->txn);
+    const bool is_early =
+        kind == ROW_UPDATE || (kind == ROW_DELETE && txn_is_row_by_row(sending->txn));
+    if (spec->count != 1 || !is_early) return STATUS_OK;
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < foreign_keys->child_count && status == STATUS_OK; i++) {
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
-        uint8_t action = action_of(foreign_keys, constraint, ROW_UPDATE);
+        uint8_t action = action_of(foreign_keys, constraint, kind);
+        /* A cascade may delete the children that a later foreign key would find. */
+        if (changes_children(action) && kind == ROW_DELETE) break;
         if (changes_children(action)) continue;
         /* In a self-referencing table, the same write may also change the child. */
         if (constraint->child == foreign_keys->table) continue;

@@ -111,9 +111,9 @@ bool dml_children_follow_singly(const struct dml_foreign_keys *foreign_keys,
  * changed parent rows. */
 MUST_USE enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
                                           const struct write_spec *spec);
-/* Refuses the update of one row before it is written if a RESTRICT child references its old key.
- * InnoDB checks the children before it inserts the new key, so such an update must not wait for
- * that key. The check after the write is still needed, because a child may arrive in between. */
+/* Refuses the update or deletion of one row before it is written if a RESTRICT child references its
+ * old key. InnoDB checks the children before it changes other keys, so such a write must not wait
+ * for those. The check after the write is still needed, because a child may arrive in between. */
 MUST_USE enum status dml_children_restrict_early(const struct dml_sending *sending,
                                                  const struct write_spec *spec);
 MUST_USE enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
