@@ -345,6 +345,7 @@ struct txn;
  * caller must end it with txn_commit, txn_rollback or txn_prepare. */
 struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
                      const struct txn_options *options);
+bool txn_is_autocommit(const struct txn *txn);
 /* Records in the transaction's commit the server id of the source from which it was replicated
  * (A2), or TXN_ORIGIN_UNLOGGED to keep it out of the binlog. The default, 0, stands for this
  * cluster. The caller must set it before the transaction's last write. */
@@ -464,7 +465,8 @@ bool txn_is_row_by_row(const struct txn *txn);
 MUST_USE enum status txn_enter_branch(struct txn *txn, struct slice name);
 /* Prepares an XA branch and frees `txn`. After OK, the branch stays prepared until its external
  * transaction manager commits or rolls it back, even if this daemon dies. The other statuses are
- * those of txn_commit. The shards store the account name `owner` with the branch. */
+ * those of txn_commit. The shards store the account name `owner` with the branch. A branch that has
+ * changed no row releases its row locks. */
 MUST_USE enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_floor_out);
 struct prepared_branch {
     uint32_t incarnation;
@@ -640,7 +642,8 @@ struct scan_spec {
      * not wait for a locked row that keeps the entry whether its writer commits or not
      * (READ_ENTRY_SUFFICES in wire/request.h). */
     uint8_t needs_entry_only;
-    uint8_t intends_insert; /* See READ_INSERT_INTENTION in wire/request.h. */
+    uint8_t intends_insert;  /* See READ_INSERT_INTENTION in wire/request.h. */
+    uint8_t abandons_insert; /* See READ_INSERT_ABANDONED. */
     /* The caller needs only the key columns, so a long row may be returned as its stub, which is
      * the row without its long values (row/format/stub.h). The scan must push no program down to
      * the shards. */

@@ -90,6 +90,9 @@ enum read_lock_flags {
     /* An upsert looks up the primary keys that it proposes. If one has no row, the read first waits
      * for the range locks that would block its insert (X12). */
     READ_INSERT_INTENTION = 32,
+    /* The transaction has locked these primary keys in order to insert them, and has not done so.
+     * Its lock becomes shared on each one that has no row (PARTICIPANT-KEY-4). */
+    READ_INSERT_ABANDONED = 64,
 };
 
 /* The struct expiry_filter of a READ or CHANGE (row/table/expiry.h). The shard treats a row that

@@ -375,6 +375,7 @@ static void scan_choose_locks(struct scan *scan) {
         txn_begin_optimistic_locking(txn);
     if (spec->needs_entry_only) scan->lock_flags |= READ_ENTRY_SUFFICES;
     if (spec->intends_insert) scan->lock_flags |= READ_INSERT_INTENTION;
+    if (spec->abandons_insert) scan->lock_flags |= READ_INSERT_ABANDONED;
     if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
         scan_choose_release(scan);
     if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {
@@ -532,6 +533,8 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
         if (status != STATUS_OK) return status;
         if (copy != NULL) return scan_open_local(txn, spec, copy, arena, scan_out);
     }
+    /* The cache must not claim an exclusive lock that is about to become shared (ROW-CACHE-1). */
+    if (spec->abandons_insert) row_cache_forget_keys(txn, spec->table, spec->positions);
     return scan_open_in_shards(txn, spec, arena, scan_out);
 }
 

@@ -437,6 +437,8 @@ bool txn_is_over(const struct txn *txn) {
     return txn->phase == TXN_PHASE_GONE || txn->phase == TXN_PHASE_UNKNOWN;
 }
 
+bool txn_is_autocommit(const struct txn *txn) { return txn->options.kind == TXN_AUTOCOMMIT; }
+
 bool txn_has_written(const struct txn *txn) {
     if (txn->phase == TXN_PHASE_COMMITTED) return true;
     for (uint32_t i = 0; i < txn->shard_count; i++)
@@ -765,10 +767,25 @@ enum status txn_commit(struct txn *txn, uint64_t *session_floor_out) {
     return txn_finish(txn, FINISH_COMMIT, session_floor_out);
 }
 
+/* Releases the locks of an XA branch that has changed no row, as MySQL does at XA PREPARE (X13).
+ * It commits the reads, because only a commit proves that no shard has lost their locks (X1). */
+static void txn_end_branch_reads(struct txn *txn) {
+    if (txn->phase != TXN_PHASE_OPEN || txn->rows_written > 0 || !txn_has_locks(txn)) return;
+    if (txn->incarnation != txn->cluster->incarnation) return; /* txn_finish aborts it (V5). */
+    txn_leave_unused_shards(txn);
+    struct committer_result result = {.waiter = txn->waiter};
+    committer_commit(txn, &result);
+    enum status status = txn_await(txn, &result);
+    txn->watermark_entry.number = 0;
+    if (status == STATUS_OK) status = txn_enter_branch(txn, txn->branch);
+    if (status != STATUS_OK) txn_abandon(txn);
+}
+
 enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_floor_out) {
     CHECK(txn->branch.size > 0);
     CHECK(owner.size <= BRANCH_OWNER_BYTES_MAX);
     txn->branch_owner = arena_copy(&txn->txn_arena, owner);
+    txn_end_branch_reads(txn);
     return txn_finish(txn, FINISH_PREPARE, session_floor_out);
 }
 

@@ -89,7 +89,7 @@ struct txn {
     bool is_kept;
     enum expired_rows expired;
     struct txn_times times;
-    uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
+    uint64_t rows_written; /* The number of rows written in all shards, even if undone. */
     /* The serial number of the MAP_DEFAULT that was the newest at the first write, or 0 before that
      * (INDEX-LOOKUP-7). */
     uint64_t written_map_serial;
@@ -276,9 +276,6 @@ void txn_set_error(struct txn *txn, const struct txn_error *error);
  * transaction never reads from a backup. */
 static inline bool txn_reads_dirty(const struct txn *txn) {
     return txn->options.isolation == ISOLATION_READ_UNCOMMITTED;
-}
-static inline bool txn_is_autocommit(const struct txn *txn) {
-    return txn->options.kind == TXN_AUTOCOMMIT;
 }
 
 /* Counts a READ, WRITE or CHANGE request for the session's status variables and read floor. */

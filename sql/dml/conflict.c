@@ -19,6 +19,9 @@
  *       therefore waits for the range locks around its primary key before it locks a conflicting
  *       row, which the owner of the range may be about to lock. A search that already holds the
  *       conflicting row does not wait for them.
+ *   (DML-CONFLICT-5) If ON DUPLICATE KEY UPDATE leaves its primary key unused, the lock on that key
+ *       becomes shared. Like InnoDB's gap lock, it then blocks inserts but no locking read. An
+ *       autocommit statement saves that round trip, because its locks end with it.
  */
 #include "sql/dml/conflict.h"
 
@@ -269,6 +272,40 @@ enum status conflict_find(const struct conflict_search *search, const struct pro
     return STATUS_LOCK_TIMEOUT;
 }
 
+/* ---- unused primary keys (DML-CONFLICT-5) ---- */
+
+static bool keeps_unused_keys(const struct conflict_search *search) {
+    const struct txn *txn = search->execution->context->txn;
+    return search->use == CONFLICTS_UPDATED && locks_free_key(search, 0) && !txn_is_autocommit(txn);
+}
+
+static enum status abandon_keys(const struct conflict_search *search, struct slice points,
+                                uint32_t count, struct arena *arena) {
+    const struct scan_spec spec = {.table = search->table,
+                                   .position_kind = POSITION_POINTS,
+                                   .positions = points,
+                                   .position_count = count,
+                                   .lock_mode = LOCK_SHARED,
+                                   .abandons_insert = true,
+                                   .flags = READ_KEYS_ONLY};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(search->execution->context->txn, &spec, arena, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK) status = scan_next(scan, &batch);
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+enum status conflict_abandon(const struct conflict_search *search,
+                             const struct proposal *proposal) {
+    if (!keeps_unused_keys(search) || !conflict_is_possible(search, proposal, 0)) return STATUS_OK;
+    struct arena *arena = search->execution->eval->arena;
+    struct buffer points = buffer_of(arena);
+    scan_add_point(&points, key_in(search->table, 0, proposal->row, arena));
+    return abandon_keys(search, buffer_slice(&points), 1, arena);
+}
+
 /* ---- batches (DML-CONFLICT-3) ---- */
 
 bool conflict_can_batch(const struct table *table) {
@@ -369,4 +406,20 @@ void conflict_batch_note(const struct conflict_search *search, const struct row_
         if (write->kind != ROW_INSERT) state_set(search, i, write->old_row, KEY_FREE);
         if (takes_keys) state_set(search, i, write->row, KEY_WRITTEN);
     }
+}
+
+enum status conflict_batch_abandon(const struct conflict_search *search,
+                                   const struct row_write *proposed, uint32_t count,
+                                   struct arena *arena) {
+    if (!keeps_unused_keys(search)) return STATUS_OK;
+    struct buffer points = buffer_of(arena);
+    uint32_t point_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct key_state *state = states_of(search, i)[0];
+        if (state == NULL || state->status != KEY_FREE) continue;
+        scan_add_point(&points, key_in(search->table, 0, proposed[i].row, arena));
+        point_count++;
+    }
+    if (point_count == 0) return STATUS_OK;
+    return abandon_keys(search, buffer_slice(&points), point_count, arena);
 }

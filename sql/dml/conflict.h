@@ -62,6 +62,11 @@ MUST_USE enum status conflict_find(const struct conflict_search *search,
                                    const struct proposal *proposal, uint32_t index_from,
                                    struct conflict *conflict_out);
 
+/* Weakens the lock on the primary key of a proposed row that updates another row instead of being
+ * inserted (DML-CONFLICT-5). */
+MUST_USE enum status conflict_abandon(const struct conflict_search *search,
+                                      const struct proposal *proposal);
+
 /* Returns whether conflict_batch_load supports the table. It needs each unique index to be stored
  * as an index table, which maps a unique key to the primary key of its row. Multi-valued indexes
  * and the indexes of temporary tables have no such mapping. */
@@ -79,5 +84,9 @@ MUST_USE enum status conflict_batch_find(const struct conflict_search *search, u
 /* Records a write, so that later rows of the batch see its keys. The bytes of the write's row must
  * live as long as the batch. */
 void conflict_batch_note(const struct conflict_search *search, const struct row_write *write);
+/* Does the work of conflict_abandon for the batch, after all its writes were noted. */
+MUST_USE enum status conflict_batch_abandon(const struct conflict_search *search,
+                                            const struct row_write *proposed, uint32_t count,
+                                            struct arena *arena);
 
 #endif

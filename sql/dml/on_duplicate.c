@@ -324,6 +324,8 @@ static enum status row_find(struct upsert_row *row, struct conflict *conflict_ou
         conflict_find(&insertion->search, &row->proposal, row->index_from, conflict_out);
     if (status == STATUS_NOT_FOUND) return status;
     txn_end_attempt(txn_of(insertion));
+    if (status == STATUS_OK && conflict_out->index != 0)
+        status = conflict_abandon(&insertion->search, &row->proposal);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
@@ -468,7 +470,11 @@ static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t 
         status = piece->bytes > PIECE_BYTES_MAX ? STATUS_BUSY : row_upsert(&row, at + i);
     }
     if (status == STATUS_OK) status = insertion_raise_counter(insertion);
-    if (status != STATUS_OK || piece->count == 0) return status;
+    if (status != STATUS_OK) return status;
+    status = conflict_batch_abandon(&insertion->search, &insertion->batch.writes[at], count,
+                                    piece->arena);
+    if (status != STATUS_OK) return exec_report_failure(insertion->execution, status);
+    if (piece->count == 0) return STATUS_OK;
     struct write_spec spec = {.writes = piece->writes, .count = piece->count, .extent = extent};
     return dml_write(&insertion->batch, &spec);
 }

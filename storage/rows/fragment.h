@@ -263,8 +263,9 @@ MUST_USE bool fragment_commit(struct fragments *fragments, uint32_t writer, uint
 MUST_USE bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statement,
                             uint32_t budget);
 /* Returns whether the next write that fragment_undo would remove is an insert into a key without a
- * row. If so, it stores that key's table and hash. */
-bool fragment_undo_vacates(const struct fragments *fragments, uint32_t writer, uint32_t statement,
+ * row, or the writer's first change of an entry of an index table. If so, it stores that key's
+ * table and hash. */
+bool fragment_undo_unlocks(const struct fragments *fragments, uint32_t writer, uint32_t statement,
                            uint32_t *table_id_out, uint64_t *key_hash_out);
 
 /* ---- committed rows from replication, recovery and shard copies ---- */

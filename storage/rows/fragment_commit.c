@@ -224,14 +224,18 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
         garbage_give(fragments, entry->garbage);
 }
 
-bool fragment_undo_vacates(const struct fragments *fragments, uint32_t writer, uint32_t statement,
+bool fragment_undo_unlocks(const struct fragments *fragments, uint32_t writer, uint32_t statement,
                            uint32_t *table_id_out, uint64_t *key_hash_out) {
     const struct writer_entry *entry = writer_newest(&fragments->writers, writer);
     if (entry == NULL || entry->statement < statement) return false;
     const struct row_anchor *anchor = row_at(fragments->memory, entry->row);
     uint32_t older = version_older(version_at(fragments->memory, anchor->newest));
-    if (!version_is_absent_row(fragments->memory, older)) return false;
-    *table_id_out = entry_fragment(fragments, entry)->table_id;
+    const struct fragment *fragment = entry_fragment(fragments, entry);
+    if (older != MEMORY_NONE && version_is_pending(version_at(fragments->memory, older)))
+        return false;
+    if (!fragment->schema->is_index_table && !version_is_absent_row(fragments->memory, older))
+        return false;
+    *table_id_out = fragment->table_id;
     *key_hash_out = key_hash(row_key(anchor));
     return true;
 }

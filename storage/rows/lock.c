@@ -487,15 +487,22 @@ void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uin
         release_held(table, held);
 }
 
-void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner) {
+void lock_release_undone(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
+    if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
+    if (held == MEMORY_NONE) return;
+    const struct lock_holding *holding = holding_at(table, held);
+    if (holding->mode == LOCK_EXCLUSIVE && !holding->was_shared)
+        release_held(table, held);
+    else
+        lock_downgrade(table, name, owner);
+}
+
+void lock_downgrade(struct lock_table *table, struct lock_name name, uint32_t owner) {
     uint32_t lock = lock_find(table, name), held = MEMORY_NONE;
     if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
     if (held == MEMORY_NONE) return;
     struct lock_holding *holding = holding_at(table, held);
-    if (holding->mode == LOCK_EXCLUSIVE && !holding->was_shared) {
-        release_held(table, held);
-        return;
-    }
     holding->mode = LOCK_SHARED;
     if (!holding->is_inline) lock_advance(table, lock);
 }

@@ -18,7 +18,7 @@
  *   - Grants are queued in the order in which they happen. The shard fetches them with
  *     lock_grant_next and resumes the requests. The order never depends on memory addresses.
  *   - A statement that is rolled back keeps its locks, as in InnoDB, except those on the rows that
- *     it inserted.
+ *     it inserted and on the entries of index tables that it changed.
  *   - A statement may lock rows in rounds. The locks and ranges of an owner's latest round are
  *     tentative, and lock_retract releases them (X15). They are the newest in the owner's lists, so
  *     making them final costs nothing.
@@ -125,9 +125,11 @@ void lock_release_rejected(struct lock_table *table, struct lock_name name, uint
  * again, lock_release_unclaimed releases it. */
 void lock_forget_wait(struct lock_table *table, struct lock_name name, uint32_t owner);
 void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* Releases the lock on the key of a rolled-back insert. If the owner held a shared lock on the key
+/* Releases the lock on the key of a rolled-back write. If the owner held a shared lock on the key
  * before, it keeps that. */
-void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner);
+void lock_release_undone(struct lock_table *table, struct lock_name name, uint32_t owner);
+/* Makes the owner's lock shared, if it holds one. The owner must not have written the row. */
+void lock_downgrade(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* Begins a new lock round of the transaction. A round is one attempt of a statement to lock a batch
  * of rows. The locks of the current round are tentative, which means that lock_retract can release
  * them before the transaction ends (X15). This call makes the locks of earlier rounds final. With

@@ -235,8 +235,8 @@ static inline struct slice row_key(const struct row_anchor *row) {
 /* ---- visibility ---- */
 
 #define SNAPSHOT_NEWEST UINT64_MAX /* no snapshot: read the newest committed version */
-/* Reads the newest committed version and skips prepared ones without waiting. This is only for
- * checkpoints and shard copies (R3), never for queries. */
+/* Reads the newest committed version and skips prepared ones without waiting. This is for
+ * checkpoints and shard copies (R3). A query must never return such a version. */
 #define SNAPSHOT_DECIDED (UINT64_MAX - 1)
 
 struct version_view {

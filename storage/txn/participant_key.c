@@ -9,7 +9,10 @@
  *   (PARTICIPANT-KEY-2) An insert locks a key in shared mode unless the key is vacant, because a
  *       duplicate only reads the row. The insert stops there, and locks no later key.
  *   (PARTICIPANT-KEY-3) An insert that is undone releases the lock on its key. Only the shared lock
- *       of an earlier search stays.
+ *       of an earlier search stays. The same holds for any undone write to an index table. The
+ *       restored entry needs no lock, because the row that it points to stays locked.
+ *   (PARTICIPANT-KEY-4) An upsert that updates another row instead of inserting its own keeps a
+ *       shared lock on the vacant primary key, as a search does.
  *
  * A key may gain or lose its row while a request waits for it. The request then releases the lock
  * that it was granted and requests the right mode. Two inserts that wait for a rollback therefore
@@ -108,10 +111,10 @@ bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32_t reques
     for (uint32_t count = 0; !is_done && count + fragments_search_work(shard->fragments) < work_end;
          count++) {
         struct lock_name name;
-        bool vacates = fragment_undo_vacates(shard->fragments, txn->slot, request_number,
+        bool unlocks = fragment_undo_unlocks(shard->fragments, txn->slot, request_number,
                                              &name.table_id, &name.key_hash);
         is_done = fragment_undo(shard->fragments, txn->slot, request_number, 1);
-        if (vacates) lock_release_vacated(shard->locks, name, txn->slot);
+        if (unlocks) lock_release_undone(shard->locks, name, txn->slot);
     }
     return is_done;
 }

@@ -206,13 +206,13 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
     UNREACHABLE();
 }
 
-/* Returns whether a semi-consistent read may skip a locked row, because the filter rejects its last
- * committed version. An UPDATE under READ COMMITTED would release such a row anyway. */
-static bool scan_passes_held(struct position_scan *scan, const struct fragment_key *key) {
+/* Returns whether the scan certainly rejects the version of the row that `view` sees. If the filter
+ * accepts the whole row, the row is stored in *accepted_out. */
+static bool scan_rejects_version(struct position_scan *scan, const struct fragment_key *key,
+                                 const struct version_view *view, struct slice *accepted_out) {
     bool accepts = true;
-    if (!scan->is_semi_consistent) return false;
     struct version_read read;
-    switch (fragment_read(scan->table->fragment, key, &scan->view, &read)) {
+    switch (fragment_read(scan->table->fragment, key, view, &read)) {
     case VERSION_MUST_WAIT: return false;
     case VERSION_ABSENT: return true;
     case VERSION_VISIBLE: break;
@@ -222,8 +222,24 @@ static bool scan_passes_held(struct position_scan *scan, const struct fragment_k
     if (row_is_part(row) || (scan->has_filter && scan_cannot_filter(scan, row))) return false;
     if (scan->has_filter && program_accepts(scan->program_run, row, &accepts) != STATUS_OK)
         return false;
-    if (accepts && !row_is_stub(row)) scan->locked_row = row;
+    if (accepts && !row_is_stub(row)) *accepted_out = row;
     return !accepts;
+}
+
+/* Returns whether a semi-consistent read may skip a locked row, because the filter rejects its last
+ * committed version. An UPDATE under READ COMMITTED would release such a row anyway. A prepared
+ * writer may already have committed in another shard, so its version must be rejected too. */
+static bool scan_passes_held(struct position_scan *scan, const struct fragment_key *key) {
+    if (!scan->is_semi_consistent) return false;
+    struct version_read read;
+    if (fragment_read(scan->table->fragment, key, &scan->view, &read) != VERSION_MUST_WAIT)
+        return scan_rejects_version(scan, key, &scan->view, &scan->locked_row);
+    const struct version_view if_aborted = version_view_snapshot(SNAPSHOT_DECIDED);
+    struct version_view if_committed = version_view_newest();
+    if_committed.writer = read.writer;
+    struct slice accepted;
+    return scan_rejects_version(scan, key, &if_aborted, &accepted) &&
+           scan_rejects_version(scan, key, &if_committed, &accepted);
 }
 
 static inline bool scan_is_probe(const struct position_scan *scan) {
@@ -255,6 +271,9 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
             enum lock_outcome gap = txn_pass_insert_intention(scan->run, scan->table, key, &lock);
             if (gap != LOCK_GRANTED) return position_scan_locked(scan, gap, skip_out);
         }
+        if ((scan->lock_flags & (READ_INSERT_ABANDONED | READ_PROBE)) == READ_INSERT_ABANDONED &&
+            fragment_key_is_vacant(scan->table->fragment, key))
+            lock_downgrade(shard->locks, *name, scan->run->txn->slot); /* PARTICIPANT-KEY-4 */
         txn_choose_search_lock(scan->run, scan->table, key, scan->flags, &lock);
         *skip_out = lock.mode == LOCK_NONE;
         if (*skip_out) return SCAN_STOP_NONE;

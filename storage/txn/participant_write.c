@@ -290,7 +290,7 @@ static void write_release_unwritten(struct run *run, const struct shard_table *t
         if (at < first || next->op.kind != WRITE_INSERT) continue;
         if (!fragment_key_is_vacant(table->fragment, &next->key)) continue;
         const struct lock_name name = {write->table_id, next->key.hash};
-        lock_release_vacated(run->shard->locks, name, run->txn->slot);
+        lock_release_undone(run->shard->locks, name, run->txn->slot);
     }
 }
 

@@ -69,8 +69,10 @@ Test(table_lock, changes_wait_for_a_prepared_branch) {
     static const char *const uses[] = {"SELECT v FROM t WHERE id = 1 FOR UPDATE",
                                        "SELECT v FROM t WHERE v > 50 FOR UPDATE",
                                        "INSERT INTO t VALUES (3, 30)"};
+    run(HOLDER, "CREATE TABLE written (id INT)");
     for (size_t i = 0; i < ARRAY_COUNT(uses); i++) {
         run(HOLDER, "XA START 'x'");
+        run(HOLDER, "INSERT INTO written VALUES (1)"); /* Without a write, PREPARE would unlock. */
         run(HOLDER, uses[i]);
         run(HOLDER, "XA END 'x'");
         run(HOLDER, "XA PREPARE 'x'");
