@@ -5,7 +5,9 @@ A case is a schema, its first rows, and one interleaving of the statements of a 
     case 17
     level REPEATABLE READ
     schema CREATE TABLE t (id INT PRIMARY KEY, v INT)
+    variant ALTER TABLE t ADD KEY (v)
     rows INSERT INTO t VALUES (10, 1)
+    setting A: SET time_zone = '+09:00'
     A: BEGIN
     A: UPDATE t SET v = 2 WHERE id = 10
     B: DELETE FROM t WHERE id = 10
@@ -14,13 +16,31 @@ A case is a schema, its first rows, and one interleaving of the statements of a 
 Lines that begin with '#' are comments. Each connection runs one transaction, or autocommit statements.
 """
 import dataclasses
+import hashlib
 import re
 
+GENERATED_ID_FIRST = 1000000  # AUTO_INCREMENT values start here, so that the player can recognise them.
+FILLER_IDS = range(1000, 17000)  # The ids of the rows that make t large. These rows have NULL in u and k.
+ROWS_SHOWN_MAX = 24
 DEADLOCK = "error 1213"
 CONSTRAINT_ERRORS = ("error 1062", "error 1451", "error 1452", "error 1761", "error 1762")  # duplicate and foreign keys
 CONTROL = re.compile(r"(BEGIN|START TRANSACTION|COMMIT|ROLLBACK$|XA )")
 INTERRUPT = "KILL QUERY"  # This step makes the player kill the blocked statement of the step's connection.
+CHANGES_PLANS = re.compile(r"DROP PRIMARY KEY|PARTITION BY")  # Matches the table variants that replace the clustered index.
 ENDING = re.compile(r"(COMMIT|ROLLBACK$|XA COMMIT|XA ROLLBACK)")
+
+
+def rows_text(rows, is_ordered):
+    """Returns the rows as one string for a trace. AUTO_INCREMENT values become '*', because the two servers may skip
+    different values."""
+    def value_text(value):
+        return "NULL" if value is None else "*" if int(value) >= GENERATED_ID_FIRST else str(int(value))
+
+    texts = ["(" + ",".join(map(value_text, row)) + ")" for row in rows]
+    text = "".join(texts if is_ordered else sorted(texts))
+    if len(texts) > ROWS_SHOWN_MAX:
+        return f"{len(texts)} rows with digest {hashlib.sha256(text.encode()).hexdigest()[:10]}"
+    return text or "no rows"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -57,6 +77,13 @@ class Case:
     schema: tuple
     rows: tuple
     steps: tuple
+    variants: tuple = ()  # The ALTER TABLE statements of table variants. A server leaves out those that it refuses.
+    settings: tuple = ()  # Steps that set session variables before the case starts.
+
+    @property
+    def has_known_plans(self):
+        """Whether both servers scan the same indexes in the same order, so that their lock waits can be compared."""
+        return not any(map(CHANGES_PLANS.search, self.variants))
 
     @property
     def tables(self):
@@ -74,7 +101,9 @@ class Case:
 
     def text(self):
         return "\n".join([f"case {self.name}", f"level {self.level}", *(f"schema {sql}" for sql in self.schema),
-                          *(f"rows {sql}" for sql in self.rows), *(f"{step.connection}: {step.sql}" for step in self.steps)])
+                          *(f"variant {sql}" for sql in self.variants), *(f"rows {sql}" for sql in self.rows),
+                          *(f"setting {step.connection}: {step.sql}" for step in self.settings),
+                          *(f"{step.connection}: {step.sql}" for step in self.steps)])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -164,4 +193,5 @@ def parse(text):
             return tuple(rest for word, rest in lines if word == keyword)
 
         steps = tuple(Step(word[:-1], rest) for word, rest in lines if word.endswith(":"))
-        yield Case(values("case")[0], values("level")[0], values("schema"), values("rows"), steps), parse_trace(lines)
+        settings = tuple(Step(*text.split(": ", 1)) for text in values("setting"))
+        yield Case(values("case")[0], values("level")[0], values("schema"), values("rows"), steps, values("variant"), settings), parse_trace(lines)

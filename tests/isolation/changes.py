@@ -59,7 +59,8 @@ class Changes:
                            [f"RENAME TABLE {table} TO renamed, renamed TO {table}"])
 
     def truncate(self):
-        return [f"TRUNCATE TABLE {self.one_of('c', 'c', 't')}"]
+        """TRUNCATE resets an AUTO_INCREMENT counter to 1, and a trace could then not mask the generated values."""
+        return [f"TRUNCATE TABLE {self.one_of('c', 'c', 'c' if self.schema.has_counter else 't')}"]
 
     def create_select(self):
         made = [f"CREATE TABLE copied AS SELECT id, v FROM {self.statements.source(self.statements.table())}"]

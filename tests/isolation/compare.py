@@ -2,9 +2,9 @@
 import dataclasses
 
 from case import Case, Trace
+from model.history import History
 from player import play
 from rules import Divergence, rule_for, rule_for_final_rows
-from serial import serial_mismatch
 
 MYSQL_TRIES = 3
 PATIENCE = 5  # The player's time-outs are multiplied by this in a second play on Tessera.
@@ -31,24 +31,30 @@ class Verdict:
 
 
 def judge(reference, tessera_server, case, mysql, tessera):
-    """Returns the verdict on two traces. `reference` is the server that plays the serial replay and the variations
-    that rules ask for. It is MySQL, except in the recorded sample, where Tessera stands in."""
+    """Returns the verdict on two traces. `reference` is the server that plays the variations that rules ask for.
+    It is MySQL, except in the recorded sample, where Tessera stands in."""
     verdict = Verdict(case, mysql, tessera)
     if "stuck" in tessera.outcomes.values():
         return dataclasses.replace(verdict, fault="a statement never ends")
+    if (tessera.events, tessera.final_rows) == (mysql.events, mysql.final_rows) and not tessera.replaced_outcomes:
+        return verdict
+    history = History(case, tessera)
+    if history.anomaly:
+        return dataclasses.replace(verdict, fault="the isolation level is violated", detail=history.anomaly)
+    if not case.has_known_plans:
+        return dataclasses.replace(verdict, rule="model-only")
     at = next((i for i, (ours, theirs) in enumerate(zip(tessera.events, mysql.events)) if ours != theirs), None)
     if at is None:
         if tessera.final_rows == mysql.final_rows:
             return verdict
         rule = rule_for_final_rows(case, mysql, tessera, lambda other: play(reference, other))
         return dataclasses.replace(verdict, rule=rule) if rule else dataclasses.replace(verdict, fault="other final rows")
-    divergence = Divergence(case, mysql, tessera, at, lambda other: play(reference, other), lambda other: play(tessera_server, other))
+    divergence = Divergence(case, mysql, tessera, history, at, lambda other: play(reference, other),
+                            lambda other: play(tessera_server, other))
     rule = rule_for(divergence)
     if rule is None:
         step = case.steps[mysql.events[at].step]
         return dataclasses.replace(verdict, fault=divergence.kind, detail=f"at {step.connection}: {step.sql}")
-    if mismatch := serial_mismatch(reference, case, tessera):
-        return dataclasses.replace(verdict, fault="not serializable", detail=f"after {rule}: {mismatch}")
     statements = [number for number in divergence.steps if not case.steps[number].is_control]
     return dataclasses.replace(verdict, rule=rule, step=max(statements, default=-1))
 

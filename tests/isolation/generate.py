@@ -2,7 +2,8 @@
 
 Every schema has a parent table `t`, a child table `c`, and a table `log` that statements and triggers only append
 to. Keys, foreign key actions, triggers, partitions and AUTO_INCREMENT vary. Consecutive seeds share a schema,
-because creating tables costs more than playing a case.
+because creating tables costs more than playing a case. Tables also draw from sim/table_variants.def, and
+connections from sim/session_settings.def.
 
 Each case uses only a few kinds of statements, and aims most of them at two hot rows. This is swarm testing (Groce et
 al., ISSTA 2012). It makes combinations such as three upserts of one key common, which would be rare in a uniform
@@ -14,14 +15,13 @@ every statement forces its index and its join order, and reads a column that no 
 import random
 import re
 
-from case import Case, Step
+from case import CHANGES_PLANS, FILLER_IDS, GENERATED_ID_FIRST, Case, Step
 from changes import SPARE, Changes
+from launch import variants
 
 SEEDS_PER_SCHEMA = 16
-GENERATED_ID_FIRST = 1000000  # AUTO_INCREMENT values start here, so that the player can recognise them
 LEVELS = {"REPEATABLE READ": 5, "READ COMMITTED": 3, "SERIALIZABLE": 2, "READ UNCOMMITTED": 1}
-FILLER_ROWS = {0: 92, 400: 7, 16000: 1}  # Extra rows in t, with weights. 16,000 gives each of eight shards over 1,000.
-FILLER_IDS = range(1000, 1000 + max(FILLER_ROWS))  # These rows have NULL in u and k.
+FILLER_ROWS = {0: 92, 400: 7, len(FILLER_IDS): 1}  # Extra rows in t, with weights. 16,000 gives each of eight shards over 1,000.
 COLUMNS = {"t": "id, u, k, v", "c": "id, t_id, v"}
 TRIGGERS = (
     "BEFORE INSERT ON c FOR EACH ROW SET NEW.v = NEW.v + COALESCE((SELECT v FROM t WHERE id = NEW.t_id), 0)",
@@ -29,6 +29,7 @@ TRIGGERS = (
     "AFTER UPDATE ON t FOR EACH ROW INSERT INTO log (id, v) VALUES (NEW.id, NEW.v)",
     "BEFORE DELETE ON t FOR EACH ROW INSERT INTO log (id, v) SELECT id, v FROM c FORCE INDEX (t_id) WHERE t_id = OLD.id",
 )
+VARIANT_SHARE = 0.6  # The share of the schemas that draw table variants.
 DDL_SHARE = 0.06  # The share of the cases that have DDL, unless a run concentrates on it.
 
 
@@ -58,6 +59,16 @@ class Schema:
             f"CREATE TABLE c ({child})",
             f"CREATE TABLE log (n INT PRIMARY KEY AUTO_INCREMENT, id INT, v INT) AUTO_INCREMENT = {GENERATED_ID_FIRST}",
             *(f"CREATE TRIGGER trigger{i} {text}" for i, text in enumerate(triggers)))
+        self.variants = tuple(draw_variants(rng, has_spares)) if rng.random() < VARIANT_SHARE else ()
+
+
+def draw_variants(rng, has_ddl):
+    """Yields the statements of random table variants. Only c may get another clustered index, because the model relies on that
+    of t for SKIP LOCKED and for the order of unique keys. No table may if there is DDL, whose errors would depend on it."""
+    for table in "tc":
+        for variant in variants.draw(rng, variants.TABLE_VARIANTS, only_neutral=True):
+            if not CHANGES_PLANS.search(variant.text) or table == "c" and not has_ddl:
+                yield from variants.statements_of(variant, table, "id", "v")
 
 
 def values(rows):
@@ -81,10 +92,13 @@ class Statements:
         self.keys = [10 * i for i in range(1, rng.randint(3, 9) + 1)]
         self.hot = rng.sample(self.keys, 2)
         self.absent_share = rng.choice((0, 0.1, 0.4))
+        self.free_unique_share = rng.choice((0.2, 0.7, 0.7))
 
     def first_rows(self):
         rng = self.rng
         unique = rng.sample(self.keys, len(self.keys))
+        if rng.random() < 0.5:  # The hot unique keys then belong to the hot rows.
+            unique = self.keys
         parents = [(key, u, rng.choice(self.keys), rng.randrange(10)) for key, u in zip(self.keys, unique)]
         children = [(key, rng.choice(self.keys + self.hot), rng.randrange(10)) for key in self.keys[:5]]
         return [f"INSERT INTO t ({COLUMNS['t']}) VALUES {values(parents)}", f"INSERT INTO c ({COLUMNS['c']}) VALUES {values(children)}"]
@@ -135,7 +149,7 @@ class Statements:
     def new_row(self, table, key):
         if table == "c":
             return key, self.key(), self.number()
-        return "NULL" if self.schema.has_counter and self.rng.random() < 0.4 else key, self.key(0.7), self.key(), self.number()
+        return "NULL" if self.schema.has_counter and self.rng.random() < 0.4 else key, self.key(self.free_unique_share), self.key(), self.number()
 
     def new_rows(self, table, absent_share):
         keys = [self.key(absent_share)] if self.rng.random() < 0.6 else self.some_keys(absent_share)
@@ -195,7 +209,10 @@ class Statements:
         return f"DELETE /*+ INDEX({table} `{index}`) */ FROM {table} WHERE {condition}{tail}"
 
     def insert(self):
-        return f"INSERT {'IGNORE ' * (self.rng.random() < 0.2)}{self.new_rows(self.table(), 0.85)}"
+        return f"INSERT {self.new_rows(self.table(), 0.85)}"
+
+    def insert_ignore(self):
+        return f"INSERT IGNORE {self.new_rows(self.table(), 0.6)}"
 
     def upsert(self):
         return f"INSERT {self.new_rows(self.table(), 0.3)} ON DUPLICATE KEY UPDATE v = v + {self.number()}"
@@ -240,7 +257,8 @@ class Statements:
             f"INSERT INTO log (id, v) VALUES (0, (SELECT v FROM t WHERE id = {self.key()}))"))
 
     KINDS = (plain_read, locking_read, queue_read, locking_join, point_update, update, key_update, sorted_batch, delete, insert,
-             upsert, unique_upsert, replace, insert_select, guarded_insert, joined_update, joined_delete, subquery_write)
+             insert_ignore, upsert, unique_upsert, replace, insert_select, guarded_insert, joined_update, joined_delete,
+             subquery_write)
 
     # ---- transactions ----
 
@@ -288,8 +306,8 @@ def interleave(rng, scripts):
 
 
 def generate(seed, has_large_tables, ddl_share=DDL_SHARE):
-    """Returns the case for a seed. A table may have 16,000 rows if has_large_tables is set, and about 400 at most
-    otherwise. The case has DDL with the probability ddl_share."""
+    """Returns the case for a seed. A table may have 16,000 rows if has_large_tables is set and it has no variants,
+    and about 400 at most otherwise. The case has DDL with the probability ddl_share."""
     has_ddl = random.Random(f"ddl {seed}").random() < ddl_share
     schema = Schema(random.Random(f"schema {seed // SEEDS_PER_SCHEMA}"), has_ddl)
     rng = random.Random(seed)
@@ -297,7 +315,7 @@ def generate(seed, has_large_tables, ddl_share=DDL_SHARE):
     rows = statements.first_rows()
     filler_rows = weighted(rng, FILLER_ROWS)
     if filler_rows:
-        rows.append(filler(filler_rows if has_large_tables else min(filler_rows, 400)))
+        rows.append(filler(filler_rows if has_large_tables and not schema.variants else min(filler_rows, 400)))
     kinds = rng.sample(Statements.KINDS, rng.choice((1, 2, 2, 3, 4, 6)))
     kinds += rng.sample((Statements.point_update, Statements.plain_read), rng.randint(0, 2))
     savepoint_share = 0.7 if filler_rows else 0.08
@@ -306,4 +324,8 @@ def generate(seed, has_large_tables, ddl_share=DDL_SHARE):
     if has_ddl:
         for name in "D" + "C" * (len(names) < 3 and rng.random() < 0.3):
             scripts[name] = Changes(rng, schema, statements).script(kinds)
-    return Case(str(seed), weighted(rng, LEVELS), schema.statements, tuple(rows), interleave(rng, scripts))
+    level, steps = weighted(rng, LEVELS), interleave(rng, dict(scripts))
+    if any("DROP PRIMARY KEY" in sql for sql in schema.variants):
+        steps = tuple(Step(step.connection, re.sub(r"(?<= c) FORCE INDEX \(PRIMARY\)| /\*\+ INDEX\(c `PRIMARY`\) \*/", "", step.sql)) for step in steps)
+    settings = tuple(Step(name, sql) for name in scripts for sql in variants.draw_settings(rng, only_neutral=False))
+    return Case(str(seed), level, schema.statements, tuple(rows), steps, schema.variants, settings)

@@ -11,6 +11,7 @@ from client import Connection
 
 sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "live", "lib"))
 import live  # noqa: E402
+import variants  # noqa: E402, F401
 
 MYSQL_PACKAGES = ("mysql-server=8.4.2", "mysql-client=8.4.2")
 MYSQL_CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "tessera", "mysql-8.4.2")

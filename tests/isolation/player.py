@@ -16,9 +16,8 @@ import contextlib
 import select
 import time
 
-from case import DEADLOCK, INTERRUPT, Event, Trace
+from case import DEADLOCK, INTERRUPT, Event, Trace, rows_text
 from client import SqlError
-from servers import rows_text
 
 POLL_SECONDS_FIRST, POLL_SECONDS_MAX = 0.002, 0.03
 GRACE_SECONDS = 0.4

@@ -1,24 +1,30 @@
 """Rules that recognise Tessera's deliberate differences from MySQL's locking.
 
-A rule examines the first event in which the two traces differ, together with the lock waits that MySQL has reported
-up to that event. It returns whether the deliberate difference explains the event. A rule excuses only that one
-event, so the rest of the history must still pass the checks in compare.py. docs/reference/mysql-locking.md describes
-each rule under its name in RULES.
+The rules examine the first event in which the two traces differ, and every step that differs there needs an excuse of
+its own. They excuse only when a statement ends, and which of the results that its isolation level allows it has. The
+model (model/history.py) has checked all results before.
+
+- A rule in ROW_WAIT_RULES or METADATA_WAIT_RULES recognises one wait of MySQL that Tessera lacks. It excuses the waiter.
+- A rule in STEP_RULES recognises one step that differs.
+- A statement with such an excuse holds other locks than on MySQL, so it also excuses the statements that contend with it.
+
+docs/reference/mysql-locking.md describes each rule under its name.
 """
 import dataclasses
+import functools
 import itertools
 import re
 from typing import Callable
 
-from case import CONSTRAINT_ERRORS, DEADLOCK, INTERRUPT, Case, Step, Trace, Wait
-from generate import FILLER_IDS
+from case import CONSTRAINT_ERRORS, DEADLOCK, FILLER_IDS, INTERRUPT, Case, Step, Trace, Wait
+from model.history import History
 from servers import has_cycle
 
 
-NOWAIT = "error 3572"
+NOWAIT, TABLE_CHANGED = "error 3572", "error 1412"
 ROW_ERRORS = {f"error {number}" for number in (1062, 1138, 1264, 1452, 3819)}  # A row does not fit the new definition.
 # The errors of DDL that depend on no row: a name is missing or taken, or a constraint or expression needs what it would change.
-DEFINITION_ERRORS = {f"error {number}" for number in (1050, 1054, 1060, 1061, 1091, 1176, 1359, 1505, 1701, 1735, 1826, 3821, 3822)}
+DEFINITION_ERRORS = {f"error {number}" for number in (1050, 1054, 1060, 1061, 1091, 1176, 1359, 1503, 1505, 1701, 1735, 1826, 3821, 3822)}
 
 
 @dataclasses.dataclass
@@ -31,13 +37,16 @@ class Divergence:
     case: Case
     mysql: Trace
     tessera: Trace
+    history: History  # The model's replay of Tessera's trace.
     at: int
     play_on_mysql: Callable  # Plays a variation of the case on MySQL, and returns the trace.
     play_on_tessera: Callable
-    has_own_waits: bool = True  # If false, `waits` leaves out the waits of the step that was sent in this event.
 
     def __post_init__(self):
         self.expected, self.actual = self.mysql.events[self.at].outcomes, self.tessera.events[self.at].outcomes
+        self.sent = self.mysql.events[self.at].step
+        self.blocked = self.mysql.blocked_after(self.at)  # The steps that were blocked on both servers before the event.
+        self.running = self.blocked | {self.sent}
         self.early = self.actual.keys() - self.expected.keys()
         self.late = self.expected.keys() - self.actual.keys()
         self.wrong = {step for step in self.expected.keys() & self.actual.keys() if self.expected[step] != self.actual[step]}
@@ -49,29 +58,46 @@ class Divergence:
     @property
     def waits(self):
         """Returns MySQL's lock waits for the statements that were running during the event."""
-        running = self.mysql.blocked_after(self.at) | ({self.mysql.events[self.at].step} if self.has_own_waits else set())
-        return [wait for event in self.mysql.events[:self.at + 1] for wait in event.waits if wait.step in running]
+        return [wait for event in self.mysql.events[:self.at + 1] for wait in event.waits if wait.step in self.running]
+
+    def waits_of(self, number):
+        return [wait for wait in self.waits if wait.step == number]
+
+    def last_waits_of(self, number):
+        """Returns the step's waits for the last lock that it has requested on MySQL."""
+        waits = self.waits_of(number)
+        return [wait for wait in waits if (wait.table, wait.index, wait.record) == (waits[-1].table, waits[-1].index, waits[-1].record)]
+
+    @functools.cached_property
+    def rows_wanted(self):
+        return self.history.rows_wanted(self.at)
+
+    def depends_on(self, number, other):
+        """Returns whether a running step may need a lock that another one, or the transaction of that one, holds or wants."""
+        step, other_step = self.case.steps[number], self.case.steps[other]
+        if number == other or step.is_control:
+            return False
+        if any(wait.holder == other_step.connection for wait in self.waits_of(number)):
+            return True
+        if step.is_ddl or other_step.is_ddl:
+            return any(tables_reached(self.case, step) & tables_reached(self.case, sent) for sent in self.sent_by(other_step.connection))
+        return bool(self.rows_wanted[number] & (self.rows_wanted[other] | self.history.rows_held(self.at, other_step.connection)))
 
     @property
     def step(self):
-        return self.case.steps[self.mysql.events[self.at].step]
+        return self.case.steps[self.sent]
 
-    @property
-    def sent_by_others(self):
-        return [other for name in "ABCD" if name != self.step.connection for other in self.sent_by(name)]
+    def sent_by_others(self, number):
+        return [other for name in "ABCD" if name != self.case.steps[number].connection for other in self.sent_by(name)]
 
-    @property
-    def skips_fewer_rows(self):
-        """Returns whether the only difference is that SKIP LOCKED or NOWAIT has met a lock on MySQL but not on
-        Tessera."""
-        number = self.mysql.events[self.at].step
-        return self.steps == self.wrong == {number} and self.actual[number] != NOWAIT and (
-            self.expected[number] == NOWAIT or "SKIP LOCKED" in self.step.sql and bool(self.further_ids))
+    def skips_fewer_rows(self, number):
+        """Returns whether the step has SKIP LOCKED or NOWAIT, and has met a lock on MySQL but not on Tessera."""
+        return number in self.wrong and self.actual[number] != NOWAIT and (
+            self.expected[number] == NOWAIT or "SKIP LOCKED" in self.case.steps[number].sql and bool(self.further_ids(number)))
 
-    @property
-    def further_ids(self):
-        """Returns the ids of the rows that Tessera has returned and MySQL has not."""
-        ours, theirs = (set(re.findall(r"\((\d+),", "".join(outcomes.values()))) for outcomes in (self.actual, self.expected))
+    def further_ids(self, number):
+        """Returns the ids of the rows that the step has returned on Tessera and not on MySQL."""
+        ours, theirs = (set(re.findall(r"\((\d+),", outcomes[number])) for outcomes in (self.actual, self.expected))
         return ours - theirs
 
     def deadlocks_on_mysql(self, numbers):
@@ -90,6 +116,18 @@ class Divergence:
         if DEADLOCK in self.expected.values() and DEADLOCK not in self.actual.values():
             return "deadlock only on MySQL"
         return "other outcome" if self.wrong else "blocks only on MySQL" if self.early else "blocks only on Tessera"
+
+
+def tables_reached(case, step):
+    """Returns the tables that the step names, and those to which a foreign key or a trigger may lead from them."""
+    def names_in(sql):
+        return {name.replace("renamed", "log") for name in re.findall(r"\b(t|c|log|renamed|copied|trigger\d)\b", sql)}
+
+    tables = names_in(step.sql)
+    links = [names_in(sql) for sql in (*case.schema, *(other.sql for other in case.steps)) if re.search("FOREIGN KEY|TRIGGER", sql)]
+    for link in () if step.statement.startswith("SELECT") else links * 2:
+        tables |= link if link & tables else set()
+    return tables
 
 
 # ---- the key range of a statement ----
@@ -151,12 +189,11 @@ def has_checked_duplicate(divergence, wait):
         re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", step.statement) for step in divergence.sent_by(wait.holder))
 
 
-def no_gap_locks(divergence):
+def no_gap_locks(divergence, wait):
     """MySQL makes an insert wait for a lock on the whole gap between two index entries, while Tessera locks only the
-    range that was read. If Tessera wrongly admits a key inside that range, the serial replay (serial.py) shows the
-    phantom. Under READ COMMITTED, InnoDB locks a gap only when it checks for a duplicate."""
-    return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or has_checked_duplicate(divergence, wait))
-               for wait in divergence.waits)
+    range that was read. If Tessera wrongly admits a key inside that range, the model finds the phantom. Under READ
+    COMMITTED, InnoDB locks a gap only when it checks for a duplicate."""
+    return "INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or has_checked_duplicate(divergence, wait))
 
 
 def checks_next_unique_key(step, wait):
@@ -167,23 +204,26 @@ def checks_next_unique_key(step, wait):
     return wait.index == "u" and key.isdigit() and any(int(value) < int(key) for value in inserted)
 
 
-def no_next_key_locks(divergence):
+def no_next_key_locks(divergence, wait):
     """InnoDB also locks the first record after a range, and Tessera does not."""
-    case = divergence.case
-    if not case.locks_ranges and "PARTITION" in case.schema[0] and divergence.wrong and divergence.steps <= divergence.mysql.blocked_after(divergence.at):
-        counts = [re.fullmatch(r"ok (\d+)", outcomes[step]) for step in divergence.wrong for outcomes in (divergence.expected, divergence.actual)]
-        if len(counts) == 2 and all(counts) and int(counts[0][1]) < int(counts[1][1]):
-            # MySQL's scan had read ahead in the next partition before it waited, so it misses a row inserted meanwhile.
-            return True
-    if divergence.skips_fewer_rows:
-        # MySQL reports no wait for SKIP LOCKED or NOWAIT, so any row that it has not returned may be the locked one.
-        if NOWAIT in divergence.expected.values() and (" DESC" in divergence.step.sql or "PARTITION" in case.schema[0]):
-            return True  # On MySQL, the NOWAIT statement itself has met a locked row after its range.
-        records = [Wait(0, "t", "PRIMARY", "", key, "", "") for key in divergence.further_ids]
-        return any(reaches_past_range(case, step, record) for record in records for step in divergence.sent_by_others)
-    return any(reaches_past_range(case, step, wait) or checks_next_unique_key(step, wait)
-               for wait in divergence.waits if wait.mode != "METADATA"
-               for step in [case.steps[wait.step], *divergence.sent_by(wait.holder)])
+    return any(reaches_past_range(divergence.case, step, wait) or checks_next_unique_key(step, wait)
+               for step in [divergence.case.steps[wait.step], *divergence.sent_by(wait.holder)])
+
+
+def reads_no_next_key(divergence, number):
+    """The record after a range has changed a result on MySQL, without a wait for it."""
+    case, sql = divergence.case, divergence.case.steps[number].sql
+    if not case.locks_ranges and "PARTITION" in case.schema[0] and number in divergence.wrong & divergence.blocked:
+        # MySQL's scan had read ahead in the next partition before it waited, so it misses a row inserted meanwhile.
+        counts = [re.fullmatch(r"ok (\d+)", outcomes[number]) for outcomes in (divergence.expected, divergence.actual)]
+        return all(counts) and int(counts[0][1]) < int(counts[1][1])
+    if not divergence.skips_fewer_rows(number):
+        return False
+    if divergence.expected[number] == NOWAIT and (" DESC" in sql or "PARTITION" in case.schema[0]):
+        return True  # On MySQL, the NOWAIT statement itself has met a locked row after its range.
+    # MySQL reports no wait for SKIP LOCKED or NOWAIT, so any row that it has not returned may be the locked one.
+    records = [Wait(0, "t", "PRIMARY", "", key, "", "") for key in divergence.further_ids(number)]
+    return any(reaches_past_range(case, step, record) for record in records for step in divergence.sent_by_others(number))
 
 
 def may_have_moved_children(divergence, connection):
@@ -201,136 +241,89 @@ def has_met_duplicate(divergence, number):
     return outcome in ("error 1062", "ok 0") or bool(inserted) and int(inserted[1]) < statement.count("), (") + 1
 
 
-def no_index_locks(divergence):
+def scans_index(steps, index):
+    return any(re.search(rf"INDEX ?\((t `)?{index}\b", step.sql) for step in steps)
+
+
+def no_index_locks(divergence, wait):
     """InnoDB locks an entry of a secondary index separately from its row, while Tessera has one lock for each row.
 
     InnoDB locks the entry first, and keeps that lock while it waits for the row or after it has skipped the row.
     Other statements then wait for the entry, even statements of the transaction that holds the row.
     """
-    if divergence.skips_fewer_rows:
-        return "INDEX (k)" in divergence.step.sql and any(re.search(r"INDEX ?\((t `)?k", other.sql) for other in divergence.sent_by_others)
-    outcomes, steps = divergence.mysql.outcomes, divergence.case.steps
-    if any(wait.index == "t_id" and wait.holder_mode[0] == "S" and wait.step in divergence.early and not re.match(
-            r"DELETE FROM c|UPDATE c SET (t_)?id", steps[wait.step].statement) and any(
-            outcomes.get(event.step) == "error 1451" and steps[event.step].connection == wait.holder
-            for event in divergence.mysql.events[:divergence.at]) for wait in divergence.waits):
+    if wait.index == "PRIMARY" or "INSERT_INTENTION" in wait.mode:
+        return False
+    steps, held = divergence.case.steps, divergence.sent_by(wait.holder)
+    outcomes = [outcome for event in divergence.mysql.events[:divergence.at] for number, outcome in event.outcomes.items()
+                if steps[number].connection == wait.holder]
+    if wait.index == "t_id" and wait.holder_mode[0] == "S" and "error 1451" in outcomes and not re.match(
+            r"DELETE FROM c|UPDATE c SET (t_)?id", steps[wait.step].statement):
         return True  # A failed RESTRICT check has locked the child's entry. MySQL's scan waits for that entry, and Tessera's does not.
-    if divergence.steps == divergence.late and any(wait.index not in ("PRIMARY", "") and "GAP,INS" not in wait.mode for wait in divergence.waits):
-        # A statement waits for an index entry on MySQL. On Tessera it waits for the row, and later statements queue after it.
-        return True
-    if any(wait.index == "u" and has_met_duplicate(divergence, wait.step) for wait in divergence.waits) and any(
-            re.search(r"INDEX ?\((t `)?u", other.sql) for other in divergence.sent_by_others):
+    if wait.index == "u" and has_met_duplicate(divergence, wait.step) and scans_index(held, "u"):
         return True  # A scan has locked the unique entry on MySQL. On Tessera it has locked only the row, so a duplicate fails at once.
-    if any(wait.index == "u" and wait.holder_mode[0] == "S" and wait.step in divergence.early and any(
-            re.search(r"^INSERT (IGNORE )?INTO t |SET u", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
+    if wait.index == "u" and wait.holder_mode[0] == "S" and any(re.search(r"^INSERT (IGNORE )?INTO t |SET u", step.statement) for step in held):
         return True  # A failed duplicate has locked the unique entry. MySQL's scan waits for that entry, and Tessera's does not.
-    if any(wait.index == "t_id" and divergence.actual.get(wait.step) == "error 1451"
-           and not may_have_moved_children(divergence, wait.holder) for wait in divergence.waits):
+    if wait.index == "t_id" and divergence.actual.get(wait.step) == "error 1451" and not may_have_moved_children(divergence, wait.holder):
         return True  # On MySQL a scan has locked the child's entry. RESTRICT does not wait here, because the child keeps its parent.
-    waiting = {steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
-    return any(wait.index not in ("PRIMARY", "") and (
-        wait.holder in waiting or any("SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in divergence.sent_by(wait.holder)))
+    return any(steps[number].connection == wait.holder for number in divergence.blocked) or any(
+        "SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in held)
+
+
+def meets_row_instead_of_entry(divergence, number):
+    """SKIP LOCKED has met a locked index entry on MySQL. Or another statement waits for an entry there, while on Tessera it
+    waits for the row, so that this step queues after it."""
+    if divergence.skips_fewer_rows(number):
+        return scans_index([divergence.case.steps[number]], "k") and scans_index(divergence.sent_by_others(number), "k")
+    return number in divergence.late and any(
+        wait.index not in ("PRIMARY", "") and "INSERT_INTENTION" not in wait.mode and divergence.depends_on(number, wait.step)
         for wait in divergence.waits)
 
 
-def has_met_undone_key(divergence, connection):
-    """Returns whether the connection's blocked scan of the unique index was running while another transaction's change of a
-    unique key was blocked, and that change has then failed."""
+def undone_key_change(divergence, wait):
+    """The holder is a scan of the unique index that has met the new key of a blocked UPDATE, which has then failed. On InnoDB
+    the scan has gone on and locked later rows. On Tessera it still waits for the row of that UPDATE."""
     trace, steps = divergence.mysql, divergence.case.steps
-    scans = {number for number in trace.blocked_after(divergence.at)
-             if steps[number].connection == connection and re.search(r"INDEX ?\((t `)?u", steps[number].sql)}
+    scans = {number for number in divergence.blocked if steps[number].connection == wait.holder and scans_index([steps[number]], "u")}
     failed = {number for event in trace.events[:divergence.at] for number, outcome in event.outcomes.items()
               if outcome == "error 1062" and steps[number].statement.startswith("UPDATE t SET u ")}
     return any(scans & trace.blocked_after(at) and failed & trace.blocked_after(at) for at in range(divergence.at + 1))
 
 
-def undone_key_change(divergence):
-    """A statement has removed a unique key and was undone. InnoDB's lock on the removed entry was implicit, so the undo
-    ends it. Tessera keeps that lock, so a duplicate of the restored key waits before it fails. A scan that has met
-    the statement's new key keeps waiting for the row, so it has not locked the later rows that it has locked on MySQL."""
-    if divergence.steps == divergence.early and any(
-            wait.step in divergence.early and has_met_undone_key(divergence, wait.holder) for wait in divergence.waits):
-        return True
-    outcomes, steps = divergence.mysql.outcomes, divergence.case.steps
-    sent = [event.step for event in divergence.mysql.events[:divergence.at]]
-    waiting = {steps[number].connection for number in divergence.late}
-    rolled_back = {steps[number].connection for number in sent if "ROLLBACK TO" in steps[number].sql}
-    has_undone_removal = any(
-        re.match(r"UPDATE t SET (u|id) |DELETE|REPLACE INTO t ", steps[number].statement) and steps[number].connection not in waiting
-        and (outcomes.get(number) in CONSTRAINT_ERRORS or steps[number].connection in rolled_back) for number in sent)
-    return has_undone_removal and divergence.steps == divergence.late and all(
-        divergence.expected[number] == "error 1062" or "INSERT IGNORE" in steps[number].statement for number in divergence.late)
-
-
-def upsert_free_key(divergence):
-    """An upsert has proposed a new primary key, and has then updated another row because of a unique key. InnoDB keeps
-    only a gap lock for the unused key. Tessera keeps it locked exclusively, so a locking read of that very key waits."""
-    case, outcomes = divergence.case, divergence.mysql.outcomes
-    sent = [event.step for event in divergence.mysql.events[:divergence.at]]
-
-    def reads_unused_key(step):
-        upserts = [case.steps[number] for number in sent if re.fullmatch(r"ok [2-9]\d*", outcomes.get(number, ""))
-                   and "ON DUPLICATE" in case.steps[number].statement and case.steps[number].connection != step.connection]
-        proposed = {key for upsert in upserts for key in re.findall(r"\((\d+), \d+, \d+, \d+\)", upsert.statement)}
-        stored = set(re.findall(r"\((\d+), \d+, \d+, \d+\)", " ".join(case.rows)))
-        wanted = re.findall(r"\d+", " ".join(re.findall(r"\bid (= \d+|IN \([\d, ]+\))", step.statement)))
-        return bool((proposed - stored) & set(wanted))
-
-    return case.locks_ranges and divergence.steps == divergence.late and all(reads_unused_key(case.steps[i]) for i in divergence.late)
-
-
-def unwritten_row(divergence):
+def unwritten_row(divergence, wait):
     """On InnoDB, an insert that waits for its foreign key's parent or for a unique key has already put its row into the primary
     index, so a locking scan waits for that row. Tessera writes a child only after it has locked the parent, and the row of an
     upsert only after it has locked all unique keys."""
+    def is_unwritten(step, awaited):
+        if wait.table == "c":
+            return "INTO c " in step.sql and awaited.table == "t" and awaited.mode[0] == "S"
+        is_new_row = wait.index == "PRIMARY" and f"({wait.record}, " not in divergence.case.rows[0]
+        return is_new_row and awaited.index == "u" and re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", step.statement)
+
     steps = divergence.case.steps
-    blocked = {steps[number].connection: number for number in divergence.mysql.blocked_after(divergence.at)}
-
-    def is_unwritten(number, table):
-        waits = [wait for wait in divergence.waits if wait.step == number]
-        if table == "c":
-            return "INTO c " in steps[number].sql and any(wait.table == "t" and wait.mode[0] == "S" for wait in waits)
-        return bool(re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", steps[number].statement)) and any(wait.index == "u" for wait in waits)
-
-    def is_new_row(wait):
-        return wait.table == "c" or wait.index == "PRIMARY" and f"({wait.record}, " not in divergence.case.rows[0]
-
-    return any(wait.step in divergence.early and is_new_row(wait) and is_unwritten(blocked[wait.holder], wait.table)
-               for wait in divergence.waits if wait.holder in blocked)
+    return any(is_unwritten(steps[other.step], other) for other in divergence.waits if steps[other.step].connection == wait.holder)
 
 
-def rejected_key_rows(divergence):
+def may_keep_rejected_row(divergence, step):
     """Under READ COMMITTED, InnoDB keeps the lock of a row that the WHERE clause rejects if a SELECT or a join has
     found the row by a whole unique key, or if a search for a unique key has waited for it. Tessera releases that lock."""
-    waiters = [divergence.case.steps[wait.step] for event in divergence.mysql.events[:divergence.at] for wait in event.waits]
-
-    def may_keep(step):
-        if step in waiters and re.search(r"WHERE (\w\.)?u (= \d+|IN \(\d+\)) AND (\w\.)?v ", step.statement):
-            return True
-        if " AND t.v " in step.statement and "JOIN t " in step.statement:
-            return True
-        is_by_key = re.search(r"WHERE (\w\.)?(id|u) (= \d+|IN \(\d+\)) AND (\w\.)?v ", step.statement)
-        return bool(is_by_key) and ("JOIN " in step.statement or " FOR " in step.statement or "(SELECT" in step.statement)
-
     if divergence.case.locks_ranges:
         return False
-    if divergence.skips_fewer_rows:
-        return any(map(may_keep, divergence.sent_by_others))
-    if divergence.steps == divergence.late == {divergence.mysql.events[divergence.at].step}:
-        # A statement that waits for such a row on MySQL has gone further on Tessera, and has locked what this step needs.
-        causes = [step for wait in divergence.waits for step in divergence.sent_by(wait.holder) if may_keep(step)]
-        return bool(causes) and blocks_on_mysql_without(divergence, causes)
-    return any(may_keep(step) for wait in divergence.waits if wait.step in divergence.early for step in divergence.sent_by(wait.holder))
+    if " AND t.v " in step.statement and "JOIN t " in step.statement:
+        return True
+    has_waited = any(divergence.case.steps[wait.step] == step for event in divergence.mysql.events[:divergence.at] for wait in event.waits)
+    search = re.search(r"WHERE (?:\w\.)?(id|u) (= \d+|IN \(\d+\)) AND (\w\.)?v ", step.statement)
+    return bool(search and (has_waited and search[1] == "u" or re.search(r"JOIN | FOR |\(SELECT", step.statement)))
 
 
-def blocks_on_mysql_without(divergence, left_out):
-    """Returns whether the step of the divergence blocks on MySQL too, if the steps `left_out` are not sent before it."""
-    sent = (divergence.case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1])
-    kept = [step for step in sent if step not in left_out]
-    return len(kept) - 1 in divergence.play_on_mysql(ending_after(divergence, kept)).blocked_after(len(kept))
+def rejected_key_rows(divergence, wait):
+    return not is_needed(divergence, wait) and any(may_keep_rejected_row(divergence, step) for step in divergence.sent_by(wait.holder))
 
 
-def no_deleted_row_locks(divergence):
+def skips_no_rejected_row(divergence, number):
+    return divergence.skips_fewer_rows(number) and any(may_keep_rejected_row(divergence, step) for step in divergence.sent_by_others(number))
+
+
+def no_deleted_row_locks(divergence, wait):
     """InnoDB keeps a deleted row until it is purged, and statements that search for the row lock that record. On
     Tessera the row is gone when its deletion commits."""
     case, outcomes = divergence.case, divergence.mysql.outcomes
@@ -338,12 +331,9 @@ def no_deleted_row_locks(divergence):
     ended = {case.steps[i].connection for i in sent if "COMMIT" in case.steps[i].sql or case.is_autocommit(case.steps[i].connection)}
     has_deletion = any(case.steps[i].connection in ended and re.match(r"DELETE|REPLACE|UPDATE \w SET (id|u|k|t_id)", case.steps[i].statement)
                        and re.fullmatch(r"ok [1-9]\d*", outcomes[i]) for i in sent if i in outcomes)
-    waits = [wait for wait in divergence.waits if wait.step in divergence.early | divergence.late]
-    if not has_deletion or not waits:
-        return False
     # A later statement may insert the row again, so the case is also played without the statements after the divergence.
-    return any(is_gone(divergence.tessera, wait) for wait in waits) or any(
-        is_gone(divergence.play_on_mysql(ending_after(divergence, [case.steps[i] for i in sent])), wait) for wait in waits)
+    return has_deletion and (is_gone(divergence.tessera, wait) or
+                             is_gone(divergence.play_on_mysql(ending_after(divergence, [case.steps[i] for i in sent])), wait))
 
 
 def is_gone(trace, wait):
@@ -351,51 +341,50 @@ def is_gone(trace, wait):
     key = wait.record.split(", ")
     rows = [row.split(",") for row in re.findall(r"\(([^()]*)\)", trace.final_rows.get(wait.table, ""))]
     columns = COLUMNS.get(wait.table, ())
-    return wait.mode != "METADATA" and not any(
+    return not any(
         row[0] == key[-1] and (wait.index not in columns or row[columns.index(wait.index)] == key[0]) for row in rows)
 
 
-def dirty_batches(divergence):
-    """Tessera writes rows in batches, so a blocked statement may have written more or fewer rows than on MySQL. A
+def dirty_batches(divergence, number):
+    """Tessera reads and writes rows in batches, so a blocked statement may have got further or less far than on MySQL. A
     read under READ UNCOMMITTED sees that difference."""
-    statements = [divergence.case.steps[step].statement for step in divergence.steps]
-    return (divergence.case.level == "READ UNCOMMITTED" and divergence.steps == divergence.wrong
-            and all("SELECT" in statement for statement in statements) and bool(divergence.mysql.blocked_after(divergence.at)))
+    statement = divergence.case.steps[number].statement
+    # A statement that copies a single row has read it before it waits, on both servers.
+    written = {key for key in divergence.rows_wanted[number] if f"INTO {key[0]} " in statement}
+    has_batches = len(written) != 1 if number in divergence.blocked else bool(divergence.blocked)
+    return (divergence.case.level == "READ UNCOMMITTED" and number in divergence.wrong and has_batches
+            and "SELECT" in statement and " FOR " not in statement)
 
 
-def first_error(divergence):
-    """A statement that breaks two constraints may report either of them. In particular, a change of a primary key
-    fails with ER_DUP_ENTRY on Tessera before any foreign key action, while InnoDB runs those actions first."""
-    failed_moves = {divergence.case.steps[step].connection for step, outcome in divergence.mysql.outcomes.items()
-                    if outcome == "error 1062" and divergence.case.steps[step].statement.startswith("UPDATE t SET id")}
-    if any(wait.table == "c" and wait.holder in failed_moves and wait.step in divergence.early for wait in divergence.waits):
-        return True  # On MySQL, the foreign key actions of the failed statement have locked children.
-    if divergence.steps == divergence.late and all(
-            divergence.case.steps[step].statement.startswith("UPDATE t SET id") and divergence.expected[step] == "error 1451"
-            and divergence.tessera.outcomes.get(step) in CONSTRAINT_ERRORS for step in divergence.late):
-        return True  # MySQL has failed on a child row at once. Tessera has waited for the new key first, and has then failed too.
-    if divergence.steps == divergence.late and all(
-            divergence.case.steps[step].statement.startswith("DELETE") and divergence.expected[step] == "error 1451"
-            and divergence.tessera.outcomes.get(step) == "error 1451" for step in divergence.late) and any(
-            divergence.mysql.outcomes.get(event.step) == "error 1062" for event in divergence.mysql.events[:divergence.at]):
-        return True  # Tessera has first waited for the row's unique key, which a failed duplicate had locked.
-    if divergence.late or not all(divergence.actual[step] in CONSTRAINT_ERRORS for step in divergence.steps):
+def first_error(divergence, number):
+    """A change of a primary key fails with ER_DUP_ENTRY on Tessera before any foreign key action, while InnoDB runs those
+    actions first. A statement on a large table checks a batch of rows at a time, so it may report any of its violations.
+    The model allows another error than the first only in these two cases."""
+    moves_key = divergence.case.steps[number].statement.startswith("UPDATE t SET id")
+    if divergence.actual.get(number) not in CONSTRAINT_ERRORS:
         return False
-    has_foreign_key = any("FOREIGN KEY" in sql for sql in divergence.case.schema)
-    return has_foreign_key and all(divergence.expected[step] in CONSTRAINT_ERRORS for step in divergence.wrong) and all(
-        divergence.case.steps[step].statement.startswith("UPDATE t SET id") for step in divergence.early)
+    if number in divergence.wrong:
+        return divergence.expected[number] in CONSTRAINT_ERRORS
+    return moves_key and any(wait.table == "c" for wait in divergence.last_waits_of(number))
 
 
-def deadlock_victim(divergence):
-    """Both servers have a deadlock, but they roll back different transactions, or Tessera finds the deadlock later."""
-    later = [outcome for event in divergence.tessera.events[divergence.at:] for outcome in event.outcomes.values()]
-    return DEADLOCK in divergence.expected.values() and DEADLOCK in later
+def children_of_failed_move(divergence, wait):
+    """On MySQL, the foreign key actions of a change of a primary key have locked children before it failed with ER_DUP_ENTRY."""
+    failed = (divergence.case.steps[number] for number, outcome in divergence.mysql.outcomes.items() if outcome == "error 1062")
+    return wait.table == "c" and any(step in divergence.sent_by(wait.holder) and step.statement.startswith("UPDATE t SET id") for step in failed)
 
 
-def fewer_deadlocks(divergence):
+def fewer_deadlocks(divergence, number):
     """MySQL has a deadlock that Tessera does not have, because InnoDB takes more locks. The rule cannot check which
-    lock closed the cycle, because InnoDB breaks the cycle before performance_schema shows the last wait."""
-    return divergence.kind == "deadlock only on MySQL"
+    lock closed the cycle, because InnoDB breaks the cycle before performance_schema shows the last wait. It excuses
+    MySQL's victim, and the statement that has closed the cycle."""
+    has_closed_cycle = number == divergence.sent and any(wait.holder == divergence.step.connection for wait in divergence.waits)
+    return divergence.expected.get(number) == DEADLOCK or DEADLOCK in divergence.expected.values() and has_closed_cycle
+
+
+def deadlock_victim(divergence, number):
+    """Both servers have a deadlock, but they roll back different transactions, or Tessera finds the deadlock later."""
+    return fewer_deadlocks(divergence, number) and any(DEADLOCK in event.outcomes.values() for event in divergence.tessera.events[divergence.at:])
 
 
 def target_of(step):
@@ -418,174 +407,141 @@ def has_used(divergence, connection, table):
         if step.sql.startswith("XA PREPARE"):
             is_used = is_written
         elif re.search(rf"(FROM|UPDATE|INTO|JOIN) {table} ", step.statement) and not is_undone and not outcome.startswith("error"):
-            is_used |= number not in divergence.tessera.blocked_after(divergence.at + 1)
+            was_queued = number in divergence.blocked and any(wait.mode == "METADATA" for wait in divergence.waits_of(number))
+            is_used |= not was_queued and number not in divergence.tessera.blocked_after(divergence.at + 1)
             is_written |= bool(re.match(rf"(UPDATE|INSERT INTO|REPLACE INTO) {table} (SET|\()", step.sql) and re.fullmatch(r"ok [1-9]\d*", outcome))
     return is_used
 
 
-def metadata_waits(divergence):
-    return [wait for wait in divergence.waits if wait.mode == "METADATA"]
-
-
-def overtaking_waits(divergence):
+def overtaking_waits(divergence, number):
     """Returns MySQL's waits that a DDL statement has skipped on Tessera, although the holder uses the table that it changes."""
-    return [wait for wait in metadata_waits(divergence) if wait.step in divergence.early and
-            target_of(divergence.case.steps[wait.step]) == wait.table and has_used(divergence, wait.holder, wait.table)]
+    return [wait for wait in divergence.waits_of(number) if wait.mode == "METADATA" and number in divergence.early and
+            target_of(divergence.case.steps[number]) == wait.table and has_used(divergence, wait.holder, wait.table)]
 
 
-def ddl_without_effect(divergence):
+def ddl_without_effect(divergence, number):
     """DDL that fails on the definitions alone, or that changes nothing, does not wait on Tessera. It changes nothing if the same
     statement has succeeded before, alone or with further actions."""
-    def has_no_effect(number):
-        step = divergence.case.steps[number]
-        is_repeated = any(other != number and f"{divergence.case.steps[other].sql},".startswith(f"{step.sql},") and outcome.startswith("ok")
-                          for event in divergence.tessera.events[:divergence.at + 1] for other, outcome in event.outcomes.items())
-        return divergence.actual[number] in DEFINITION_ERRORS or is_repeated and bool(re.search(r" MODIFY | ALTER |PARTITION BY", step.sql))
-
-    waits = overtaking_waits(divergence)
-    return bool(waits) and all(has_no_effect(wait.step) for wait in waits)
+    step = divergence.case.steps[number]
+    is_repeated = any(other != number and f"{divergence.case.steps[other].sql},".startswith(f"{step.sql},") and outcome.startswith("ok")
+                      for event in divergence.tessera.events[:divergence.at + 1] for other, outcome in event.outcomes.items())
+    return step.is_ddl and number in divergence.early and (
+        divergence.actual[number] in DEFINITION_ERRORS or is_repeated and bool(re.search(r" MODIFY | ALTER |PARTITION BY", step.sql)))
 
 
-def ddl_waits_first(divergence):
+def ddl_waits_first(divergence, number):
     """MySQL's ALGORITHM=COPY waits for readers only after it has copied the rows, so a row that does not fit fails it at once.
     Tessera's ALTER TABLE waits for all users of the table before it reads a row."""
-    def waits_first(number):
-        step = divergence.case.steps[number]
-        is_linked = "FOREIGN KEY" in divergence.case.text() and target_of(step) in ("t", "c")  # A write to one reads the other.
-        return step.sql.startswith("ALTER") and divergence.expected[number] in ROW_ERRORS and any(
-            has_used(divergence, name, table) for name in "ABCD" for table in ("tc" if is_linked else [target_of(step)]))
-
-    return divergence.steps == divergence.late and all(map(waits_first, divergence.late))
+    step = divergence.case.steps[number]
+    is_linked = "FOREIGN KEY" in divergence.case.text() and target_of(step) in ("t", "c")  # A write to one reads the other.
+    return number in divergence.late and step.sql.startswith("ALTER") and divergence.expected[number] in ROW_ERRORS and any(
+        has_used(divergence, name, table) for name in "ABCD" for table in ("tc" if is_linked else [target_of(step)]))
 
 
-def ddl_first_error(divergence):
-    """An ALTER TABLE with two faulty actions may report either fault. As proof, MySQL must give Tessera's error for one action alone."""
-    number = divergence.mysql.events[divergence.at].step
-    alter = re.fullmatch(r"(ALTER TABLE \w+) (.*), ((?:ADD|DROP|MODIFY) .*)", divergence.step.sql)
-    if not alter or divergence.steps != {number} or not {divergence.expected.get(number), divergence.actual.get(number)} <= DEFINITION_ERRORS:
-        return False
-    earlier = [divergence.case.steps[event.step] for event in divergence.mysql.events[:divergence.at]]
-    variations = (ending_after(divergence, [*earlier, Step(divergence.step.connection, f"{alter[1]} {action}")]) for action in alter.groups()[1:])
-    return any(divergence.play_on_mysql(case).outcomes.get(len(earlier)) == divergence.actual[number] for case in variations)
+def ddl_first_error(divergence, number):
+    """An ALTER TABLE with two faulty actions may report either fault. The model has checked that it has Tessera's fault."""
+    has_two_actions = re.fullmatch(r"ALTER TABLE .*, (ADD|DROP|MODIFY) .*", divergence.case.steps[number].sql)
+    return bool(has_two_actions) and {divergence.expected.get(number), divergence.actual.get(number)} <= DEFINITION_ERRORS
 
 
-def ddl_late_reader(divergence):
+def ddl_late_reader(divergence, number):
     """A transaction has read a table without locks while an ALTER TABLE was copying it. On MySQL that read has waited for the
     ALTER, so the transaction uses the new table. On Tessera it has read the old one, and later DDL does not wait for it."""
     case, events = divergence.case, divergence.mysql.events[:divergence.at + 1]
     queued = {wait.step for event in events for wait in event.waits if wait.mode == "METADATA"}
 
-    def is_late_read(number, table):
-        step = case.steps[number]
+    def is_late_read(read, table):
+        step = case.steps[read]
         is_source = re.match(rf"(INSERT|REPLACE) INTO (?!{table} )\w+ \(.*\) SELECT ", step.statement) and not case.locks_ranges
-        return number in queued and (step.is_plain_read and case.level != "SERIALIZABLE" or is_source)
+        return read in queued and (step.is_plain_read and case.level != "SERIALIZABLE" or is_source)
 
-    waits = overtaking_waits(divergence)
+    waits = overtaking_waits(divergence, number)
     return bool(waits) and any("ALGORITHM = COPY" in case.steps[event.step].sql for event in events) and all(
         is_late_read(event.step, wait.table) for wait in waits for event in events
         if case.steps[event.step].connection == wait.holder and re.search(rf"(FROM|UPDATE|INTO|JOIN) {wait.table} ", case.steps[event.step].sql))
 
 
-def ddl_related_tables(divergence):
+def ddl_related_tables(divergence, wait):
     """MySQL's DDL also waits for the users of the tables at the other end of a foreign key. A statement on MySQL also uses every
     table that its triggers or foreign keys could reach. Tessera's DDL waits only for the users of the table that it changes."""
-    return not overtaking_waits(divergence) and bool(divergence.early) and divergence.steps == divergence.early and all(
-        divergence.case.steps[number].is_ddl and any(wait.step == number for wait in metadata_waits(divergence)) and
-        re.search("FOREIGN KEY|TRIGGER", divergence.case.text()) for number in divergence.early)
+    step = divergence.case.steps[wait.step]
+    is_user = target_of(step) == wait.table and has_used(divergence, wait.holder, wait.table)
+    return step.is_ddl and not is_user and bool(re.search("FOREIGN KEY|TRIGGER", divergence.case.text()))
 
 
-def ddl_queue(divergence):
-    """On Tessera, a statement need not queue after a DDL statement that is waiting. The rule does not excuse a DDL
-    statement that fails to wait for an open transaction that has used its table."""
-    return bool(metadata_waits(divergence)) and not overtaking_waits(divergence)
+def ddl_queue(divergence, wait):
+    """On Tessera, a statement need not queue after a DDL statement that is waiting."""
+    since = next(at for at, event in enumerate(divergence.mysql.events) if wait in event.waits)
+    return any(divergence.case.steps[other].is_ddl for other in divergence.mysql.blocked_after(since + 1) - {wait.step})
 
 
-def prepared_branch(divergence):
+def is_prepared(divergence, connection):
+    return any(step.sql.startswith("XA PREPARE") for step in divergence.sent_by(connection)[-1:])
+
+
+def ddl_prepared_reader(divergence, wait):
+    """On Tessera, DDL waits for a prepared XA branch only if the branch has locked rows of the table."""
+    has_locked = any(table == wait.table for table, _ in divergence.history.rows_locked(divergence.at, wait.holder))
+    return divergence.case.steps[wait.step].is_ddl and is_prepared(divergence, wait.holder) and not has_locked
+
+
+def prepared_branch(divergence, number):
     """Under READ COMMITTED, InnoDB's UPDATE skips a locked row whose last committed version does not match. Tessera
-    waits if a prepared XA branch has written the row, because the branch may already have committed in another
-    shard."""
-    sent = [step.sql for step in divergence.sent_by_others]
-    is_prepared = any(f"XA PREPARE 'xid{name}'" in sent and not any(step.is_ending for step in divergence.sent_by(name)) for name in "ABCD")
-    return is_prepared and not divergence.case.locks_ranges and divergence.steps == divergence.late and all(
-        divergence.case.steps[step].statement.startswith("UPDATE") for step in divergence.late)
+    waits if the version of a prepared XA branch may match, because the branch may already have committed in another shard."""
+    prepared = [name for name in "ABCD" if is_prepared(divergence, name)]
+    return (number in divergence.late and not divergence.case.locks_ranges and divergence.case.steps[number].statement.startswith("UPDATE")
+            and any(divergence.history.needs_write_of(divergence.at, number, name) for name in prepared))
 
 
-def read_only_branch(divergence):
-    """MySQL releases the locks of an XA branch that has written nothing at XA PREPARE. As proof, MySQL must behave like Tessera
-    if the branch is not prepared, and so keeps its locks until it ends."""
-    case, at = divergence.case, divergence.at
-    for name in "ABCD":
-        sent = [event.step for event in divergence.mysql.events[:at + 1] if case.steps[event.step].connection == name]
-        is_prepared = bool(sent) and case.steps[sent[-1]].sql.startswith("XA PREPARE")
-        if not is_prepared or any(re.fullmatch(r"ok [1-9]\d*", divergence.mysql.outcomes[number]) for number in sent):
-            continue
-        changes = {f"XA PREPARE 'xid{name}'": "DO 0", f"XA END 'xid{name}'": "DO 0", **{
-            f"XA {ending} 'xid{name}'": f"XA END 'xid{name}'; XA ROLLBACK 'xid{name}'" for ending in ("COMMIT", "ROLLBACK")}}
-        steps = tuple(Step(step.connection, changes.get(step.sql, step.sql)) for step in case.steps)
-        if divergence.play_on_mysql(dataclasses.replace(case, steps=steps)).events[:at + 1] == divergence.tessera.events[:at + 1]:
-            return True
-    return False
-
-
-def escalated_queue(divergence):
+def escalated_queue(divergence, wait):
     """Tessera replaces the row locks of a large shared scan with range locks. A writer that waits for such a range
     is not in the row's lock queue, so a later reader does not queue after the writer as it does on InnoDB."""
-    waiting = {divergence.case.steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
-    waits = [wait for wait in divergence.waits if wait.step in divergence.early]
     may_escalate = "RECURSIVE" in divergence.case.rows[-1] or divergence.tessera.has_small_batches
-    return may_escalate and divergence.steps == divergence.early and bool(waits) and all(
-        wait.mode[0] == "S" and wait.holder in waiting for wait in waits)
+    return may_escalate and wait.mode[0] == "S" and any(
+        divergence.case.steps[other.step].connection == wait.holder and other.record == wait.record for other in divergence.waits)
 
 
-def failed_partition_scan(divergence):
+def outcome_on_mysql(divergence, rewrite):
+    """Returns the outcome that the event's own step has at once on MySQL, or None if it blocks, after all SQL was rewritten."""
+    sent = [divergence.case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
+    case = ending_after(divergence, sent)
+    variation = dataclasses.replace(case, schema=tuple(map(rewrite, case.schema)),
+                                    steps=tuple(Step(step.connection, rewrite(step.sql)) for step in case.steps))
+    if variation == case:
+        return divergence.expected.get(divergence.sent)
+    return next((event.outcomes.get(event.step) for event in divergence.play_on_mysql(variation).events if event.step == divergence.at), "unsent")
+
+
+def failed_partition_scan(divergence, number):
     """MySQL starts an ordered scan of a partitioned table in its first partition. If NOWAIT fails there, the statement has locked
     nothing in the others, while Tessera has locked the range up to the locked row. As proof, MySQL must block too without partitions."""
-    case, events = divergence.case, divergence.mysql.events
-    has_failed = any(outcome == NOWAIT for event in events[:divergence.at] for outcome in event.outcomes.values())
-    if not has_failed or " PARTITION BY " not in case.schema[0] or divergence.steps != {events[divergence.at].step} or not divergence.late:
-        return False
-    plain = dataclasses.replace(case, schema=(case.schema[0].partition(" PARTITION BY ")[0], *case.schema[1:]))
-    return blocks_on_mysql_without(dataclasses.replace(divergence, case=plain), ())
+    has_failed = any(NOWAIT in event.outcomes.values() for event in divergence.mysql.events[:divergence.at])
+    return has_failed and number == divergence.sent and number in divergence.late and (
+        outcome_on_mysql(divergence, lambda sql: sql.partition(" PARTITION BY ")[0]) is None)
 
 
-def ddl_snapshot(divergence):
+def ddl_snapshot(divergence, number):
     """After DDL has rebuilt a table, MySQL fails every use of the table by a transaction with an older snapshot,
     with ER_TABLE_DEF_CHANGED (1412). Tessera fails only the statements that would read from that snapshot."""
-    has_ddl = any(step.is_ddl for step in divergence.sent_by_others)
-    if any(divergence.case.steps[step].is_plain_read for step in divergence.steps) and divergence.case.level != "SERIALIZABLE":
-        has_ddl = any(re.search("ADD (COLUMN|INDEX|CONSTRAINT)", step.sql) for step in divergence.sent_by_others)
-    return has_ddl and all(divergence.expected.get(step) == "error 1412" for step in divergence.steps)
+    reads_snapshot = divergence.case.steps[number].is_plain_read and divergence.case.level != "SERIALIZABLE"
+    return divergence.expected.get(number) == TABLE_CHANGED and any(
+        re.search("ADD (COLUMN|INDEX|CONSTRAINT)", step.sql) if reads_snapshot else step.is_ddl for step in divergence.sent_by_others(number))
 
 
-def ddl_moved_column(divergence):
+def ddl_moved_column(divergence, number):
     """InnoDB rebuilds a table to move a column, so a read from an older snapshot gets ER_TABLE_DEF_CHANGED (1412). Tessera
     rewrites no row, and serves the read. As proof, MySQL must return the same rows if the move is left out."""
-    case, number = divergence.case, divergence.mysql.events[divergence.at].step
-    if divergence.steps != {number} or divergence.expected.get(number) != "error 1412" or not divergence.step.is_plain_read:
-        return False
-    sent = [case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
-    kept = [step for step in sent if not re.fullmatch(r"ALTER TABLE \w+ MODIFY [^,]* (FIRST|AFTER \w+)", step.sql)]
-    return kept != sent and (
-        divergence.play_on_mysql(ending_after(divergence, kept)).outcomes.get(len(kept) - 1) == divergence.actual.get(number))
+    return number == divergence.sent and number in divergence.wrong and divergence.expected[number] == TABLE_CHANGED and (
+        outcome_on_mysql(divergence, lambda sql: re.sub(r"^ALTER TABLE \w+ MODIFY [^,]* (FIRST|AFTER \w+)$", "DO 0", sql))
+        == divergence.actual[number])
 
 
-def ddl_functional_index(divergence):
+def ddl_functional_index(divergence, number):
     """Tessera stores the values of an indexed expression in the rows, so adding such an index rebuilds the table, and a read from
     an older snapshot gets ER_TABLE_DEF_CHANGED (1412). As proof, MySQL must fail in the same way if it rebuilds the table too."""
-    case, number = divergence.case, divergence.mysql.events[divergence.at].step
-    if divergence.steps != {number} or divergence.actual.get(number) != "error 1412" or not divergence.step.is_plain_read:
-        return False
-    sent = [case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
-    forced = [dataclasses.replace(step, sql=re.sub(r"^ALTER TABLE \w+ ADD INDEX \w+ \(\(.*\)\)$", r"\g<0>, ALGORITHM = COPY", step.sql))
-              for step in sent]
-    return forced != sent and divergence.play_on_mysql(ending_after(divergence, forced)).outcomes.get(len(sent) - 1) == "error 1412"
-
-
-def racers(divergence):
-    """Returns the steps that may race in the event. These are the blocked steps, and also the event's own step if it
-    is a ROLLBACK TO SAVEPOINT followed by another statement."""
-    blocked = divergence.mysql.blocked_after(divergence.at)
-    return blocked | {divergence.mysql.events[divergence.at].step} if "; " in divergence.step.sql else blocked
+    return number == divergence.sent and divergence.step.is_plain_read and divergence.actual.get(number) == TABLE_CHANGED and (
+        outcome_on_mysql(divergence, lambda sql: re.sub(r"^ALTER TABLE \w+ ADD INDEX \w+ \(\(.*\)\)$", r"\g<0>, ALGORITHM = COPY", sql))
+        == TABLE_CHANGED)
 
 
 def is_one_queue(waits):
@@ -593,43 +549,63 @@ def is_one_queue(waits):
     return len({(wait.table, wait.index, wait.record) for wait in waits}) == 1 and all(wait.mode[0] == "X" for wait in waits)
 
 
-def wake_order(divergence):
+def wake_order(divergence, number):
     """Statements that one commit wakes race for their next locks, on MySQL too, so Tessera may have another winner.
-    Statements that wait for the same exclusive lock do not race, because they get the lock in turn."""
-    blocked = racers(divergence)
-    waits = [wait for wait in divergence.waits if wait.step in blocked]
-    return len(blocked) > 1 and (not is_one_queue(waits) or "; " in divergence.step.sql) and divergence.steps <= blocked
+    The statement after a ROLLBACK TO SAVEPOINT races with those that the rollback wakes. Statements that wait for the
+    same exclusive lock do not race, because they get the lock in turn."""
+    has_rollback = "; " in divergence.step.sql
+    racers = divergence.running if has_rollback else divergence.blocked
+    if not has_rollback and is_one_queue([wait for wait in divergence.waits if wait.step in racers]):
+        return False
+    has_woken = has_rollback or any(races(divergence)) or divergence.step.is_ending
+    return has_woken and number in racers and any(divergence.depends_on(number, other) for other in racers)
 
 
-RULES = {
-    "deadlock-victim": deadlock_victim,
-    "fewer-deadlocks": fewer_deadlocks,
+ROW_WAIT_RULES = {
     "no-gap-locks": no_gap_locks,
     "no-next-key-locks": no_next_key_locks,
     "no-index-locks": no_index_locks,
-    "no-deleted-row-locks": no_deleted_row_locks,
     "undone-key-change": undone_key_change,
-    "upsert-free-key": upsert_free_key,
     "unwritten-row": unwritten_row,
     "rejected-key-rows": rejected_key_rows,
+    "escalated-queue": escalated_queue,
+    "first-error": children_of_failed_move,
+    "no-deleted-row-locks": no_deleted_row_locks,
+}
+METADATA_WAIT_RULES = {
+    "ddl-related-tables": ddl_related_tables,
+    "ddl-queue": ddl_queue,
+    "ddl-prepared-reader": ddl_prepared_reader,
+}
+STEP_RULES = {
+    "deadlock-victim": deadlock_victim,
+    "fewer-deadlocks": fewer_deadlocks,
+    "no-next-key-locks": reads_no_next_key,
+    "no-index-locks": meets_row_instead_of_entry,
+    "rejected-key-rows": skips_no_rejected_row,
     "failed-partition-scan": failed_partition_scan,
     "ddl-without-effect": ddl_without_effect,
     "ddl-waits-first": ddl_waits_first,
     "ddl-first-error": ddl_first_error,
     "ddl-late-reader": ddl_late_reader,
-    "ddl-related-tables": ddl_related_tables,
-    "ddl-queue": ddl_queue,
     "prepared-branch": prepared_branch,
-    "read-only-branch": read_only_branch,
-    "escalated-queue": escalated_queue,
     "ddl-snapshot": ddl_snapshot,
     "ddl-moved-column": ddl_moved_column,
     "ddl-functional-index": ddl_functional_index,
-    "wake-order": wake_order,
     "first-error": first_error,
     "dirty-batches": dirty_batches,
 }
+RULES = {*ROW_WAIT_RULES, *METADATA_WAIT_RULES, *STEP_RULES, "wake-order"}
 
+
+def rules_for_waits(divergence, waits):
+    """Yields the names of the rules by which Tessera lacks one of these waits."""
+    for wait in waits:
+        rules = METADATA_WAIT_RULES if wait.mode == "METADATA" else ROW_WAIT_RULES
+        yield from (name for name, applies in rules.items() if applies(divergence, wait))
+
+
+# ---- deadlocks that only Tessera reports ----
 
 def races(divergence):
     """Yields (event number, blocked steps) for each event up to the divergence that woke a statement on MySQL while others
@@ -767,22 +743,25 @@ def is_deadlock_of_timing(divergence):
     if has_cycle({(case.steps[wait.step].connection, wait.holder) for wait in divergence.waits if wait.mode != "METADATA"
                   and wait.step in divergence.mysql.blocked_after(at + 1) and wait.holder != case.steps[wait.step].connection}):
         return "deadlock-victim"
-    earlier = dataclasses.replace(divergence, has_own_waits=False)
-    for name in "ddl-queue", "no-next-key-locks", "no-index-locks", "rejected-key-rows":
-        if RULES[name](earlier):
+    victims = {number for number, outcome in divergence.actual.items() if outcome == DEADLOCK}
+    earlier = [wait for wait in divergence.waits
+               if wait.step in divergence.blocked and victims <= {wait.step} | dependents_of(divergence, {wait.step})]
+    for name in rules_for_waits(divergence, earlier):
+        if name in ("ddl-queue", "no-next-key-locks", "no-index-locks", "rejected-key-rows"):
             return name
     # Upserts of one key queue at a gap lock on MySQL, and they must queue on Tessera too. So a wait for a gap lock is
     # not enough. MySQL has to show the deadlock when one statement of the gap lock's holder is left out.
-    holders = {wait.holder for wait in earlier.waits}
+    gap_waits = [wait for wait in earlier if no_gap_locks(divergence, wait)]
+    holders = {wait.holder for wait in gap_waits}
     sent = [event.step for event in divergence.mysql.events[:at + 1]]
     causes = [number for number in sent if case.steps[number].connection in holders and not case.steps[number].is_control]
-    if no_gap_locks(earlier) and any(divergence.deadlocks_on_mysql([i for i in sent if i != cause]) for cause in causes):
+    if any(divergence.deadlocks_on_mysql([i for i in sent if i != cause]) for cause in causes):
         return "no-gap-locks"
-    tables = sorted({wait.table for wait in earlier.waits if "INSERT_INTENTION" in wait.mode})
-    if no_gap_locks(earlier) and any(deadlocks_without_gaps(divergence, cause, table) for cause in causes for table in tables):
+    tables = sorted({wait.table for wait in gap_waits})
+    if any(deadlocks_without_gaps(divergence, cause, table) for cause in causes for table in tables):
         return "no-gap-locks"
-    inserts = sorted({wait.step for wait in earlier.waits if "INSERT_INTENTION" in wait.mode})
-    if no_gap_locks(earlier) and any(deadlocks_at_later_row(divergence, number) for number in inserts):
+    inserts = sorted({wait.step for wait in gap_waits})
+    if any(deadlocks_at_later_row(divergence, number) for number in inserts):
         return "no-gap-locks"
     blocked = divergence.mysql.blocked_after(at)
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
@@ -793,10 +772,12 @@ def is_deadlock_of_timing(divergence):
     return "wake-order" if deadlocks_in_other_wake_order(divergence) else None
 
 
+# ---- the decision ----
+
 def has_dirty_source(case, mysql):
-    """Returns whether a statement under READ UNCOMMITTED has written values that it read while another statement was
+    """Returns whether a statement under READ UNCOMMITTED has written values that it read while it or another statement was
     blocked. The final rows may then differ by the rule dirty-batches."""
-    steps = (case.steps[event.step] for at, event in enumerate(mysql.events) if mysql.blocked_after(at))
+    steps = (case.steps[event.step] for at, event in enumerate(mysql.events) if mysql.blocked_after(at) or mysql.blocked_after(at + 1))
     return case.level == "READ UNCOMMITTED" and any("SELECT" in step.statement[1:] or step.statement.startswith(
         ("INSERT INTO c", "REPLACE INTO c", "DELETE")) and "TRIGGER" in "".join(case.schema) for step in steps)
 
@@ -819,9 +800,49 @@ def rule_for_final_rows(case, mysql, tessera, play_on_mysql):
     return None
 
 
+def dependents_of(divergence, causes):
+    """Returns the running steps that may wait for one of `causes`, directly or through other running steps."""
+    found = set()
+    while more := {number for number in divergence.running - found if any(divergence.depends_on(number, other) for other in causes | found)}:
+        found |= more
+    return found
+
+
+def is_needed(divergence, wait):
+    """Returns whether the wait is for a row that the waiter needs and that the holder has locked on Tessera too."""
+    key = wait.record.split(", ")[-1]
+    rows = divergence.rows_wanted[wait.step] & divergence.history.rows_locked(divergence.at, wait.holder)
+    return "INSERT_INTENTION" not in wait.mode and key.isdigit() and (wait.table, int(key)) in rows
+
+
+def own_rule(divergence, number):
+    """Returns the name of the rule that concerns this differing step itself, or None."""
+    if divergence.case.steps[number].is_control:
+        return None
+    if overtaking_waits(divergence, number):
+        return next((name for name in ("ddl-without-effect", "ddl-late-reader") if STEP_RULES[name](divergence, number)), None)
+    # Without a wait, a statement ends earlier or reads the rows at another time. That does not explain why it ends later.
+    waits = divergence.last_waits_of(number) if number in divergence.early else []
+    if number in divergence.wrong:
+        waits = [wait for wait in divergence.waits_of(number) if not is_needed(divergence, wait)]
+    names = (name for name, applies in STEP_RULES.items() if applies(divergence, number))
+    return next(itertools.chain(names, rules_for_waits(divergence, waits)), None)
+
+
 def rule_for(divergence):
-    """Returns the name of the rule that excuses the divergence, or None. A deadlock that only Tessera reports has to
-    meet the stricter conditions of is_deadlock_of_timing."""
+    """Returns the name of a rule if every step that differs has an excuse, and otherwise None."""
+    rules = {number: name for number in sorted(divergence.steps) if (name := own_rule(divergence, number))}
     if divergence.kind == "deadlock only on Tessera":
-        return is_deadlock_of_timing(divergence)
-    return next((name for name, applies in RULES.items() if applies(divergence)), None)
+        if not (name := is_deadlock_of_timing(divergence)):
+            return None
+        rules = {number: name for number in divergence.steps if number in rules or divergence.actual.get(number) == DEADLOCK}
+    rest = divergence.steps - rules.keys()
+    if any(overtaking_waits(divergence, number) for number in rest):
+        return None
+    for number in sorted(divergence.running - rules.keys()) if rest else ():
+        if name := next(rules_for_waits(divergence, divergence.waits_of(number)), None):
+            rules[number] = name  # The statement may have got further on Tessera, although its outcome does not show it.
+    for number in [number for number in rest if wake_order(divergence, number)]:
+        rules.setdefault(number, "wake-order")
+        rest.remove(number)
+    return next(iter(rules.values()), None) if not rest or rest <= dependents_of(divergence, rules.keys()) else None

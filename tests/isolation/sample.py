@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Records and checks the sample: cases with MySQL's traces, which let the default test run work without MySQL.
 
-Without options, this program records sample.txt again, which is needed only after a change to the generator. After
-fixing a difference, pass the saved output of run.py to --add, which appends its cases to regressions.txt.
+Without options, this program records sample.txt and excused.txt again, which is needed only after a change to the
+generator. After fixing a difference, pass the saved output of run.py to --add, which appends its cases to
+regressions.txt.
 """
 import argparse
 import contextlib
@@ -18,6 +19,7 @@ from servers import MySQL, Tessera
 
 PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sample.txt")
 REGRESSIONS_PATH = os.path.join(os.path.dirname(PATH), "regressions.txt")
+EXCUSED_PATH = os.path.join(os.path.dirname(PATH), "excused.txt")
 HEADER = "# Cases and the traces that MySQL 8.4.2 gave for them. sample.py wrote this file; case.py describes the format.\n"
 
 
@@ -68,6 +70,14 @@ def record(mysql, servers, cases, keeps):
                 yield f"\n{verdict.case.text()}\n{verdict.mysql.text()}\n"
 
 
+def record_excused(tessera):
+    """Records Tessera's traces that need a rule. The test of the comparison corrupts these, because live traces depend on races."""
+    verdicts = (check(tessera, case, recorded) for case, recorded in load())
+    with open(EXCUSED_PATH, "w") as file:
+        file.write("# Tessera's traces of the recorded cases in which a rule excuses a difference. sample.py wrote this file.\n")
+        file.writelines(f"\n{verdict.case.text()}\n{verdict.tessera.text()}\n" for verdict in verdicts if verdict.rule)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--kilobytes", type=int, default=300, help="size of the generated part of the sample (300)")
@@ -84,8 +94,9 @@ def main():
         text, recorded = HEADER, record(mysql, servers, generated_cases(), is_worth_keeping)
         while len(text) < options.kilobytes * 1000:
             text += next(recorded)
-    with open(PATH, "w") as file:
-        file.write(text)
+        with open(PATH, "w") as file:
+            file.write(text)
+        record_excused(servers[-1])
 
 
 if __name__ == "__main__":

@@ -1,33 +1,18 @@
 """The test's connections to MySQL and to Tessera, and the queries that tell whether statements are blocked."""
 import contextlib
-import hashlib
 import os
 import select
 import time
 import zlib
 
-from case import Wait
+from case import GENERATED_ID_FIRST, Wait, rows_text
 from client import Connection, SqlError
-from generate import GENERATED_ID_FIRST
+from launch import variants
 
 CONNECTIONS = "ABCDE"  # Generated cases use A to D. The rules use E to delay statements.
-ROWS_SHOWN_MAX = 24
 # How long to wait for InnoDB to break a cycle. Its deadlock detector follows only one blocker of each waiter, so it misses
 # some cycles until another lock holder has ended.
 CYCLE_SECONDS = 3
-
-
-def rows_text(rows, is_ordered):
-    """Returns the rows as one string for a trace. AUTO_INCREMENT values become '*', because the two servers may skip
-    different values."""
-    def value_text(value):
-        return "NULL" if value is None else "*" if int(value) >= GENERATED_ID_FIRST else str(int(value))
-
-    texts = ["(" + ",".join(map(value_text, row)) + ")" for row in rows]
-    text = "".join(texts if is_ordered else sorted(texts))
-    if len(texts) > ROWS_SHOWN_MAX:
-        return f"{len(texts)} rows with digest {hashlib.sha256(text.encode()).hexdigest()[:10]}"
-    return text or "no rows"
 
 
 class Server:
@@ -42,6 +27,7 @@ class Server:
         self.monitors = [Connection(port) for port in ports]
         self.monitors[0].query(f"DROP DATABASE IF EXISTS {self.database}; CREATE DATABASE {self.database}; USE {self.database}")
         self.schema = self.level = None
+        self.variants = self.settings = ()
         self.connections = {}
         self.connect()
 
@@ -73,16 +59,29 @@ class Server:
         a server."""
         return sql.replace("'xid", f"'{self.database}")
 
+    def create(self, case):
+        self.monitors[0].query("; ".join([f"DROP DATABASE {self.database}", f"CREATE DATABASE {self.database}", f"USE {self.database}",
+                                          *self.declared(case.schema)]))
+        for sql in case.variants:
+            try:
+                self.monitors[0].query(sql)
+            except SqlError as error:
+                if error.number not in variants.REFUSALS:
+                    raise
+
     def prepare(self, case):
-        if case.schema == self.schema:
-            statements = self.emptying(case.tables)
-        else:
-            statements = [f"DROP DATABASE {self.database}", f"CREATE DATABASE {self.database}", f"USE {self.database}",
-                          *self.declared(case.schema)]
+        emptying = self.emptying(case.tables) if (case.schema, case.variants) == (self.schema, self.variants) else []
         self.schema = None
-        self.monitors[0].query("; ".join([*statements, *case.rows]))
+        if not emptying:
+            self.create(case)
+        self.monitors[0].query("; ".join([*emptying, *case.rows]) or "DO 0")
         if not any(step.is_ddl for step in case.steps):
-            self.schema = case.schema
+            self.schema, self.variants = case.schema, case.variants
+        for name in {step.connection for step in self.settings}:
+            self.connections[name].query(variants.reset_settings())
+        self.settings = case.settings
+        for step in case.settings:
+            self.connections[step.connection].query(step.sql)
         if case.level != self.level:
             for connection in self.connections.values():
                 connection.query(f"SET SESSION TRANSACTION ISOLATION LEVEL {case.level}")
@@ -175,15 +174,13 @@ class Tessera(Server):
         super().__init__(ports)
         self.reports_row_waits = self.shows_a_wait()
 
-    def prepare(self, case):
-        """Gives the tables of a new schema short runs of ids, because each would otherwise be in one shard. The length
-        follows from the schema, so that a case repeats."""
-        if case.schema != self.schema:
-            length = RUN_LENGTHS[zlib.crc32(" ".join(case.schema).encode()) % len(RUN_LENGTHS)]
-            for connection in (self.monitors[0], *self.connections.values()):
-                with contextlib.suppress(SqlError):  # An old build has no runs.
-                    connection.query(f"SET tessera_shard_run_length = {length}")
-        super().prepare(case)
+    def create(self, case):
+        """Gives the tables short runs of ids, because each would otherwise be in one shard. The length follows from the
+        schema, so that a case repeats."""
+        length = RUN_LENGTHS[zlib.crc32(" ".join(case.schema).encode()) % len(RUN_LENGTHS)]
+        for connection in (self.monitors[0], *self.connections.values()):
+            connection.query(f"SET tessera_shard_run_length = {length}")
+        super().create(case)
 
     def declared(self, schema):
         """Makes the index `k` GLOBAL in half of the schemas, which must not change any lock."""

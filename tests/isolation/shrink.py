@@ -34,6 +34,10 @@ def simpler_steps(case):
 
 
 def simpler_schema(case):
+    for field in "settings", "variants":
+        items = getattr(case, field)
+        for fewer in [()] * (len(items) > 1) + [replaced(items, i) for i in reversed(range(len(items)))]:
+            yield dataclasses.replace(case, **{field: fewer})
     for i, sql in enumerate(case.schema):
         if sql.startswith("CREATE TRIGGER"):
             yield dataclasses.replace(case, schema=replaced(case.schema, i))

@@ -10,9 +10,10 @@ import pytest
 
 from live import ROOT, import_from, wait_until
 
-launch, sample, case_format, compare, player, rules, servers = import_from(
-    "isolation", "launch", "sample", "case", "compare", "player", "rules", "servers")
+launch, sample, case_format, compare, corrupt, player, rules, servers = import_from(
+    "isolation", "launch", "sample", "case", "compare", "corrupt", "player", "rules", "servers")
 RECORDED = sample.load()
+VIOLATED = "the isolation level is violated"
 
 # MySQL makes B wait for A's gap lock, which the rule no-gap-locks excuses.
 EXCUSED = """case excused
@@ -65,8 +66,59 @@ def test_a_rule_excuses_no_lost_update_and_no_deadlock(server):
     lost_update, deadlock = copy.deepcopy(trace), copy.deepcopy(trace)
     lost_update.final_rows["t"] = "(10,1)(15,1)(20,1)"
     deadlock.events[2] = case_format.Event(2, {2: case_format.DEADLOCK})
-    assert compare.judge(server, server, case, recorded, lost_update).fault == "not serializable", "a lost update is accepted"
-    assert compare.judge(server, server, case, recorded, deadlock).fault == "deadlock only on Tessera", "a deadlock is accepted"
+    assert compare.judge(server, server, case, recorded, lost_update).fault == VIOLATED, "a lost update is accepted"
+    assert compare.judge(server, server, case, recorded, deadlock).fault == VIOLATED, "a deadlock is accepted"
+
+
+def history_of(level, script, final_rows):
+    """Returns a case and a trace without waits. Each line of the script is a step with its outcome."""
+    steps, outcomes = zip(*(line.split(" => ") for line in script))
+    (parsed,) = case_format.parse("\n".join([
+        "case written", f"level {level}", "schema CREATE TABLE t (id INT PRIMARY KEY, v INT)", "rows INSERT INTO t VALUES (10, 1)",
+        *steps, *(f"sent {i}|{i}={outcome}" for i, outcome in enumerate(outcomes)), f"final t {final_rows}"]))
+    return parsed
+
+
+@pytest.mark.parametrize("level, visible", [("REPEATABLE READ", [1]), ("READ COMMITTED", [2]), ("READ UNCOMMITTED", [3]), ("SERIALIZABLE", [])])
+def test_the_model_allows_only_the_version_of_the_isolation_level(level, visible):
+    def is_allowed(value):
+        return not compare.History(*history_of(level, [
+            "A: START TRANSACTION WITH CONSISTENT SNAPSHOT => ok 0", "B: UPDATE t SET v = 2 WHERE id = 10 => ok 1", "C: BEGIN => ok 0",
+            "C: UPDATE t SET v = 3 WHERE id = 10 => ok 1", f"A: SELECT v FROM t WHERE id = 10 => ({value})", "C: ROLLBACK => ok 0",
+            "A: COMMIT => ok 0"], "(10,2)")).anomaly
+
+    assert list(filter(is_allowed, (1, 2, 3, 4))) == visible
+
+
+def test_the_model_finds_a_phantom():
+    script = ["A: BEGIN => ok 0", "A: SELECT id FROM t WHERE id > 0 FOR UPDATE => (10)", "B: INSERT INTO t VALUES (15, 1) => ok 1",
+              "A: COMMIT => ok 0"]
+    assert "phantom" in compare.History(*history_of("REPEATABLE READ", script, "(10,1)(15,1)")).anomaly
+    assert not compare.History(*history_of("READ COMMITTED", script, "(10,1)(15,1)")).anomaly
+
+
+def test_a_wait_excuses_no_unrelated_step():
+    text = EXCUSED.replace("A: COMMIT", "A: COMMIT\nC: SELECT v FROM t WHERE id = 20 FOR UPDATE")
+    (case, recorded), = case_format.parse(text.replace("sent 3", "sent 4|4=(1)\nsent 3"))
+    (_, delayed), = case_format.parse(text.replace("sent 3", "sent 4\nsent 3|4=(1)"))
+    assert compare.judge(None, None, case, recorded, delayed).fault == "blocks only on Tessera"
+
+
+@pytest.mark.parametrize("path", [sample.PATH, sample.REGRESSIONS_PATH, sample.EXCUSED_PATH], ids=os.path.basename)
+def test_no_corrupted_trace_passes(path, monkeypatch):
+    # Without MySQL, a variation that a rule asks for shows no deadlock and the usual final rows.
+    recorded = dict(RECORDED)
+    for case, trace in sample.cases_in(path):
+        monkeypatch.setattr(compare, "play", lambda server, variation: case_format.Trace(final_rows=recorded[case].final_rows))
+        assert_corruptions_are_faults(case, recorded[case], trace)
+
+
+def assert_corruptions_are_faults(case, recorded, trace):
+    assert not (anomaly := compare.History(case, trace).anomaly), f"the model rejects the right trace: {anomaly}"
+    for wrong in corrupt.corruptions(case, trace):
+        if (wrong.events, wrong.final_rows) != (recorded.events, recorded.final_rows):
+            verdict = compare.judge(None, None, case, recorded, wrong)
+            assert verdict.fault, verdict.report()
 
 
 def test_every_rule_is_documented():
