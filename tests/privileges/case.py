@@ -81,6 +81,16 @@ def is_error(outcome):
     return outcome.startswith(("error", "login error"))
 
 
+def agree(mysql, tessera):
+    """Returns whether two outcomes count as equal. Tessera's error message may reveal fewer names than MySQL's, but no others."""
+    return mysql == tessera or is_error(mysql) and is_error(tessera) and set(tessera.split()) <= set(mysql.split())
+
+
+def states_may_differ(step, mysql, tessera):
+    """Returns whether the servers may hold different data or grants after these outcomes of the step."""
+    return not agree(mysql, tessera) and (step.runs_event or not step.is_read_only and is_error(mysql) != is_error(tessera))
+
+
 def parse(text):
     """Yields each case with its recorded outcomes."""
     for block in re.split(r"^case ", text, flags=re.MULTILINE)[1:]:

@@ -3,7 +3,7 @@ import dataclasses
 import functools
 
 import experiments
-from case import ENDLESS_EVENT, LOST, Case, is_error
+from case import ENDLESS_EVENT, LOST, Case, agree, states_may_differ
 from rules import DENIALS, Difference, number_of, rule_for
 
 
@@ -31,11 +31,6 @@ def report(difference):
             f"#   MySQL:   {difference.mysql}\n#   Tessera: {difference.tessera}\n")
 
 
-def agree(mysql, tessera):
-    """Returns whether two outcomes count as equal. Tessera's error message may reveal fewer names than MySQL's, but no others."""
-    return mysql == tessera or is_error(mysql) and is_error(tessera) and set(tessera.split()) <= set(mysql.split())
-
-
 def recorded_retries(difference):
     return [retry] if (retry := difference.case.retries.get(difference.at)) else []
 
@@ -61,7 +56,8 @@ def excuse(difference, verdict, retries):
 
 
 def judge(case, mysql, tessera, retries=recorded_retries):
-    """Compares two lists of outcomes step by step, until a difference may have left the two servers in different states.
+    """Compares two lists of outcomes step by step. Tessera's list must end at the first step that may have left the two servers in
+    different states, because nothing could check a later outcome.
 
     retries(difference) yields MySQL's outcomes under the experiments. By default they are those that the case has recorded."""
     verdict = Verdict(case, mysql)
@@ -74,8 +70,12 @@ def judge(case, mysql, tessera, retries=recorded_retries):
             verdict.rules.append(name)
         else:
             verdict.faults.append(difference)
-        if difference.states_may_differ:
-            break
+        if states_may_differ(difference.step, expected, actual):
+            if name and len(tessera) > at + 1:
+                verdict.faults.append(difference)
+            return verdict
+    if len(tessera) < len(mysql) and not verdict.is_server_lost:
+        verdict.faults.append(Difference(case, len(tessera), mysql, LOST))
     return verdict
 
 
@@ -86,8 +86,14 @@ def compare(mysql_server, tessera_server, case):
         mysql = mysql_server.play(case)
     if LOST in mysql:
         raise MySQLLost(f"MySQL was lost in this case:\n{case.text()}")
-    tessera = tessera_server.play(case)
-    verdict = judge(case, mysql, tessera, functools.partial(experiments.retries, mysql_server))
-    if LOST in tessera[verdict.compared_count:]:
-        verdict.faults.append(Difference(case, len(tessera) - 1, mysql, LOST))
-    return verdict
+    return judge(case, mysql, tessera_server.play(case, mysql), functools.partial(experiments.retries, mysql_server))
+
+
+def compare_all(mysql_server, tessera_server, case):
+    """Yields the verdict on the case. If an excused step has ended the comparison, the case is played again without that step,
+    until all its other steps are compared."""
+    while True:
+        yield (verdict := compare(mysql_server, tessera_server, case))
+        if verdict.faults or verdict.compared_count == len(case.steps):
+            return
+        case = dataclasses.replace(case.without_steps({verdict.compared_count - 1}), name=case.name + "'")

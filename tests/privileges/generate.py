@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from actions import ACCOUNTS, DEFINITIONS, METADATA, QUERIES, READS, SESSION_AND_SERVER, WRITES, Action, Need
 from case import ADMIN, DATABASES, RECONNECT, ROLES, SPARE_ACCOUNTS, USERS, Case, Step
+from shared import variants
 
 COLUMN_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "REFERENCES")
 TABLE_PRIVILEGES = (*COLUMN_PRIVILEGES, "DELETE", "CREATE", "DROP", "ALTER", "INDEX", "TRIGGER", "CREATE VIEW", "SHOW VIEW")
@@ -25,6 +26,9 @@ GLOBAL_PRIVILEGES = ("CREATE USER", "CREATE ROLE", "DROP ROLE", "PROCESS", "RELO
 PATTERNS = {"app_1": ("app_1", r"app\_1", "ap%", r"app\_%"), "appx1": ("appx1", "app_1", "a%x1"), "bank": ("bank", "b_nk", "ba%")}
 PASSWORDS = ("", "", "", "", "other", "x" * 300)
 COLUMNS = "(id INT PRIMARY KEY, col_a INT, col_b INT)"
+# The statements put strings in double quotes, events need the real time, and MySQL fails to read APPLICABLE_ROLES with little memory.
+UNFIT_SETTINGS = re.compile("ANSI_QUOTES|timestamp|tmp_table_size")
+VARIANT_SHARE = 0.3  # The share of the tables that get a line of sim/table_variants.def.
 
 
 class Name(NamedTuple):
@@ -48,6 +52,7 @@ def sql_list(values):
 class Generator:
     def __init__(self, seed):
         self.random = random.Random(f"privileges {seed}")
+        self.variety = random.Random(f"variants {seed}")
         self.steps, self.objects, self.grants, self.number = [], [], [], 100
         self.databases = self.random.sample(DATABASES, 2)
         self.with_triggers = []  # The tables that have a trigger.
@@ -77,6 +82,8 @@ class Generator:
             self.objects.append(name)
             base = 10 * len(self.objects)
             self.add(ADMIN, f"CREATE TABLE {name} {COLUMNS}; INSERT INTO {name} VALUES (1, {base + 1}, {base + 2}), (2, {base + 3}, {base + 4})")
+            if self.variety.random() < VARIANT_SHARE:  # A table has only one, because the servers refuse different combinations.
+                self.add(ADMIN, "; ".join(variants.statements_of(self.variety.choice(variants.TABLE_VARIANTS), name, "id", "col_b")))
         return name
 
     def relation(self):
@@ -320,7 +327,10 @@ class Generator:
         weights = {self.stored_object: 12, self.repeated_statement: 4, self.single_statements: 5, self.metadata: 4,
                    self.account_management: 3, self.delegation: 3, self.temporary_table: 3, self.event: 0.5}
         for episode in self.random.choices(list(weights), list(weights.values()), k=self.random.randint(3, 6)):
-            episode(self.pick(*USERS))
+            user = self.pick(*USERS)
+            if settings := [sql for sql in variants.draw_settings(self.variety) if not UNFIT_SETTINGS.search(sql)]:
+                self.add(user, "; ".join(settings))
+            episode(user)
         self.audit()
         return tuple(self.steps)
 

@@ -2,7 +2,8 @@
 import re
 import time
 
-from case import ADMIN, DATABASES, ENDLESS_EVENT, LOST, NO_ROWS, NO_SUCH_TABLE, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS, SPARE_DATABASE, USERS
+from case import (ADMIN, DATABASES, ENDLESS_EVENT, LOST, NO_ROWS, NO_SUCH_TABLE, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS,
+                  SPARE_DATABASE, USERS, states_may_differ)
 from shared import Connection, SqlError
 
 EVENT_SECONDS_MAX = 60
@@ -50,8 +51,9 @@ class Server:
                         + f"DROP USER IF EXISTS {', '.join(USERS + ROLES + SPARE_ACCOUNTS)}; "
                         + f"ALTER USER {ADMIN} IDENTIFIED BY ''")  # An INVOKER procedure may have set it.
 
-    def play(self, case):
-        """Returns an outcome for each step. The list ends early with LOST if the server closes a connection or hangs."""
+    def play(self, case, expected=None):
+        """Returns an outcome for each step. The list ends early with LOST if the server closes a connection or hangs.
+        With MySQL's outcomes in `expected`, it also ends after a step that may have left the servers in different states."""
         try:
             self.reset()
         except SqlError as error:
@@ -59,8 +61,10 @@ class Server:
         self.case = case
         outcomes = []
         try:
-            for step in case.steps:
+            for at, step in enumerate(case.steps):
                 outcomes.append(self.play_step(step))
+                if expected and states_may_differ(step, expected[at], outcomes[at]):
+                    break
         except OSError:
             outcomes.append(LOST)
         return outcomes

@@ -2,11 +2,12 @@
 
 Each rule has a row with its name in docs/reference/mysql-privileges.md. Only the last four rules excuse a statement that Tessera
 runs and MySQL refuses. Every other difference in which Tessera allows more needs an experiment (experiments.py).
+No rule excuses an error that the step gives no cause for, or a value that occurs nowhere in the case.
 """
 import dataclasses
 import re
 
-from case import ADMIN, NO_ROWS, OK, Case, is_error
+from case import ADMIN, DATABASES, NO_ROWS, NO_SUCH_TABLE, OBJECT_NAME, OK, Case, is_error
 
 # MySQL's error numbers.
 DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED = 1044, 1045, 1142, 1143, 1227, 1370
@@ -15,6 +16,28 @@ NO_SUCH_DATABASE, CANNOT_REOPEN, NOT_UPDATABLE, NO_SUCH_ROUTINE, NO_EXPLAIN, VIE
 NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, TEMPORARY_IN_VIEW, ACCOUNT_FAULT = 1066, 1147, 1347, 1352, 1396
 SUBQUERY_READS_TARGET, VIEW_READS_TARGET = 1093, 1443
 UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # Each of these errors gives a reason why a view cannot be changed.
+
+# The errors that a rule may excuse. Each needs a statement that matches its pattern.
+TABLE, VIEW, ROUTINE = r"\b[tv]\d\b|\b(mysql|performance_schema|sys)\.", r"\bv\d\b", r"\b[fp]\d\b"
+ACCOUNT = r"\b(GRANTS?|REVOKE|USER|ROLE|PASSWORD|DEFINER)\b"
+CAUSES = {
+    DATABASE_DENIED: rf"{ACCOUNT}|\b(USE|SHOW|LOCK|DATABASE|EVENT|TEMPORARY|FUNCTION|PROCEDURE|information_schema)\b",
+    ACCOUNT_DENIED: rf"{ACCOUNT}|{VIEW}|FILE\b",
+    TABLE_DENIED: rf"{TABLE}|{ACCOUNT}|TRIGGER",
+    COLUMN_DENIED: TABLE,
+    NEEDS_PRIVILEGE: rf"{ACCOUNT}|FILE\b|\b(SHOW|FLUSH|KILL|GLOBAL|PERSIST|SESSION|XA|VIEW|TRIGGER|FUNCTION|PROCEDURE|EVENT|\w+_schema)\b|^SET",
+    NO_SUCH_TABLE: TABLE,
+    NO_SUCH_DATABASE: r"\w\.\w|\b(USE|SHOW|DATABASE)\b",
+    ACCOUNT_FAULT: ACCOUNT,
+    1050: r"\b(CREATE|RENAME) ",  # ER_TABLE_EXISTS_ERROR
+    1054: rf"missing|{VIEW}",  # ER_BAD_FIELD_ERROR
+    1442: r"^CREATE .*(TRIGGER|FUNCTION)",  # ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG
+    1449: r"^CREATE .*(TRIGGER|FUNCTION|PROCEDURE|VIEW)",  # ER_NO_SUCH_USER
+    CANNOT_REOPEN: TABLE,
+    WRONG_OBJECT: rf"{VIEW}|VIEW",
+    **dict.fromkeys((ROUTINE_DENIED, NO_SUCH_ROUTINE), ROUTINE),
+    **dict.fromkeys((VIEW_INVALID, NO_EXPLAIN, TEMPORARY_IN_VIEW, SUBQUERY_READS_TARGET, VIEW_READS_TARGET, *UNWRITABLE), VIEW),
+}
 
 
 @dataclasses.dataclass
@@ -64,15 +87,30 @@ class Difference:
         return f"{statement}: {summary(self.mysql)} on MySQL, {summary(self.tessera)} on Tessera"
 
     @property
-    def is_stricter(self):
-        """Whether Tessera refused the statement, counted no rows, or showed only some of MySQL's rows."""
-        shows_fewer = self.tessera != OK and rows_of(self.tessera) < rows_of(self.mysql)
-        return is_error(self.tessera) or self.tessera in (NO_ROWS, "rows 0") or shows_fewer
+    def statements(self):
+        """The step's SQL, and the definitions of the views, routines, triggers and prepared statements that it may reach."""
+        reached = [self.step.sql]
+        earlier = [step.sql for step, outcome in zip(self.case.steps[:self.at], self.history) if outcome == OK]
+        for sql in reached:
+            names = "|".join([*OBJECT_NAME.findall(sql), "no name"])
+            definition = rf"(CREATE|ALTER) .*?(VIEW|FUNCTION|PROCEDURE|TRIGGER \S+ \w+ \w+ ON) \w+\.({names})\b|.*RENAME .*TO \w+\.({names})\b"
+            reached += [other for other in earlier if other not in reached and re.match(definition + "|PREPARE" * ("EXECUTE s" in sql), other)]
+        return reached
 
     @property
-    def states_may_differ(self):
-        """Whether the servers may hold different data or grants after this step."""
-        return self.step.runs_event or not self.step.is_read_only and is_error(self.mysql) != is_error(self.tessera)
+    def is_possible(self):
+        """Whether the step could have Tessera's outcome at all, whatever the privileges are."""
+        if self.tessera.startswith("login"):
+            return self.tessera == f"login error {ACCOUNT_DENIED}"
+        if not is_error(self.tessera):
+            known = re.findall(r"\w+", " ".join([*(step.sql for step in self.case.steps), *self.history, "ok no rows NULL NONE 0"]))
+            return set(re.findall(r"\w+", self.tessera)) <= set(known)
+        number, statements = number_of(self.tessera), self.statements
+        if number in DENIALS and self.step.account == ADMIN and len(statements) == 1 and number_of(self.mysql) not in DENIALS:
+            return False
+        if not names_of(self.tessera) <= {*names_of(self.mysql), *OBJECT_NAME.findall(" ".join(statements)), "col_a", "col_b"}:
+            return False
+        return number == number_of(self.mysql) or number in CAUSES and any(re.search(CAUSES[number], sql) for sql in statements)
 
 
 def number_of(outcome):
@@ -89,9 +127,19 @@ def rows_of(outcome):
 
 
 def dropped_account(difference):
-    """The step's account was dropped or renamed earlier in the case, and Tessera allows its session less than MySQL does."""
-    has_lost_roles = "CURRENT_ROLE" in difference.step.sql and difference.tessera == difference.mysql.split("|")[0] + "|NONE"
-    return (difference.is_stricter or has_lost_roles) and difference.follows(rf"(DROP USER|DROP ROLE|RENAME USER) {difference.step.account}\b")
+    """The step's account was dropped or renamed earlier in the case, and Tessera treats its session as one without privileges."""
+    tessera, sql = difference.tessera, difference.step.sql
+    if not difference.follows(rf"(DROP USER|DROP ROLE|RENAME USER) {difference.step.account}\b"):
+        return False
+    if "login" in tessera or "login" in difference.mysql:
+        return "login" in tessera and "login" in difference.mysql
+    if is_error(tessera):
+        return number_of(tessera) in (*DENIALS, VIEW_INVALID, NO_EXPLAIN) or sql.startswith("SHOW") and number_of(tessera) == NO_SUCH_ROUTINE
+    if "CURRENT_ROLE" in sql:
+        return tessera == difference.mysql.split("|")[0] + "|NONE"
+    shows_no_object = not OBJECT_NAME.search(tessera) and not any(name in tessera for name in DATABASES)
+    shows_fewer = tessera == "rows 0" and "COUNT(" in sql or tessera != OK and rows_of(tessera) < rows_of(difference.mysql)
+    return bool(re.search(r"^SHOW|_schema\.", sql)) and shows_no_object and shows_fewer
 
 
 def both_refuse(difference):
@@ -210,7 +258,7 @@ def temporary_tables(difference):
     if mysql == tessera == CANNOT_REOPEN:
         return True
     return (mysql == TABLE_DENIED and tessera in (WRONG_OBJECT, TEMPORARY_IN_VIEW) and is_on_own_table(r"(?:CREATE|ALTER) .*VIEW ")
-            or mysql is None and is_on_own_table(r"SHOW COLUMNS FROM (\S+)")
+            or mysql is None and tessera is None and rows_of(difference.mysql) < rows_of(difference.tessera) and is_on_own_table(r"SHOW COLUMNS FROM (\S+)")
             or mysql == CANNOT_REOPEN and difference.may_run_others and difference.follows("^CREATE TEMPORARY", difference.step.account)
             or mysql == NO_SUCH_DATABASE and is_on_own_table(r"ALTER TABLE (\S+)")
             or mysql == NAMED_TWICE and is_on_own_table(r"CREATE TABLE (\S+) LIKE \1"))
@@ -227,7 +275,7 @@ def grant_on_invalid_view(difference):
     """GRANT names columns of a view whose definer may not read the view's tables. Such a grant allows nothing while that lasts."""
     mysql = number_of(difference.mysql)
     is_invalid = mysql == VIEW_INVALID or mysql == COLUMN_DENIED and difference.step.account == ADMIN
-    return is_invalid and re.match(r"GRANT \w+ \(\S+ ON \w+\.v", difference.step.sql)
+    return is_invalid and (difference.tessera == OK or difference.is_refused_with(*DENIALS)) and re.match(r"GRANT \w+ \(\S+ ON \w+\.v", difference.step.sql)
 
 
 RULES = {
@@ -251,4 +299,4 @@ RULES = {
 
 def rule_for(difference):
     """Returns the name of the rule that excuses the difference, or None."""
-    return next((name for name, applies in RULES.items() if applies(difference)), None)
+    return next((name for name, applies in RULES.items() if applies(difference) and difference.is_possible), None)

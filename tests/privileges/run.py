@@ -7,7 +7,7 @@ import sys
 import time
 
 from case import parse
-from compare import MySQLLost, compare, report
+from compare import MySQLLost, compare, compare_all, report
 from generate import generate
 from player import MySQL, Server
 from shared import DEPLOYMENTS, launch
@@ -44,10 +44,8 @@ def cases_for(options, seeds, seconds):
 def run_cases(options, mysql, tessera, cases, tally):
     """Counts passed cases, failed cases, compared steps and uses of each rule in `tally`. Stops early if a daemon dies."""
     kinds = set()
-    for case in cases:
-        if options.only and options.only not in case.text():
-            continue
-        verdict = compare(mysql, tessera, case)
+    chosen = (case for case in cases if not options.only or options.only in case.text())
+    for verdict in (verdict for case in chosen for verdict in compare_all(mysql, tessera, case)):
         tally.update(["failed" if verdict.faults else "passed", *verdict.rules], steps=verdict.compared_count)
         for fault in verdict.faults:
             if fault.kind not in kinds:

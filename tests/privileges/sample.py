@@ -9,7 +9,7 @@ import itertools
 import os
 
 from case import parse
-from compare import compare, judge
+from compare import compare_all, judge
 from generate import generate
 from player import MySQL, Server
 from shared import DEPLOYMENTS, launch
@@ -25,15 +25,15 @@ def load(path):
 
 
 def check(tessera, case, recorded):
-    return judge(case, recorded, tessera.play(case))
+    return judge(case, recorded, tessera.play(case, recorded))
 
 
 def record(mysql, servers, byte_count):
     """Returns the text of a new sample. A case on which Tessera fails is reported and left out, because run.py still finds it."""
-    text, seeds = HEADER, itertools.count()
+    text, verdicts = HEADER, (verdict for seed in itertools.count() for verdict in compare_all(mysql, servers[0], generate(seed)))
     while len(text) < byte_count:
-        verdict = compare(mysql, servers[0], generate(next(seeds)))
-        case, recorded = verdict.case, verdict.mysql
+        verdict = next(verdicts)
+        case, recorded = verdict.case.first_steps(verdict.compared_count), verdict.mysql[:verdict.compared_count]
         if faults := [fault for server in servers for fault in check(server, case, recorded).faults]:
             print(f"left out {case.name}: {faults[0].kind}", flush=True)
         else:

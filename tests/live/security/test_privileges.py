@@ -39,11 +39,38 @@ def test_wrong_outcomes_are_faults():
 
 def test_only_harmless_errors_are_excused():
     (case, _), = parse("case refused\nann: DELETE FROM bank.v1")
-    for mysql, tessera, is_fault in (("1143", "1142", False), ("1050", "1146", False), ("1146", "1142", False), ("1356", "1288", False),
+    for mysql, tessera, is_fault in (("1143", "1142", False), ("1050", "1146", False), ("1050", "1064", True),
+                                     ("1142", "1370", True), ("1142", "1227", True), ("1146", "1142", False), ("1356", "1288", False),
                                      ("1142", "1146", True), ("1142", "1288", True), ("1142", "1356", True), ("1356", "1146", True),
                                      ("1142", "1143 col_a", True), ("1146", "1054 col_a", True)):
         verdict = judge(case, [f"error {mysql}"], [f"error {tessera}"])
         assert bool(verdict.faults) == is_fault, f"error {tessera} where MySQL gives {mysql}"
+
+
+def wrong_outcomes(step, outcome):
+    """Yields outcomes that no rule describes: errors without a cause, leaked names, a success instead of an error, and wrong rows."""
+    yield from (case_format.LOST, "error 1062", "error 1064", "error 1213", "error 1142 t0", "rows 424242", case_format.NO_ROWS, OK)
+    if step.account == case_format.ADMIN and not case_format.is_error(outcome):
+        yield from ("error 1142", "error 1227", "error 1146")
+    if outcome.startswith("rows "):
+        rows = outcome[5:].split(" ; ")
+        for wrong in filter(None, (rows[1:], rows[:-1], [*rows, rows[-1]], [*rows, "424242"], [*rows[:-1], rows[-1] + "42"])):
+            yield "rows " + " ; ".join(wrong)
+
+
+def assert_corruptions_are_faults(case, recorded, outcomes):
+    assert judge(case, recorded, outcomes[:-1]).faults, "a missing outcome is accepted"
+    for at, (step, outcome) in enumerate(zip(case.steps, outcomes)):
+        right = [outcome, recorded[at], *case.retries.get(at, ())]
+        for wrong in (wrong for wrong in wrong_outcomes(step, outcome) if not any(case_format.agree(one, wrong) for one in right)):
+            later = [] if case_format.states_may_differ(step, recorded[at], wrong) else outcomes[at + 1:]
+            assert judge(case, recorded, [*outcomes[:at], wrong, *later]).faults, f"{step} may give {wrong} instead of {outcome}"
+
+
+def test_no_outcome_is_accepted_unchecked():
+    (case, recorded), = parse("case parted\nadmin: DROP USER ann\nann: DELETE FROM bank.t1\nadmin: SELECT * FROM bank.t1\n= no rows")
+    assert not judge(case, recorded, [OK, "error 1142"]).faults, "the comparison must end where the states differ"
+    assert judge(case, recorded, [OK, "error 1142", "rows 424242"]).faults, "an outcome after that step is accepted"
 
 
 def test_an_experiment_excuses_only_its_own_outcome():
@@ -78,5 +105,8 @@ def server(request):
 
 @pytest.mark.parametrize("case, outcomes", RECORDED, ids=[case.name for case, _ in RECORDED])
 def test_recorded_case(server, case, outcomes):
-    faults = sample.check(server, case, outcomes).faults
+    played = server.play(case, outcomes)
+    faults = judge(case, outcomes, played).faults
     assert not faults, compare.report(faults[0])
+    if len(server.ports) == 1:  # The other deployment has the same outcomes.
+        assert_corruptions_are_faults(case, outcomes, played)
