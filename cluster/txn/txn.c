@@ -730,6 +730,19 @@ void txn_committed_with_write(struct txn *txn, uint64_t since_us) {
     histogram_add(&txn->cluster->with_write_commits, txn->waiter->now_us - since_us);
 }
 
+/* Releases the locks of an XA branch that has changed no row, as MySQL does at XA PREPARE (X13).
+ * It commits the reads, because only a commit proves that no shard has lost their locks (X1). */
+static void txn_end_branch_reads(struct txn *txn) {
+    if (txn->phase != TXN_PHASE_OPEN || txn->rows_written > 0 || !txn_has_locks(txn)) return;
+    txn_leave_unused_shards(txn);
+    struct committer_result result = {.waiter = txn->waiter};
+    committer_commit(txn, &result);
+    enum status status = txn_await(txn, &result);
+    txn->watermark_entry.number = 0;
+    if (status == STATUS_OK) status = txn_enter_branch(txn, txn->branch);
+    if (status != STATUS_OK) txn_abandon(txn);
+}
+
 enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
 static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *session_floor_out) {
     enum status status = STATUS_OK;
@@ -738,6 +751,7 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
      * outdated schema, so it must abort (V5). */
     if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn);
     expiry_validate(txn);
+    if (how == FINISH_PREPARE) txn_end_branch_reads(txn);
     if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;
     if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
     if (txn->shard_count > 0) txn_leave_unused_shards(txn);
@@ -767,25 +781,10 @@ enum status txn_commit(struct txn *txn, uint64_t *session_floor_out) {
     return txn_finish(txn, FINISH_COMMIT, session_floor_out);
 }
 
-/* Releases the locks of an XA branch that has changed no row, as MySQL does at XA PREPARE (X13).
- * It commits the reads, because only a commit proves that no shard has lost their locks (X1). */
-static void txn_end_branch_reads(struct txn *txn) {
-    if (txn->phase != TXN_PHASE_OPEN || txn->rows_written > 0 || !txn_has_locks(txn)) return;
-    if (txn->incarnation != txn->cluster->incarnation) return; /* txn_finish aborts it (V5). */
-    txn_leave_unused_shards(txn);
-    struct committer_result result = {.waiter = txn->waiter};
-    committer_commit(txn, &result);
-    enum status status = txn_await(txn, &result);
-    txn->watermark_entry.number = 0;
-    if (status == STATUS_OK) status = txn_enter_branch(txn, txn->branch);
-    if (status != STATUS_OK) txn_abandon(txn);
-}
-
 enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_floor_out) {
     CHECK(txn->branch.size > 0);
     CHECK(owner.size <= BRANCH_OWNER_BYTES_MAX);
     txn->branch_owner = arena_copy(&txn->txn_arena, owner);
-    txn_end_branch_reads(txn);
     return txn_finish(txn, FINISH_PREPARE, session_floor_out);
 }
 
