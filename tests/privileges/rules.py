@@ -106,7 +106,8 @@ class Difference:
             known = re.findall(r"\w+", " ".join([*(step.sql for step in self.case.steps), *self.history, "ok no rows NULL NONE 0"]))
             return set(re.findall(r"\w+", self.tessera)) <= set(known)
         number, statements = number_of(self.tessera), self.statements
-        if number in DENIALS and self.step.account == ADMIN and len(statements) == 1 and number_of(self.mysql) not in DENIALS:
+        has_definer = len(statements) > 1 and not self.step.sql.startswith(("GRANT", "REVOKE"))
+        if number in DENIALS and self.step.account == ADMIN and not has_definer and number_of(self.mysql) not in DENIALS:
             return False
         if not names_of(self.tessera) <= {*names_of(self.mysql), *OBJECT_NAME.findall(" ".join(statements)), "col_a", "col_b"}:
             return False
