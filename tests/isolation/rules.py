@@ -520,6 +520,19 @@ def failed_partition_scan(divergence, number):
         outcome_on_mysql(divergence, lambda sql: sql.partition(" PARTITION BY ")[0]) is None)
 
 
+def expiring_conflict(divergence, number):
+    """In a table with a time to live, a duplicate or a RESTRICT child counts only while it is alive, so Tessera locks its row.
+    The step must have met such a conflict, or need a row of a transaction that has. As proof, Tessera must behave like MySQL
+    without the time to live."""
+    case, at = divergence.case, divergence.at
+    lasting = dataclasses.replace(case, variants=tuple(sql for sql in case.variants if "TTL=" not in sql))
+    conflicts = [other for event in divergence.mysql.events[:at + 1] for other, outcome in event.outcomes.items()
+                 if outcome in ("error 1062", "error 1451") or "INSERT IGNORE" in case.steps[other].statement]
+    return lasting != case and number in divergence.late and any(
+        other == number or divergence.rows_wanted[number] & divergence.history.rows_held(at, case.steps[other].connection)
+        for other in conflicts) and divergence.play_on_tessera(lasting).events[:at + 1] == divergence.mysql.events[:at + 1]
+
+
 def ddl_snapshot(divergence, number):
     """After DDL has rebuilt a table, MySQL fails every use of the table by a transaction with an older snapshot,
     with ER_TABLE_DEF_CHANGED (1412). Tessera fails only the statements that would read from that snapshot."""
@@ -594,6 +607,7 @@ STEP_RULES = {
     "ddl-functional-index": ddl_functional_index,
     "first-error": first_error,
     "dirty-batches": dirty_batches,
+    "expiring-conflict": expiring_conflict,
 }
 RULES = {*ROW_WAIT_RULES, *METADATA_WAIT_RULES, *STEP_RULES, "wake-order"}
 
