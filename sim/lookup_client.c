@@ -93,17 +93,22 @@ static bool compare_with_scan(struct sql_client_answer *answer) {
     struct sql_client *client = answer->sql_client;
     const char *column = some_column(client);
     const uint32_t key = some_number(client, 1, KEY_END - 3);
-    int64_t found[2][3];
+    int64_t found[2][4];
     for (uint32_t i = 0; i < ARRAY_COUNT(found); i++) {
         if (!sql_run(answer,
-                     "SELECT COUNT(*), BIT_XOR(id), BIT_XOR(n) FROM badges WHERE %s%s IN "
-                     "(%u, %u, %u)",
+                     "SELECT COUNT(*), BIT_XOR(id), BIT_XOR(n), COUNT(DISTINCT code) "
+                     "FROM badges WHERE %s%s IN (%u, %u, %u)",
                      column, i == 0 ? "" : " + 0", key, key + 1, key + 3))
             return false;
         memcpy(found[i], answer->numbers, sizeof found[i]);
     }
     history_of(client)->comparisons++;
-    if (memcmp(found[0], found[1], sizeof found[0]) != 0)
+    /* The transaction may have reused a key of its snapshot. A unique index then gives one row for
+     * each key that the scan finds (SCAN-14). */
+    const int64_t key_count = found[1][3];
+    const bool drops_repeats = strcmp(column, "team") != 0 && found[1][0] > key_count &&
+                               found[0][0] == key_count && found[0][3] == key_count;
+    if (!drops_repeats && memcmp(found[0], found[1], sizeof found[0]) != 0)
         history_violation(history_of(client), FOUND_INDEX,
                           "near %s = %u, a lookup finds %ld rows (ids %ld) and a scan %ld (%ld)",
                           column, key, (long)found[0][0], (long)found[0][1], (long)found[1][0],

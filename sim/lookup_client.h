@@ -8,6 +8,7 @@
  *       lookup finds it, with or without a snapshot or a lock.
  *   (LOOKUP-CLIENT-2) Within a transaction, a lookup returns the same rows as a table scan. That
  *       holds after the transaction's own writes, and at a snapshot that is older than the index.
+ *       Of two rows with one unique key, the lookup returns only one (SCAN-14).
  */
 #ifndef SIM_LOOKUP_CLIENT_H
 #define SIM_LOOKUP_CLIENT_H
