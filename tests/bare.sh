@@ -111,6 +111,7 @@ inside() {
     local result
     # shellcheck disable=SC2016 # the inner shell's
     cache=$cache unshare --mount --pid --fork --kill-child bash -ec '
+        mount --bind "$0" "$0" # Tests that make mounts need a root that is a mount point.
         cd "$0"
         if [ -n "$cache" ]; then mount --bind "$cache" ccache; fi
         mount -t proc proc proc
