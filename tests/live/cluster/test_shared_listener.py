@@ -172,7 +172,7 @@ def test_account_limits_count_across_daemons(cluster):
     try:
         while asked < 100:
             daemon_of(connect(cluster, user="cat", password="c"))
-            asked += 1
+            asked += 2 if pymysql.VERSION >= (1, 1) else 1  # Newer drivers send SET NAMES at the login.
     except pymysql.Error as error:
         assert error.args[0] == 1226, f"one query too many answers {error}"
     assert asked == 12, f"{asked} queries were done in this hour"
