@@ -95,9 +95,24 @@ static int64_t entry_count_after(uint64_t last) {
     return count;
 }
 
+/* Returns the generation of the cluster's own binlog, or 0 if none is running. */
+static uint32_t running_stream(const struct sql_client *reader) {
+    const struct binlog_state *state = cluster_binlog(reader->options.common.cluster);
+    return state != NULL && state->stage == BINLOG_RUNNING ? state->generation : 0;
+}
+
+/* With a binlog, gtid_executed needs a stream node, and a stream that began before the snapshot. */
+static void check_refusal(struct sql_client *reader, const char *refusal, uint32_t stream_before) {
+    const bool is_covered = stream_before != 0 && stream_before == running_stream(reader);
+    if (refusal != NULL && strstr(refusal, is_covered ? "no stream node" : "binary log") == NULL)
+        history_violation(reader->options.common.history, FOUND_REFUSAL, "applier: %s", refusal);
+}
+
 static void check_snapshot(struct sql_client *reader) {
     struct history *history = reader->options.common.history;
     struct sql_client_answer rows = sql_answer_new(reader), gtids = sql_answer_new(reader);
+    const uint32_t stream = running_stream(reader);
+    gtids.judged_error = ER_UNKNOWN_ERROR;
     bool is_whole =
         sql_run(&rows, "START TRANSACTION WITH CONSISTENT SNAPSHOT") &&
         sql_run(&rows, "SELECT MAX(n), COUNT(*), (SELECT MAX(n) FROM followed.counters) "
@@ -110,6 +125,7 @@ static void check_snapshot(struct sql_client *reader) {
                 "SELECT GTID_SUBSET('%s:1-%lu', @@gtid_executed), "
                 "GTID_SUBSET('%s:%lu', @@gtid_executed)",
                 SOURCE_MODEL_UUID, (unsigned long)last, SOURCE_MODEL_UUID, (unsigned long)next);
+    check_refusal(reader, gtids.refusal, stream);
     history->reads += is_whole;
     if (is_whole &&
         (rows.numbers[1] != entry_count_after(last) || rows.numbers[2] != (int64_t)last))

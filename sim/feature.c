@@ -35,7 +35,7 @@ const struct sim_world sim_worlds[] = {
     {"elastic", "elastic"},
     {"binlog", "binlog"},
     {"followed", "binlog expiry keys applier backups"},
-    {"large", "large bucket-clients -workloads"},
+    {"large", "large bucket-clients -workloads -variations"},
     {NULL, NULL},
 };
 
@@ -67,6 +67,7 @@ uint32_t seed_doubled(uint64_t seed, const char *name, uint32_t least, uint32_t 
 enum feature_kind {
     KIND_OPERATOR,
     KIND_WORKLOAD,
+    KIND_VARIATION,
     KIND_FAULT,
     KIND_SCRIPT,
     KIND_TOPOLOGY,
@@ -75,6 +76,7 @@ enum feature_kind {
 
 static const char *const kind_names[] = {[KIND_OPERATOR] = "operators",
                                          [KIND_WORKLOAD] = "workloads",
+                                         [KIND_VARIATION] = "variations",
                                          [KIND_FAULT] = "faults",
                                          [KIND_SCRIPT] = "scripts"};
 
@@ -160,10 +162,9 @@ bool features_draw(uint64_t seed, const char *pins, bool has_out[FEATURE_COUNT])
     return true;
 }
 
-bool features_need_sql(const bool has[FEATURE_COUNT]) {
-    for (uint32_t i = 0; i < FEATURE_COUNT; i++) {
-        const bool only_modifies = i == FEATURE_VARIANTS || i == FEATURE_SETTINGS;
-        if (has[i] && features[i].kind == KIND_WORKLOAD && !only_modifies) return true;
-    }
-    return has[FEATURE_BINLOG] || has[FEATURE_UPGRADES];
+uint32_t features_count_sql(const bool has[FEATURE_COUNT]) {
+    uint32_t count = (uint32_t)has[FEATURE_BINLOG] + has[FEATURE_UPGRADES];
+    for (uint32_t i = 0; i < FEATURE_COUNT; i++)
+        count += has[i] && features[i].kind == KIND_WORKLOAD;
+    return count;
 }

@@ -4,8 +4,8 @@
  * others reach deeper states (A. Groce et al., "Swarm Testing", ISSTA 2012).
  *
  * Pins are words with spaces between them. "name" enables a feature, and "-name" disables it. The
- * words "-operators", "-workloads", "-faults" and "-scripts" keep a seed from drawing further
- * features of that kind.
+ * words "-operators", "-workloads", "-variations", "-faults" and "-scripts" keep a seed from
+ * drawing further features of that kind.
  */
 #ifndef SIM_FEATURE_H
 #define SIM_FEATURE_H
@@ -23,8 +23,8 @@ const char *feature_name(enum feature feature);
 /* Decides which features a seed has. Returns false if the pins contain an unknown word or
  * contradict each other, which does not depend on the seed. */
 MUST_USE bool features_draw(uint64_t seed, const char *pins, bool has_out[FEATURE_COUNT]);
-/* Returns whether any of the features runs SQL clients. */
-bool features_need_sql(const bool has[FEATURE_COUNT]);
+/* Returns how many of the features run SQL clients of their own. */
+uint32_t features_count_sql(const bool has[FEATURE_COUNT]);
 
 struct sim_world {
     const char *name, *pins;

@@ -71,7 +71,9 @@ static const struct {
                                "named-locks link-cuts replicas -faults"},
     [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, "lock-order"},
     [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, "lock-order"},
-    [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, "lock-order replicas"},
+    [FAULT_FORGET_ESCALATION] =
+        {"forget-escalation", FOUND_SHARED_LOCK,
+         "lock-order replicas tiny-steps -two-groups -several-shards -faults"},
     [FAULT_SHOW_HIDDEN] = {"show-hidden", FOUND_ROUTING, "bucket-clients"},
     [FAULT_SERVE_CEDED] = {"serve-ceded", FOUND_STALE, "bucket-clients"},
     [FAULT_CEDE_LOCKED] = {"cede-locked", FOUND_TWICE, "bucket-clients"},
@@ -119,7 +121,8 @@ static const struct {
     [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, "ddl"},
     [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, "columns replicas -faults"},
     [FAULT_IGNORE_UNREACHED] = {"ignore-unreached", FOUND_PARTITION, "partitions -faults"},
-    [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION, "partitions -faults"},
+    [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION,
+                                 "partitions crashes several-shards -faults -two-groups"},
     [FAULT_TRUST_DIRECTORY] = {"trust-directory", FOUND_LOST, "old-copy sync -faults"},
     [FAULT_IGNORE_FLOORS] = {"ignore-floors", FOUND_LOST, "old-copy sync -faults"},
     [FAULT_OVERWRITE_AHEAD] = {"overwrite-ahead", FOUND_IDENTITY, "recent-copy sync -faults"},
@@ -139,7 +142,8 @@ static const struct {
     [FAULT_IGNORE_MOVE] = {"ignore-move", FOUND_MOVE, "controllers several-hosts -faults"},
     [FAULT_SKIP_MARK] = {"skip-mark", FOUND_MOVE, "controllers several-hosts"},
     [FAULT_TRUST_UNSYNCED] = {"trust-unsynced", FOUND_SNAPSHOT, "power"},
-    [FAULT_KEEP_LOST_TAIL] = {"keep-lost-tail", FOUND_ENDED, "power"},
+    [FAULT_KEEP_LOST_TAIL] = {"keep-lost-tail", FOUND_ENDED,
+                              "power crashes host-crashes several-shards -faults"},
     [FAULT_RESTART_FIRST] = {"restart-first", FOUND_LOST, "power crashes -faults"},
     [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, "replicas"},
     [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, "restarts -faults"},
@@ -159,7 +163,8 @@ static const struct {
     [FAULT_IGNORE_QUORUM] = {"ignore-quorum", FOUND_QUORUM, "hosts"},
     [FAULT_RAISE_WHILE_DOWN] = {"raise-while-down", FOUND_LEVEL, "upgrades"},
     [FAULT_ADMIT_OLD_PROGRAM] = {"admit-old-program", FOUND_LEVEL, "upgrades"},
-    [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT, "restarts -faults"},
+    [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT,
+                                    "restarts cached -faults"},
     [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, "restarts -faults"},
     [FAULT_RESTORE_VOIDED] = {"restore-voided", FOUND_HAND_OVER, "restarts -faults"},
     [FAULT_ERASE_UNSERVED] = {"erase-unserved", FOUND_COPIES, "members"},
@@ -534,7 +539,7 @@ static const char usage[] =
     "  --trace         With --seed, print every event to stderr.\n"
     "  --with FEATURES Give every seed these features, and none of those with a \"-\" in front.\n"
     "                  It draws the others, unless their kind is excluded by -operators,\n"
-    "                  -workloads, -faults or -scripts. Example: --with \"binlog xa -scripts\".\n"
+    "                  -workloads, -variations, -faults or -scripts.\n"
     "  --world NAME    Like --with, for the features of this world.\n"
     "  --worlds        Print the names of all worlds and exit.\n"
     "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
@@ -587,7 +592,7 @@ int main(int argc, char **argv) {
         case 'p':
             options.fault = fault_of(optarg);
             options.only = faults[options.fault].found;
-            pins_add(pins, "-operators -workloads -scripts");
+            pins_add(pins, "-operators -workloads -variations -scripts");
             pins_add(pins, faults[options.fault].pins);
             break;
         case 'o': options.only = found_of(optarg); break;

@@ -10,8 +10,8 @@ struct mix_up_counts {
     uint64_t foreign;      /* Directories of another node or cluster that were started. */
 };
 
-/* Makes the mistakes that the seed has drawn. Call it after the random faults have stopped. All processes
- * are running again when it returns. */
+/* Makes the mistakes that the seed has drawn. Call it after the random faults have stopped. All
+ * processes are running again when it returns. */
 void mix_up_run(struct sim_cluster *sim_cluster, uint64_t seed, struct mix_up_counts *counts);
 /* Starts a node from an old copy that nothing reveals. The cluster may stay split, so this must
  * be the last phase of a run. */

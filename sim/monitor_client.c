@@ -66,7 +66,7 @@ static struct seen_wait wait_seen(struct sql_client *client) {
     return seen;
 }
 
-/* `term_sum` is from before the wait. A wait at a primary that fails counts as part of the failover. */
+/* `term_sum` is from before the wait. A wait at a primary that fails counts as failover time. */
 static void check_lock_time(struct sql_client *client, const struct seen_wait *seen,
                             uint64_t term_sum) {
     if (seen->waited_us <= 0) return;

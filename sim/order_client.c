@@ -239,6 +239,7 @@ static void scan_in_branch(struct order_client *client) {
     uint32_t low = (uint32_t)random_below(random, KEY_END / 2);
     struct shared_scan scan = {.span = {low, low + (uint32_t)random_below(random, KEY_END / 2)},
                                .is_by_primary_key = random_chance(random, 0.6)};
+    if (random_chance(random, 0.4)) scan.span.high = KEY_END - 2; /* Its locks may escalate. */
     uint32_t branch = ORDER_BRANCH_FIRST + client->history->branch_count++;
     if (!sql_run(&answer, "XA START '%u', '', %u", branch, branch)) return;
     client->history->watched_branches[client->sql_node] = branch;

@@ -18,7 +18,7 @@
  *       finish its audit in time is a violation.
  *   (RUN-2) With `replicated` durability, processes are killed but never lose power. That mode may
  *       lose commits if all replicas lose power (D5), and the checkers accept no loss. The
- *       exceptions are the feature `power` (sim/power.h), and phase 7, which checks only the dictionary.
+ *       exceptions are `power` (sim/power.h), and phase 7, which checks only the dictionary.
  */
 #include "sim/run.h"
 

@@ -26,7 +26,7 @@ static void draw_topology(struct sim_cluster_options *options) {
     if (has[FEATURE_SEVERAL_SHARDS])
         shards = seed_range(seed, "shards", 2, 2u * options->replica_count);
     if (has[FEATURE_MIGRATIONS]) shards = MAX(shards, 2u);
-    /* The order of locks matters only across shards, and lookups use index tables only with many. */
+    /* Lock order matters only across shards, and lookups use index tables only with many. */
     if (has[FEATURE_LOCK_ORDER]) shards = MAX(shards, 3u);
     if (has[FEATURE_LOOKUPS]) shards = 6 / groups;
     options->shards_per_group = (uint16_t)shards;
@@ -94,7 +94,7 @@ static void draw_fault_rates(struct sim_cluster_options *options) {
 static void draw_workloads(struct sim_cluster_options *options) {
     const uint64_t seed = options->seed;
     const bool *has = options->has;
-    options->client_count = features_need_sql(has) ? 1 : seed_range(seed, "clients", 2, 4);
+    options->client_count = features_count_sql(has) > 0 ? 1 : seed_range(seed, "clients", 2, 4);
     if (has[FEATURE_RESTARTS] && options->client_count > 1) {
         /* A hand-over then often meets transactions that wait for locks. */
         options->client_count = SIM_CLUSTER_CLIENTS_MAX;
@@ -104,9 +104,9 @@ static void draw_workloads(struct sim_cluster_options *options) {
     if (has[FEATURE_SHORT_RUNS]) options->order_run_length = seed_doubled(seed, "run length", 4, 3);
     /* With few rows in a step, faults strike inside scans, and lock reports take several pages. */
     if (has[FEATURE_MONITOR]) options->step_rows = 32;
-    if (has[FEATURE_COLUMNS] || has[FEATURE_BUCKET_CLIENTS])
+    if (has[FEATURE_COLUMNS] || has[FEATURE_BUCKET_CLIENTS] || has[FEATURE_LOCK_ORDER])
         options->step_rows = seed_doubled(seed, "step rows", 8, 2);
-    if (has[FEATURE_LOCK_ORDER]) options->step_rows = seed_doubled(seed, "step rows", 4, 3);
+    if (has[FEATURE_TINY_STEPS]) options->step_rows = 4;
     if (has[FEATURE_COLUMNS] || has[FEATURE_VARIANTS]) {
         options->row_bytes_max = SHORT_ROW_BYTES;
         options->value_part_bytes = seed_doubled(seed, "value parts", 4000, 2);

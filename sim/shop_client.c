@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "cluster/expiry/expiry.h"
 #include "row/table/dictionary_table.h"
 
 #define WRITE_PAUSE_US_MAX   60000

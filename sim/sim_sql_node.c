@@ -68,7 +68,9 @@ static struct sql_client_options sql_client_options(struct sql_node_machine *sql
                                          .is_open = &sql_node->is_open,
                                          .connection_id = first_id + sql_node->sql_client_count};
     CHECK(sql_node->sql_client_count < SQL_CLIENTS_MAX);
-    options.draws_settings = sql_node->node->sim_cluster->options.has[FEATURE_SETTINGS];
+    const bool *has = sql_node->node->sim_cluster->options.has;
+    options.workload_count = features_count_sql(has);
+    options.draws_settings = has[FEATURE_SETTINGS];
     options.common.seed = common->seed * 37 + sql_node->sql_client_count;
     options.common.makes_tables = sql_node->node->index == 0 && place == 0;
     options.common.audits = sql_node->node->index == 0 && place == 0;
@@ -348,7 +350,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
                               const struct workload_options *common) {
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
-    if (!features_need_sql(options->has)) return;
+    if (features_count_sql(options->has) == 0) return;
     sql_node_open_server(sql_node, common);
     sql_client_open_peer_server(
         &sql_node->peer_server,

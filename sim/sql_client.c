@@ -12,6 +12,7 @@
 #include "sim/feature.h"
 
 #define READY_US       200000
+#define SHARING_US     25000
 #define TEXT_MAX       512
 #define SETTING_CHANCE 0.25
 
@@ -77,9 +78,8 @@ static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t
                memmem(message.data, message.size, explained, sizeof explained - 1) == NULL;
     if (number == ER_RECORD_FILE_FULL && names_disk(message)) return frees_tables(answer->text);
     if (number == ER_RECORD_FILE_FULL) return !asks_for_memory(answer->text);
-    if (number == ER_NOT_SUPPORTED_YET) return !answer->may_be_unsupported;
-    return number == ER_PARSE_ERROR || number == ER_ACCESS_DENIED_ERROR ||
-           number == ER_TABLEACCESS_DENIED_ERROR;
+    return number == ER_NOT_SUPPORTED_YET || number == ER_PARSE_ERROR ||
+           number == ER_ACCESS_DENIED_ERROR || number == ER_TABLEACCESS_DENIED_ERROR;
 }
 
 /* Returns whether an error reports the failure of a node. */
@@ -102,6 +102,8 @@ static void answer_error(struct result_sink *sink, uint16_t number, const char *
         history_interruption(history, "error %u %.*s", number, (int)message.size,
                              (const char *)message.data);
     if (!error_is_impossible(answer, number, message)) return;
+    answer->refusal = arena_text(&answer->sql_client->arena, message);
+    if (number == answer->judged_error) return;
     history_violation(history, FOUND_REFUSAL, "sql: error %u %.*s: %.*s", number, (int)message.size,
                       (const char *)message.data, (int)MIN(answer->text.size, (size_t)80),
                       (const char *)answer->text.data);
@@ -128,6 +130,7 @@ bool sql_run_text(struct sql_client_answer *answer, struct slice text) {
     struct sql_client *sql_client = answer->sql_client;
     answer->text = text;
     answer->error = 0;
+    answer->refusal = NULL;
     answer->row_count = 0;
     if (sql_client->session == NULL || session_must_close(sql_client->session)) {
         answer->error = ER_UNKNOWN_COM_ERROR; /* Stands for a lost connection. */
@@ -267,8 +270,9 @@ static void sql_client_run(struct fiber *fiber, void *argument) {
             sql_client->is_busy = false;
             arena_reset(&sql_client->arena);
         }
-        sql_client_sleep(sql_client,
-                         200 + random_below(&sql_client->random, sql_client->options.pause_us_max));
+        const uint64_t pause_us_max = sql_client->options.pause_us_max +
+                                      SHARING_US * (sql_client->options.workload_count - 1);
+        sql_client_sleep(sql_client, 200 + random_below(&sql_client->random, pause_us_max));
     }
 }
 

@@ -30,6 +30,8 @@ struct sql_client_options {
     uint64_t connection_id;
     uint32_t capabilities; /* Those of the client's sessions, such as CLIENT_MULTI_STATEMENTS. */
     uint64_t pause_us_max; /* The longest random sleep between two calls of `turn`. */
+    /* Each further workload lengthens that sleep, so that a mixed seed does not take much longer. */
+    uint32_t workload_count;
     const bool *is_wanted; /* The client works in every phase while this is true. May be NULL. */
     bool draws_settings;   /* Its sessions get a subset of session_settings.def. */
     /* Runs one action of the workload. The session is open when it is called. */
@@ -68,9 +70,12 @@ void sql_client_sleep(struct sql_client *sql_client, uint64_t us);
 struct sql_client_answer {
     struct result_sink sink;
     struct sql_client *sql_client;
-    struct slice text;       /* The statement's SQL text. */
-    uint16_t error;          /* The MySQL error number, or 0 on success. */
-    bool may_be_unsupported; /* The caller expects ER_NOT_SUPPORTED_YET (1235). */
+    struct slice text; /* The statement's SQL text. */
+    uint16_t error;    /* The MySQL error number, or 0 on success. */
+    /* The text of an error that no fault explains, or NULL. Such an error is a violation, unless
+     * the caller has set judged_error to its number in order to judge it itself. */
+    const char *refusal;
+    uint16_t judged_error;
     uint64_t affected, last_insert_id;
     int64_t numbers[SQL_CLIENT_NUMBERS]; /* The last row as integers. SQL NULL becomes 0. */
     uint64_t row_count;

@@ -90,7 +90,7 @@ static void vary_table(struct variant_client *client, const struct varied_table 
     if (progress->variant == ARRAY_COUNT(variants)) return;
     const char *clauses = variants[progress->variant].changes + progress->offset;
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    answer.may_be_unsupported = true;
+    answer.judged_error = ER_NOT_SUPPORTED_YET;
     const bool is_done =
         sql_run_text(&answer, statement_of(table, clauses, &client->sql_client.arena));
     if (!is_done && is_temporary(&answer)) return;
