@@ -107,12 +107,21 @@ static void host_kill(struct members *members, uint32_t host) {
     if (!host_is_needless(members, host)) host_start(members, host);
 }
 
+static void count_known_hosts(struct members *members) {
+    for (uint16_t i = 0; i < options_of(members)->store_count; i++)
+        members->known_count +=
+            host_of(members, i) == members->known_count && seen_by(members)->stores[i].is_listed;
+}
+
 void members_step(struct members *members) {
     const struct sim_cluster_options *options = options_of(members);
     if (options->founder_count == 0 || options->has_host_records || options->has[FEATURE_ELASTIC])
         return;
     uint32_t host = (uint32_t)random_range(&members->random, 1, options->host_count - 1u);
     uint64_t action = random_below(&members->random, 10);
+    /* The controller numbers stream nodes by the hosts that it knows, so these join in order. */
+    count_known_hosts(members);
+    if (options->has[FEATURE_BINLOG]) host = MIN(host, MAX(members->known_count, 1u));
     if ((members->unjoined & BIT(host)) != 0) {
         host_start(members, host);
     } else if (action < 3) {

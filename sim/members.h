@@ -26,6 +26,7 @@ struct members {
     /* Bit sets of hosts: those whose storage nodes are yet to start, those that are kept down, and
      * those that were asked to leave. */
     uint64_t unjoined, dead, asked;
+    uint32_t known_count; /* The controller has listed each of the first so many hosts. */
     uint64_t nonce;
     uint32_t replicas; /* The last number of replicas that was asked for, or 0. */
     struct members_counts counts;
