@@ -216,6 +216,9 @@ void schema_release(struct cluster *cluster, struct schema *schema);
  * controller has declared this daemon dead, it returns NULL until the daemon has registered again
  * and has a current dictionary, because the old one may be outdated (V5). */
 const struct schema *schema_current(const struct cluster *cluster);
+/* Suspends the fiber until schema_current has every change that any daemon had before the call. A
+ * new table can be in use elsewhere before its CREATE returns. This reads from the system shard. */
+MUST_USE enum status schema_catch_up(struct cluster *cluster, struct waiter *waiter);
 uint32_t schema_version(const struct schema *schema);
 /* Returns the table, or NULL if there is none. Names are compared as bytes, as with
  * lower_case_table_names=0. The hidden copy that ALTER TABLE fills is found only by its id. */

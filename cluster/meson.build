@@ -24,6 +24,7 @@ cluster_sources = files(
     'dictionary/ddl.c',
     'dictionary/index_check.c',
     'dictionary/pin.c',
+    'dictionary/reader.c',
     'dictionary/row_count.c',
     'dictionary/schema.c',
     'dictionary/cow_map.c',

@@ -18,14 +18,11 @@
 #include "cluster/kept/lease.h"
 
 #include "cluster/cluster_private.h"
+#include "cluster/dictionary/reader.h"
 #include "cluster/txn/txn.h"
-#include "row/table/dictionary_table.h"
-#include "row/text/collation.h"
 
 /* The value of a table's key begins with its version and its next index id. */
 #define TABLE_VALUE_HEAD_BYTES 8
-/* A read waits this long for the outcome of a prepared transaction (T7). */
-#define KEPT_PREPARE_WAIT_MS 50000
 
 /* ---- leases ---- */
 
@@ -120,64 +117,11 @@ void kept_leases_report(const struct cluster *cluster, struct learned *learned_i
 
 /* ---- the dictionary at a snapshot ---- */
 
-/* Reads the value of a key of the dictionary, which is empty if the key does not exist. */
-static enum status pair_read(struct txn *txn, struct slice name, struct arena *arena,
-                             struct slice *value_out) {
-    const struct table *table = schema_table_decode(
-        txn->cluster->schemas.newest, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
-    CHECK(table != NULL);
-    const struct value named = value_of_string(name, COLLATION_BINARY);
-    struct buffer key = buffer_of(arena), range = buffer_of(arena), value = buffer_of(arena);
-    enum status status = key_of_values(table->index_keys[0], &named, 1, &key);
-    CHECK(status == STATUS_OK);
-    pack_range(&range,
-               &(struct pack_range){RANGE_UPPER_PREFIX, buffer_slice(&key), buffer_slice(&key)});
-    const struct scan_spec spec = {.table = table,
-                                   .position_kind = POSITION_RANGES,
-                                   .positions = buffer_slice(&range),
-                                   .position_count = 1,
-                                   .order = SCAN_INDEX_ORDER};
-    struct scan *scan;
-    struct scan_batch batch;
-    status = scan_open(txn, &spec, arena, &scan);
-    if (status != STATUS_OK) return status;
-    while ((status = scan_next(scan, &batch)) == STATUS_OK) {
-        for (uint32_t i = 0; i < batch.count; i++) {
-            const struct value piece =
-                row_value(table->layout, batch.rows[i].bytes, PAIR_VALUE, arena);
-            buffer_append(&value, value_slice(&piece));
-        }
-    }
-    scan_close(scan);
-    *value_out = buffer_slice(&value);
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
-struct dictionary_state {
-    uint64_t cluster_id;
-    uint32_t version, table_id_end;
-};
-
-static enum status dictionary_state_read(struct txn *txn, struct dictionary_state *state_out) {
-    struct call_arena *call = call_arena_take(txn->cluster);
-    struct slice head = SLICE_EMPTY, counters = SLICE_EMPTY;
-    enum status status = pair_read(txn, SLICE_LITERAL("epoch"), &call->arena, &head);
-    if (status == STATUS_OK)
-        status = pair_read(txn, SLICE_LITERAL("dictionary"), &call->arena, &counters);
-    struct reader of_head = reader_of(head), of_counters = reader_of(counters);
-    state_out->cluster_id = reader_u64(&of_head);
-    state_out->version = reader_u32(&of_counters);
-    state_out->table_id_end = reader_u32(&of_counters);
-    call_arena_give(txn->cluster, call);
-    bool is_missing = of_head.failed || of_counters.failed;
-    return status == STATUS_OK && is_missing ? STATUS_SNAPSHOT_ENDED : status;
-}
-
 enum status kept_read_table(struct txn *txn, uint32_t table_id, struct arena *arena,
                             const struct table **table_out) {
     struct slice value;
     const char *name = arena_printf(arena, "table/%010u", (unsigned)table_id);
-    enum status status = pair_read(txn, slice_of_text(name), arena, &value);
+    enum status status = dictionary_pair_read(txn, slice_of_text(name), arena, &value);
     if (status != STATUS_OK) return status;
     if (value.size <= TABLE_VALUE_HEAD_BYTES) return STATUS_NOT_FOUND;
     *table_out = schema_table_decode(txn->cluster->schemas.newest,
@@ -186,22 +130,6 @@ enum status kept_read_table(struct txn *txn, uint32_t table_id, struct arena *ar
 }
 
 /* ---- taking and joining ---- */
-
-static struct txn *reader_open(struct cluster *cluster, struct waiter *waiter) {
-    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
-                                        .kind = TXN_EXPLICIT,
-                                        .access = TXN_READ_ONLY,
-                                        .lock_wait_ms = KEPT_PREPARE_WAIT_MS};
-    struct txn *txn = txn_open(cluster, waiter, &options);
-    txn->is_kept = true;
-    txn_begin_statement(txn);
-    return txn;
-}
-
-static void reader_close(struct txn *txn) {
-    uint64_t floor;
-    txn_rollback(txn, &floor);
-}
 
 static void lease_hold(struct kept_lease *lease, struct txn *txn,
                        const struct dictionary_state *state, uint32_t lease_ms) {
@@ -221,7 +149,7 @@ enum status kept_take(struct cluster *cluster, struct waiter *waiter, const stru
     struct kept_lease *lease = lease_begin(cluster, schema->version); /* LEASE-1 */
     if (lease == NULL) return STATUS_BUSY;
     const uint64_t serial = lease->serial;
-    struct txn *txn = reader_open(cluster, waiter);
+    struct txn *txn = dictionary_reader_open(cluster, waiter);
     struct dictionary_state state = {0};
     enum status status = txn_need_snapshot(txn);
     if (status == STATUS_OK) status = dictionary_state_read(txn, &state);
@@ -236,7 +164,7 @@ enum status kept_take(struct cluster *cluster, struct waiter *waiter, const stru
         lease_hold(lease, txn, &state, lease_ms);
     else if (lease->serial == serial)
         lease_end(cluster, lease);
-    reader_close(txn);
+    dictionary_reader_close(txn);
     return status;
 }
 
@@ -261,7 +189,7 @@ enum status kept_renew(struct cluster *cluster, struct waiter *waiter, const str
         lease_extend(cluster, lease, lease_ms);
         return STATUS_OK;
     }
-    struct txn *txn = reader_open(cluster, waiter);
+    struct txn *txn = dictionary_reader_open(cluster, waiter);
     struct dictionary_state state;
     enum status status = reader_join(txn, name, &state);
     /* Another fiber may have joined meanwhile. */
@@ -272,7 +200,7 @@ enum status kept_renew(struct cluster *cluster, struct waiter *waiter, const str
         else
             status = STATUS_BUSY;
     }
-    reader_close(txn);
+    dictionary_reader_close(txn);
     return status;
 }
 
@@ -281,7 +209,7 @@ struct txn *kept_open_txn(struct cluster *cluster, struct waiter *waiter,
     struct kept_lease *lease = lease_find(cluster, name);
     if (lease == NULL) return NULL;
     lease_extend(cluster, lease, lease->lease_ms);
-    struct txn *txn = reader_open(cluster, waiter);
+    struct txn *txn = dictionary_reader_open(cluster, waiter);
     snapshot_share(txn, lease->holder);
     return txn;
 }

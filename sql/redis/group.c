@@ -15,6 +15,7 @@
  *       thus shows a long command that runs in memory, and KILL QUERY ends it.
  *   (REDIS-GROUP-6) Only a group that may write creates the keyspace. To any other, a missing table
  *       is an empty one. A read thus works on a standby, and puts no table in the way of a restore.
+ *       The system shard must confirm the absence, because another daemon may have the table first.
  */
 #include "sql/query/query.h"
 #include "sql/redis/private.h"
@@ -223,8 +224,7 @@ static bool prepares_repeat(struct redis_group *group) {
     if (session_must_close(group->session)) return false;
     switch (group->remedy) {
     case REDIS_SUPPLY_KEYSPACE: /* REDIS-GROUP-6 */
-        group->lacks_keyspace = !group->may_write;
-        return group->lacks_keyspace || redis_keyspace_create(group);
+        return group->may_write ? redis_keyspace_create(group) : redis_keyspace_look_again(group);
     case REDIS_SKIP_UNKNOWN_FIELDS:
     case REDIS_RUN_ALONE: return true;
     case REDIS_NO_REMEDY: break;

@@ -110,6 +110,18 @@ bool redis_keyspace_is_missing(const struct key_operation *operation) {
            (operation->kind == KEY_STATEMENT || operation->target == &target);
 }
 
+bool redis_keyspace_look_again(struct redis_group *group) {
+    struct cluster *cluster = session_cluster(group->session);
+    if (schema_catch_up(cluster, group->waiter) != STATUS_OK) {
+        group->error = redis_own_error(group, "ERR cannot find out whether " REDIS_KEYSPACE
+                                              " exists; try again");
+        return false;
+    }
+    group->lacks_keyspace =
+        schema_table(schema_current(cluster), target.database, target.table) == NULL;
+    return true;
+}
+
 struct creation {
     struct result_sink sink;
     struct redis_group *group;

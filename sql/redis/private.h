@@ -280,6 +280,8 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
 void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry);
 /* Returns whether the operation has failed because the keyspace's table is missing. */
 bool redis_keyspace_is_missing(const struct key_operation *operation);
+/* (fiber) Sets group->lacks_keyspace by the stored dictionary, or replaces group->error. */
+bool redis_keyspace_look_again(struct redis_group *group);
 /* (fiber) Creates the table, or replaces group->error by the reason why that has failed. */
 bool redis_keyspace_create(struct redis_group *group);
 const struct key_error *redis_keyspace_altered(struct redis_group *group);

@@ -39,6 +39,28 @@ Test(dictionary, a_daemon_that_missed_a_push_gets_the_whole_dictionary) {
     test_cluster_close(test_cluster);
 }
 
+static void catch_up(struct test_cluster_fiber *fiber) {
+    CHECK(!schema_has_database(schema_current(fiber->cluster), SLICE_LITERAL("one")));
+    CHECK(schema_catch_up(fiber->cluster, &fiber->waiter) == STATUS_OK);
+    CHECK(schema_has_database(schema_current(fiber->cluster), SLICE_LITERAL("one")));
+}
+
+Test(dictionary, a_daemon_can_wait_for_a_change_that_another_one_has_already) {
+    struct test_cluster *test_cluster = test_cluster_open(&wide);
+    const struct cluster *first = test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster;
+    bool is_lost = false;
+    test_cluster->drops_argument = &is_lost;
+    test_cluster->drops = lose_a_push;
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, create_database, (void *)(uintptr_t) "one");
+    test_cluster_run_for(test_cluster, 20000);
+    cr_assert(schema_has_database(schema_current(first), SLICE_LITERAL("one")));
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, catch_up, NULL);
+    test_cluster_run_for(test_cluster, 20000);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, create_database, (void *)(uintptr_t) "two");
+    test_cluster_run_fibers(test_cluster, 2000000);
+    test_cluster_close(test_cluster);
+}
+
 struct late {
     const struct message *messages[16];
     uint32_t count;

@@ -1,0 +1,21 @@
+/* cluster/dictionary/reader.h: reads the dictionary from its table in the system shard (V7). */
+#ifndef CLUSTER_DICTIONARY_READER_H
+#define CLUSTER_DICTIONARY_READER_H
+
+#include "cluster/cluster.h"
+
+/* Opens a read-only transaction that does not depend on this daemon's dictionary version. */
+struct txn *dictionary_reader_open(struct cluster *cluster, struct waiter *waiter);
+void dictionary_reader_close(struct txn *txn);
+/* Reads the value of a key of the dictionary, which is empty if the key does not exist. */
+MUST_USE enum status dictionary_pair_read(struct txn *txn, struct slice name, struct arena *arena,
+                                          struct slice *value_out);
+
+struct dictionary_state {
+    uint64_t cluster_id;
+    uint32_t version, table_id_end;
+};
+/* Returns SNAPSHOT_ENDED if the transaction's snapshot has no dictionary. */
+MUST_USE enum status dictionary_state_read(struct txn *txn, struct dictionary_state *state_out);
+
+#endif
