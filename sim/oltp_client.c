@@ -464,7 +464,8 @@ static void make_tables(struct oltp_client *client) {
     /* With runs of ids, such small tables would each be in one shard (K2). */
     bool is_made =
         sql_run(&answer, "SET tessera_shard_run_length = 1") &&
-        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS shop") && sql_run(&answer, "USE shop") &&
+        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS market") &&
+        sql_run(&answer, "USE market") &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS goods (id BIGINT AUTO_INCREMENT PRIMARY KEY, "
                          "code INT NOT NULL, kind INT NOT NULL, amount INT NOT NULL, "
                          "UNIQUE KEY code (code), KEY by_kind (kind))") &&

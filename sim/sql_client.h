@@ -30,7 +30,7 @@ struct sql_client_options {
     uint64_t connection_id;
     uint32_t capabilities; /* Those of the client's sessions, such as CLIENT_MULTI_STATEMENTS. */
     uint64_t pause_us_max; /* The longest random sleep between two calls of `turn`. */
-    /* Each further workload lengthens that sleep, so that a mixed seed does not take much longer. */
+    /* Each further workload lengthens that sleep, so that a mixed seed is not much slower. */
     uint32_t workload_count;
     const bool *is_wanted; /* The client works in every phase while this is true. May be NULL. */
     bool draws_settings;   /* Its sessions get a subset of session_settings.def. */

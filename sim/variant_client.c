@@ -25,14 +25,15 @@ static const struct varied_table {
     /* The workload relies on this part of the definition, so no variant that names it applies. */
     const char *kept;
 } tables[] = {
-    {FEATURE_OLTP, "shop.bank", "money", NULL},
+    {FEATURE_OLTP, "market.bank", "money", NULL},
     {FEATURE_DDL, "locks.tally", "n", NULL},
     {FEATURE_XA, "xa.purse", "money", NULL},
     {FEATURE_NAMED_LOCKS, "locks.guarded", "value", NULL},
     {FEATURE_COLUMNS, "instant.shapes", "twin", NULL},
     {FEATURE_REBUILD, "rebuilt.items", "n", "PRIMARY KEY"},
     {FEATURE_LOOKUPS, "lookups.badges", "n", NULL},
-    {FEATURE_CACHED, "cached.accounts", "n", NULL},
+    /* As in InnoDB, a snapshot shows a row twice if its owner has replaced it under a new key. */
+    {FEATURE_CACHED, "cached.accounts", "n", "PRIMARY KEY"},
     {FEATURE_REPLICATED, "replicated.rates", "n", "COMMENT"},
     {FEATURE_EXPIRY, "expiry.leases", "code", "COMMENT"},
     {FEATURE_KEYS, "batches.evens", "version", "PRIMARY KEY"},
