@@ -127,7 +127,8 @@ static void check_sizes(struct sql_client *client) {
     sql_client_sleep(client, random_below(&client->random, PAUSE_US_MAX));
     const int64_t reported = number_seen(client, "SELECT table_rows FROM information_schema.tables "
                                                  "WHERE table_name = 'watched'");
-    if (reported >= 0 && reported != SHARED_ROWS && number_seen(client, count) == SHARED_ROWS)
+    const bool is_exact = reported >= 0 && !client->options.common.history->expects_bucket_moves;
+    if (is_exact && reported != SHARED_ROWS && number_seen(client, count) == SHARED_ROWS)
         history_violation(client->options.common.history, FOUND_REPORT,
                           "monitor: of %d rows, the sizes have counted %lld", SHARED_ROWS,
                           (long long)reported);

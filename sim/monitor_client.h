@@ -9,6 +9,7 @@
  *   (MONITOR-CLIENT-2) Every side of a listed deadlock waits for another transaction.
  *   (MONITOR-CLIENT-3) The digests of statements that only one client runs count each run once.
  *   (MONITOR-CLIENT-4) The sizes of a table count each of its rows once, or there is a warning.
+ *       They are only estimates while buckets move.
  *   (MONITOR-CLIENT-5) If a shard has listed a statement's wait for a lock, and the statement then
  *       succeeds with that primary's reply, its LOCK_TIME includes that wait.
  */

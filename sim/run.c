@@ -674,6 +674,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     sim_cluster_history(run.sim_cluster)->only = options->only;
     sim_cluster_history(run.sim_cluster)->expects_power_failures =
         cluster_options.has[FEATURE_POWER];
+    sim_cluster_history(run.sim_cluster)->expects_bucket_moves = run.has[FEATURE_BUCKETS];
     if (options->prints_events) sim_print_events(run.sim);
     elections_open(&run.elections, run.sim_cluster);
     members_open(&run.members, run.sim_cluster);

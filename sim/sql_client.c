@@ -84,7 +84,8 @@ static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t
 
 /* Returns whether an error reports the failure of a node. */
 static bool error_is_interruption(uint16_t number, struct slice message) {
-    static const char cause[] = "rolled back because";
+    static const char cause[] = "rolled back because", expiry[] = "has expired";
+    if (memmem(message.data, message.size, expiry, sizeof expiry - 1) != NULL) return false;
     return number == ER_UNKNOWN_ERROR ||
            (number == ER_LOCK_DEADLOCK &&
             memmem(message.data, message.size, cause, sizeof cause - 1) != NULL);
