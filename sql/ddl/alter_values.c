@@ -32,6 +32,18 @@ static bool keeps_values(const struct ddl_alter *alter, uint32_t source, struct 
     return alter_innodb_keeps_type(alter->old, source, &to);
 }
 
+/* Returns whether the type `to` holds results that the old generated column may have cut off. As in
+ * MySQL, a VARCHAR that grows in place does not count. A hidden column has the type of its
+ * expression, so it cuts off nothing. */
+static bool holds_more(const struct ddl_alter *alter, uint32_t source, struct column_type to) {
+    const struct column_definition *was = &alter->old->columns[source];
+    if (was->options & COLUMN_HIDDEN) return false;
+    const uint8_t charset = collation_charset(was->type.collation)->id;
+    if (charset == CHARSET_UTF8MB4 || charset == collation_charset(to.collation)->id)
+        to.collation = was->type.collation;
+    return !alter_innodb_keeps_type(alter->old, source, &to);
+}
+
 /* Returns whether `column` has the values of the old column `source`. `changed` marks the declared
  * columns that expressions would now read differently. */
 static bool is_unchanged(const struct ddl_alter *alter, const struct column_definition *column,
@@ -39,11 +51,12 @@ static bool is_unchanged(const struct ddl_alter *alter, const struct column_defi
     const struct column_definition *was = &alter->old->columns[source];
     if (!keeps_values(alter, source, column->type)) return false;
     if ((column->options & COLUMN_GENERATED) == 0) return true;
-    return (was->options & COLUMN_GENERATED) != 0 &&
+    return (was->options & COLUMN_GENERATED) != 0 && !holds_more(alter, source, column->type) &&
            slice_equal(was->default_text, column->default_text) &&
            ddl_text_find_column(&alter->table, column->default_text, changed) < 0;
 }
 
+/* Returns whether an expression that names the column gets the same values as before. */
 static bool reads_alike(const struct ddl_alter *alter, uint32_t place, const uint8_t *changed) {
     const struct column_definition *column = &alter->table.columns[place];
     const int32_t source = alter->sources[place];
@@ -69,8 +82,8 @@ static const uint8_t *changed_columns(const struct ddl_alter *alter) {
 /* Returns the hidden column of `old` that has the same expression as `column`, or -1. */
 static int32_t hidden_source(const struct table_definition *old,
                              const struct column_definition *column) {
-    /* A blob is the key list of a FULLTEXT or multi-valued index, which depends on the whole index.
-     */
+    /* A blob is the key list of a FULLTEXT or multi-valued index. It depends on the definition of
+     * that index, and not only on the expression. */
     if (column_kind_is_blob(column->type.kind)) return -1;
     for (uint32_t i = table_visible_column_count(old); i < old->column_count; i++)
         if (slice_equal(old->columns[i].default_text, column->default_text)) return (int32_t)i;
