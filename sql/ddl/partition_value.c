@@ -54,13 +54,25 @@ static enum status take_number(const struct partition_builder *list, struct valu
     return is_below ? refuse(table, ER_PARTITION_CONST_DOMAIN_ERROR) : STATUS_OK;
 }
 
+/* Returns whether the conversion of `text` to `date` has dropped a time of day. */
+static bool drops_time(const struct value *text, const struct value *date, struct arena *arena) {
+    static const struct column_type datetime = {.kind = COLUMN_DATETIME};
+    struct value whole;
+    return date->kind == VALUE_DATE &&
+           value_convert(text, &datetime, NULL, arena, &whole) == STATUS_OK && whole.i != date->i;
+}
+
 /* Checks a value for a COLUMNS partitioning. It must convert to the column's type without loss. */
 static enum status take_column_value(const struct partition_builder *list, uint32_t column,
                                      struct value *value) {
     const struct column_type *type = type_of(list, column);
     struct convert_options options = {0};
     struct value converted;
-    /* A hexadecimal literal counts as a string. */
+    /* A temporal or hexadecimal literal counts as a string. */
+    if (value->kind == VALUE_DATE || value->kind == VALUE_TIME || value->kind == VALUE_DATETIME) {
+        uint8_t *memory = arena_array(list->table->arena, uint8_t, VALUE_TEXT_BYTES_MAX);
+        *value = value_of_string(value_text(value, memory), COLLATION_UTF8MB4_BIN);
+    }
     bool is_text = value->kind == VALUE_STRING || value->kind == VALUE_BIT;
     bool is_number = value_is_number(value);
     bool is_of_kind = column_kind_is_integer(type->kind) ? is_number : is_text;
@@ -68,7 +80,8 @@ static enum status take_column_value(const struct partition_builder *list, uint3
     enum status status = is_of_kind
                              ? value_convert(value, type, &options, list->table->arena, &converted)
                              : STATUS_INVALID;
-    if (status != STATUS_OK) return refuse(list->table, ER_WRONG_TYPE_COLUMN_VALUE_ERROR);
+    if (status != STATUS_OK || drops_time(value, &converted, list->table->arena))
+        return refuse(list->table, ER_WRONG_TYPE_COLUMN_VALUE_ERROR);
     if (!column_kind_is_temporal(type->kind)) *value = value_copy(&converted, list->table->arena);
     return STATUS_OK;
 }
