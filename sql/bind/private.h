@@ -135,6 +135,9 @@ struct bind_computed {
 struct new_view {
     struct slice database;
     const struct ast_query *query; /* its syntax tree, which sql/bind/qualify.c rewrites */
+    struct view_table *tables;
+    struct table_mention *mentions;
+    uint32_t table_count, mention_count;
 };
 
 struct binder {
@@ -548,6 +551,14 @@ MUST_USE enum status bind_target_generated(struct binder *binder, struct bound_t
 /* ---- bind/qualify.c: these functions change nothing outside the text of a new view ---- */
 
 bool bind_is_in_new_view(const struct binder *binder);
+/* Records that `ref` in a FROM clause has been bound as `table`. */
+void bind_qualify_note_table(const struct binder *binder, const struct ast_table_ref *ref,
+                             const struct bound_table *table);
+/* Makes `schema` and `name`, which are parts of the syntax tree, refer to `table`. */
+void bind_qualify_mention(const struct binder *binder, const struct slice *schema,
+                          const struct slice *name, const struct bound_table *table);
+/* Gives distinct aliases to tables with the same name, after the whole view has been bound. */
+void bind_qualify_namesakes(const struct binder *binder);
 /* Adds to a column's name the table in which it was found. */
 void bind_qualify_column(const struct binder *binder, const struct ast_expr *ast,
                          const struct bound_table *table);
@@ -562,6 +573,9 @@ void bind_qualify_table_body(const struct binder *binder, const struct ast_body 
 /* Replaces NATURAL or USING by ON, after the join has been bound as `from`. */
 void bind_qualify_join(const struct binder *binder, const struct ast_table_ref *ref,
                        const struct bound_from *from);
+/* Replaces a bound alias of the current block by its select item, if that item is a column. */
+void bind_qualify_alias(const struct binder *binder, const struct ast_expr *alias,
+                        const struct expr *item);
 /* Replaces a bound key of GROUP BY that is an alias by the position of its select item. */
 void bind_qualify_group_key(struct binder *binder, const struct ast_expr *key);
 

@@ -658,6 +658,7 @@ enum status bind_column(struct binder *binder, const struct ast_expr *ast, struc
     if (status != STATUS_NOT_FOUND) return status;
     if (is_plain) {
         status = bind_alias(binder, ast, &is_alias, out);
+        if (is_alias && status == STATUS_OK) bind_qualify_alias(binder, ast, *out);
         if (is_alias || status != STATUS_OK) return status;
     }
     for (struct scope *scope = own->outer; scope != NULL; scope = scope->outer) {

@@ -586,6 +586,7 @@ static enum status bind_lock(struct binder *binder, const struct ast_lock *lock)
             return diagnostics_error(binder->diagnostics, ER_UNRESOLVED_TABLE_LOCK,
                                      bind_text(binder, name->object));
         }
+        bind_qualify_mention(binder, &name->schema, &name->object, table);
         lock_table(binder, table, lock);
     }
     return STATUS_OK;

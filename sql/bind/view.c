@@ -293,6 +293,7 @@ static enum status bind_alone(const struct bind_input *input, const struct bind_
     scope_open(&binder, &scope, NULL);
     scope.views = views;
     enum status status = bind_view(&binder, view, table_out);
+    if (status == STATUS_OK && new_view != NULL) bind_qualify_namesakes(&binder);
     scope_close(&binder, &scope);
     return status;
 }
