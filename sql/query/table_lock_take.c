@@ -96,8 +96,8 @@ static bool overtakes(const struct acquisition *acquisition, const struct table_
 }
 
 /* Finds the lock of another session that conflicts with the request. Of several, it finds the one
- * whose owner sorts first. A long search yields, and then
- * continues in a newer dictionary. That version still has every earlier lock that is in force. */
+ * whose owner sorts first. A long search yields, and then continues in a newer dictionary. That
+ * version still has every earlier lock that is in force. */
 static struct conflict conflict_find(const struct acquisition *acquisition) {
     struct session *session = acquisition->session;
     struct conflict conflict = {0};

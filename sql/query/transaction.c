@@ -668,7 +668,7 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
         if (!transaction->is_running) {
             transaction->is_explicit = 1;
             /* Count this as a statement, so that the next one is not retried in a new transaction,
-         * which would lack the savepoint (TRANSACTION-3). */
+             * which would lack the savepoint (TRANSACTION-3). */
             transaction->statement_count++;
         }
         savepoint_set(session, name);
