@@ -9,20 +9,25 @@
  *       apart. Changing either of them then gives the same table.
  *   (REPLAY-FIND-2) All segments belong to one statement, but each must see the writes of the
  *       earlier ones. Otherwise it would take a row that has been changed for one of its equals.
+ *   (REPLAY-FIND-3) A VIRTUAL column is neither compared nor searched. It follows from the other
+ *       columns, and a restore may have computed it with other settings than the source's writer.
  */
 #include "base/yielding_sort.h"
 #include "sql/dml/replay_private.h"
 
 /* ---- the choice of the index ---- */
 
-static bool has_before(const struct row_change *change, uint32_t column) {
+static bool has_before(const struct table_definition *table, const struct row_change *change,
+                       uint32_t column) {
+    if (column_is_virtual(&table->columns[column])) return false; /* REPLAY-FIND-3 */
     return column < change->column_count && change->images.before[column].kind == BINLOG_CELL_VALUE;
 }
 
-static bool is_usable(const struct index_definition *index, const struct row_change *change) {
+static bool is_usable(const struct table_definition *table, const struct index_definition *index,
+                      const struct row_change *change) {
     if (index->state != INDEX_PUBLIC || index_has_key_list(index)) return false;
     for (uint32_t i = 0; i < index->part_count; i++)
-        if (!has_before(change, index->parts[i].column)) return false;
+        if (!has_before(table, change, index->parts[i].column)) return false;
     return true;
 }
 
@@ -37,20 +42,21 @@ void finder_choose(struct finder *finder, const struct row_change *change) {
     const struct table_definition *table = finder->table->definition;
     finder->index = FINDER_NO_INDEX;
     for (uint32_t i = 0; i < table->index_count && !finder->is_unique; i++) {
-        if (!is_usable(&table->indexes[i], change)) continue;
+        if (!is_usable(table, &table->indexes[i], change)) continue;
         finder->is_unique = identifies(table, &table->indexes[i]);
         if (finder->is_unique || finder->index == FINDER_NO_INDEX) finder->index = i;
     }
     uint8_t *is_compared = arena_array(finder->arena, uint8_t, table->column_count);
-    for (uint32_t i = 0; i < table->column_count; i++) is_compared[i] = has_before(change, i);
+    for (uint32_t i = 0; i < table->column_count; i++)
+        is_compared[i] = has_before(table, change, i);
     finder->is_compared = is_compared;
 }
 
 bool finder_suits(const struct finder *finder, const struct row_change *change) {
     const struct table_definition *table = finder->table->definition;
-    if (finder->is_unique) return is_usable(&table->indexes[finder->index], change);
+    if (finder->is_unique) return is_usable(table, &table->indexes[finder->index], change);
     for (uint32_t i = 0; i < table->column_count; i++)
-        if (finder->is_compared[i] != has_before(change, i)) return false;
+        if (finder->is_compared[i] != has_before(table, change, i)) return false;
     return true;
 }
 
@@ -74,19 +80,13 @@ static void identity_append(const struct column_type *type, const struct value *
     buffer_append(out, bytes);
 }
 
-/* A VIRTUAL column follows from the others, and need not be in the stored row. */
-static bool is_in_identity(const struct finder *finder, uint32_t column) {
-    return finder->is_compared[column] &&
-           (finder->table->definition->columns[column].options & COLUMN_GENERATED_VIRTUAL) == 0;
-}
-
 static struct slice identity_of_row(const struct finder *finder, struct slice row,
                                     struct arena *arena) {
     const struct table *table = finder->table;
     struct buffer identity = buffer_of(arena);
     if (finder->is_unique) key_of_row(table->index_keys[finder->index], row, &identity);
     for (uint32_t i = 0; !finder->is_unique && i < table->definition->column_count; i++) {
-        if (!is_in_identity(finder, i)) continue;
+        if (!finder->is_compared[i]) continue;
         const struct value value = row_value(table->layout, row, i, arena);
         identity_append(&table->definition->columns[i].type, &value, &identity);
     }
@@ -108,7 +108,7 @@ static enum status sought_of(const struct finder *finder, const struct row_chang
         if (status != STATUS_OK) return status;
     }
     for (uint32_t i = 0; !finder->is_unique && i < table->column_count; i++)
-        if (is_in_identity(finder, i))
+        if (finder->is_compared[i])
             identity_append(&table->columns[i].type, &cells[i].value, &identity);
     sought->key = buffer_slice(&key);
     sought->identity = finder->is_unique ? sought->key : buffer_slice(&identity);

@@ -56,6 +56,16 @@ def test_each_image_changes_another_of_many_equal_rows(root, definition):
     assert replay(root, events_of(root, "UPDATE t SET a = 9")) == 1032
 
 
+@pytest.mark.parametrize("index", ["KEY", "UNIQUE"])
+def test_no_row_is_sought_by_a_virtual_column(root, index):
+    """A restore computes the column in UTC, so the copy's second row has the key of the source's first (REPLAY-FIND-3)."""
+    run_all(root, f"CREATE TABLE t (made TIMESTAMP, n INT, h INT AS (HOUR(made)) NOT NULL, {index} (h))\nCREATE TABLE copy.t LIKE t\n"
+                  "SET time_zone = '+09:00'\nINSERT INTO t (made, n) VALUES ('2026-01-01 10:00', 1), ('2026-01-01 19:00', 2)\n"
+                  "SET time_zone = '+00:00'\nINSERT INTO copy.t (made, n) SELECT made, n FROM t")
+    assert replay(root, events_of(root, "DELETE FROM t WHERE n = 1")) is None
+    assert run(root, "SELECT n FROM copy.t") == ((2,),)
+
+
 def test_replayed_events_are_disabled(root):
     schedule = "ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01'"
     run_all(root, f"CREATE EVENT changed {schedule} DO DO 1\nCREATE EVENT copy.changed {schedule} DO DO 1")
