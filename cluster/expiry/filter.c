@@ -8,9 +8,10 @@
  *       otherwise read expired rows, or replace live ones without the DELETE privilege.
  *   (EXPIRY-FILTER-3) A renewal, which is a write that puts off a row's expiry, must commit before
  *       the row expires. Another transaction may have found the row absent after that.
- *   (EXPIRY-FILTER-4) Under SERIALIZABLE, the time of statements stops before a row expires that
- *       the transaction has read, so reads are repeatable. The transaction commits only if it had
- *       all its locks by then, because that point is its place in the serial order.
+ *   (EXPIRY-FILTER-4) A transaction's time stops just before the first expiry among the rows of its
+ *       locking reads, because an application relies on finding a locked row again. Under
+ *       SERIALIZABLE, the transaction commits only if it had all its locks by then, because that
+ *       point is its place in the serial order.
  *   (EXPIRY-FILTER-5) Reads use the earliest possible cluster time, and validation the latest. A
  *       row that any daemon has found expired is thus expired for every later validation.
  */
@@ -65,12 +66,14 @@ enum status expiry_await_time(struct txn *txn, const struct table *table) {
                                          : STATUS_OK;
 }
 
+uint64_t expiry_limit_time_us(const struct txn *txn, uint64_t time_us) {
+    return txn->times.read_us == 0 ? time_us : MIN(time_us, (uint64_t)txn->times.read_us - 1);
+}
+
 uint64_t expiry_statement_time_us(struct txn *txn) {
     struct txn_times *times = &txn->times;
-    if (times->statement_us != 0) return times->statement_us;
-    times->statement_us = cluster_time_us(txn->cluster);
-    if (times->read_us != 0) /* EXPIRY-FILTER-4 */
-        times->statement_us = MIN(times->statement_us, (uint64_t)times->read_us - 1);
+    if (times->statement_us == 0)
+        times->statement_us = expiry_limit_time_us(txn, cluster_time_us(txn->cluster));
     return times->statement_us;
 }
 
@@ -111,7 +114,7 @@ void expiry_end_statement(struct txn *txn) {
 }
 
 void expiry_note_read(struct txn *txn, const struct table *table, int64_t value) {
-    if (txn->options.isolation != ISOLATION_SERIALIZABLE || txn_is_autocommit(txn)) return;
+    if (txn_is_autocommit(txn)) return;
     const int64_t time_us = expiry_time_us(table->definition, value);
     if (expiry_is_before(time_us, txn->times.read_us)) txn->times.read_us = time_us;
 }
@@ -135,7 +138,8 @@ void expiry_validate(struct txn *txn) {
     const bool renews_late = /* EXPIRY-FILTER-3 */
         times->renewed_us != 0 && (uint64_t)times->renewed_us <= latest_time_us(txn);
     const bool locks_late = /* EXPIRY-FILTER-4 */
-        times->read_us != 0 && (uint64_t)times->read_us <= times->locked_us;
+        txn->options.isolation == ISOLATION_SERIALIZABLE && times->read_us != 0 &&
+        (uint64_t)times->read_us <= times->locked_us;
     if (txn->phase != TXN_PHASE_OPEN || !(renews_late || locks_late)) return;
     txn_abandon(txn);
     if (txn->options.fault_out != NULL) txn->options.fault_out->kind = CLUSTER_FAULT_ROW_EXPIRED;

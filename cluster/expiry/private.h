@@ -28,9 +28,8 @@ struct expiry {
 /* The cluster times of a transaction (filter.c). Each is 0 while there is none. */
 struct txn_times {
     uint64_t snapshot_us, statement_us;
-    /* The first expiry that the transaction has put off, and the first among the rows that it has
-     * read under SERIALIZABLE. */
-    int64_t renewed_us, read_us;
+    int64_t renewed_us; /* The earliest expiry that the transaction has put off. */
+    int64_t read_us;    /* The earliest expiry among the rows of its locking reads. */
     uint64_t locked_us; /* The transaction had all locks of its finished statements by then. */
     bool is_locking;    /* The current statement has asked a shard for locks. */
 };
@@ -39,6 +38,9 @@ struct txn_times {
 
 /* Waits like cluster_await_time if the transaction needs the time for this table. */
 MUST_USE enum status expiry_await_time(struct txn *txn, const struct table *table);
+/* Returns `time_us`, or less if the transaction's time stops before it (EXPIRY-FILTER-4). */
+uint64_t expiry_limit_time_us(const struct txn *txn, uint64_t time_us);
+/* Returns the time of the statement's locking reads and writes, which the first call fixes. */
 uint64_t expiry_statement_time_us(struct txn *txn);
 /* These return the filter for the newest rows of the table, and the filter of a scan. */
 struct expiry_filter expiry_filter_of(struct txn *txn, const struct table *table);

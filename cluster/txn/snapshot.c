@@ -101,7 +101,8 @@ static void pending_snapshot_grant(struct cluster *cluster,
     txn->snapshot = snapshot_reply->snapshot;
     txn->fence = snapshot_reply->fence;
     /* Both are lower bounds of the cluster time at which the snapshot was taken (X17). */
-    txn->times.snapshot_us = MAX(snapshot_reply->time_us, cluster->snapshots.sent_time_us);
+    const uint64_t time_us = MAX(snapshot_reply->time_us, cluster->snapshots.sent_time_us);
+    txn->times.snapshot_us = expiry_limit_time_us(txn, time_us);
     if (cluster->options.expiry_fault == EXPIRY_TIMES_LATE) txn->times.snapshot_us = 0;
     list_push_last(&cluster->snapshots.live, &txn->live_link);
     if (txn->waiter != NULL) waiter_wake(txn->waiter); /* NEAREST-1 */

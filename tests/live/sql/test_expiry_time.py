@@ -85,6 +85,20 @@ def test_another_change_commits_after_the_row_has_expired(sessions, level):
     assert run(sessions[1], "SELECT id FROM e") == ((2,),)
 
 
+@pytest.mark.parametrize("level", LEVELS[:3])
+def test_a_transaction_finds_its_locked_row_again(sessions, level):
+    ann, bob = sessions
+    run_before_expiry(sessions, level, "BEGIN\nSELECT * FROM e WHERE seat = 7 FOR UPDATE")
+    run_all(ann, "UPDATE e SET seat = 8 WHERE id = 1\nINSERT e SELECT 2, seat, NULL FROM e\nCOMMIT")
+    assert run(bob, "SELECT id, seat FROM e") == ((2, 8),)
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_a_late_renewal_of_a_locked_row_is_not_lost_silently(sessions, level):
+    run_before_expiry(sessions, level, "BEGIN\nSELECT * FROM e WHERE id = 1 FOR UPDATE")
+    assert error_of(sessions[0], RENEW) == ER_LOCK_DEADLOCK
+
+
 @pytest.mark.parametrize("use", ["SELECT seat FROM e WHERE id = 1", "UPDATE e SET seat = 7 WHERE id = 1"])
 def test_a_serializable_transaction_cannot_commit_after_seeing_two_holds(sessions, use):
     ann, bob = sessions
