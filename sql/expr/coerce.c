@@ -1,6 +1,8 @@
 /* coerce.c: MySQL's rules for comparison types and common result types (COERCE-2 and COERCE-3). */
 #include "sql/expr/coerce.h"
 
+#include <float.h>
+
 #include "row/type/temporal.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
@@ -320,13 +322,34 @@ static bool are_exact(struct expr *const *args, uint32_t count) {
     return has_column;
 }
 
+/* Returns whether the expression is a column of whole numbers that a DOUBLE cannot tell apart. */
+static bool is_wide_id(const struct expr *arg) {
+    const struct column_type *type = &arg->type;
+    return arg->kind == EXPR_COLUMN &&
+           (type->kind == COLUMN_BIGINT ||
+            (type->kind == COLUMN_DECIMAL && type->scale == 0 && type->precision > DBL_DIG));
+}
+
+/* Returns whether such a column is compared only with strings, which need not be constant. They are
+ * cast to DECIMAL too, because an index lookup of the rounded number would miss the row. */
+static bool are_wide_id_and_texts(struct expr *const *args, uint32_t count) {
+    uint32_t id_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (is_wide_id(args[i]))
+            id_count++;
+        else if (family_of(args[i]) != FAMILY_TEXT)
+            return false;
+    }
+    return id_count > 0;
+}
+
 static void all_to_numbers(struct function_call *call, struct expr **args, uint32_t count) {
-    bool is_exact = are_exact(args, count);
+    bool is_exact = are_exact(args, count) || are_wide_id_and_texts(args, count);
     /* As in MySQL, '' equals the integer 0 without a warning, but is not a valid DECIMAL. */
     enum cast_mode mode = CAST_COMPARED;
     for (uint32_t i = 0; i < count; i++)
         if (args[i]->type.kind == COLUMN_DECIMAL && args[i]->kind == EXPR_COLUMN &&
-            call->expr->kind == EXPR_COMPARE)
+            call->expr->kind == EXPR_COMPARE && is_constant(args[1 - i]))
             mode = CAST_WARNING;
     for (uint32_t i = 0; i < count; i++) {
         enum family family = family_of(args[i]);
