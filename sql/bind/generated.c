@@ -15,8 +15,8 @@
  *       indexed generated column is replaced by that column. The planner then finds the index, or
  *       prunes partitions, as for any column.
  *   (BIND-GENERATED-4) That column must hold the expression's values unchanged, except where MySQL
- *       asks for less: in ORDER BY, and in a predicate with =, <, >, BETWEEN or IN. A predicate
- *       only needs it to be of the same class of types as the other operand. The column's collation
+ *       asks for less: in ORDER BY, and in a predicate with =, <, >, BETWEEN or IN. If the other
+ *       operands read no row, it only needs to be of their class of types. The column's collation
  *       and rounding then apply (MySQL manual, "Optimizer Use of Generated Column Indexes").
  */
 #include "sql/bind/private.h"
@@ -216,11 +216,40 @@ static enum type_class class_of(const struct column_type *type) {
     return column_kind_is_real(type->kind) ? CLASS_REAL : CLASS_STRING;
 }
 
+/* Returns whether the column has one value for each run of the current subquery. That does not hold
+ * for IN and EXISTS, which may become joins. */
+static bool is_outer_constant(const struct binder *binder, const struct expr *column) {
+    const struct bound_subquery *subquery = binder->scope->subquery;
+    if (subquery == NULL || subquery->kind == SUBQUERY_IN || subquery->kind == SUBQUERY_EXISTS)
+        return false;
+    for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
+        if (subquery->outer_slots[i] == column->slot) return true;
+    return false;
+}
+
+static bool reads_row(const struct binder *binder, const struct expr *value) {
+    if (value->kind == EXPR_SLOT) return value->subquery == NULL || value->subquery->is_correlated;
+    for (uint32_t i = 0; i < value->arg_count; i++)
+        if (reads_row(binder, value->args[i])) return true;
+    return value->kind == EXPR_COLUMN && !is_outer_constant(binder, value);
+}
+
+/* Returns whether the values of `expr` that fit a column of this type compare as they did. */
+static bool compares_alike(const struct column_type *column, const struct expr *expr) {
+    if (column_kind_is_integer(column->kind)) return column_kind_is_integer(expr->type.kind);
+    if (column->kind == COLUMN_DECIMAL)
+        return expr->type.kind == COLUMN_DECIMAL && column->scale >= expr->type.scale;
+    return column->kind == COLUMN_VARCHAR && column_kind_is_string(expr->type.kind) &&
+           column->collation == expr->collation;
+}
+
 /* Returns whether a column of this type may stand for `expr` where that is compared with `value`
  * (BIND-GENERATED-4). Drivers often send an integer as a string, which MySQL converts first. */
-static bool suits_predicate(const struct column_type *column, const struct expr *expr,
-                            const struct expr *value) {
+static bool suits_predicate(const struct binder *binder, const struct column_type *column,
+                            const struct expr *expr, const struct expr *value) {
+    if (reads_row(binder, value)) return compares_alike(column, expr);
     const enum type_class class = class_of(column);
+    if (class == CLASS_DECIMAL && compares_alike(column, expr)) return true;
     return class == class_of(&value->type) ||
            (class == CLASS_INTEGER && class_of(&expr->type) == CLASS_INTEGER);
 }
@@ -264,14 +293,15 @@ static struct expr *column_for(struct binder *binder, struct bound_table *table,
     for (uint32_t i = 0; i < table->column_count && expr->arg_count > 0; i++) {
         const struct column_definition *column = &definition->columns[i];
         if ((column->options & COLUMN_GENERATED) == 0 || !is_indexed(definition, i)) continue;
-        const bool is_searched =
-            value != NULL && has_usable_index(table, i) &&
-            (binder->scope->clause == CLAUSE_ORDER || suits_predicate(&column->type, expr, value));
+        const bool is_searched = value != NULL && has_usable_index(table, i) &&
+                                 (binder->scope->clause == CLAUSE_ORDER ||
+                                  suits_predicate(binder, &column->type, expr, value));
         if (!is_searched && !keeps_values(&column->type, expr)) continue;
         const struct bind_computed *computed = bind_computed_of(binder, table, i);
         const struct expr *own = computed != NULL ? computed->expr : NULL;
         if (own != NULL && repeats(binder, expr, own)) return bind_column_of(binder, table, i);
         if (own == NULL || !is_searched || own->collation != expr->collation) continue;
+        if (binder->scope->clause != CLAUSE_ORDER && reads_row(binder, value)) continue;
         while ((own = unwrapped(own)) != NULL)
             if (repeats(binder, expr, own)) return bind_column_of(binder, table, i);
     }
@@ -338,6 +368,24 @@ struct expr *bind_indexed_for(struct binder *binder, struct expr *expr, const st
     for (uint32_t i = 0; i < row->arg_count; i++)
         row->args[i] = bind_indexed_for(binder, row->args[i], is_paired ? value->args[i] : NULL);
     return row;
+}
+
+/* Returns whether every column that suits a comparison with `first` suits one with `other`. */
+static bool suits_like(const struct binder *binder, const struct expr *first,
+                       const struct expr *other) {
+    if (first->kind != EXPR_ROW)
+        return other->type.kind == COLUMN_NULL ||
+               (class_of(&first->type) == class_of(&other->type) && !reads_row(binder, other));
+    if (other->kind != EXPR_ROW || other->arg_count != first->arg_count) return false;
+    for (uint32_t i = 0; i < first->arg_count; i++)
+        if (!suits_like(binder, first->args[i], other->args[i])) return false;
+    return true;
+}
+
+const struct expr *bind_typical_value(const struct binder *binder, const struct expr *predicate) {
+    for (uint32_t i = 2; i < predicate->arg_count; i++)
+        if (!suits_like(binder, predicate->args[1], predicate->args[i])) return NULL;
+    return predicate->args[1];
 }
 
 struct expr *bind_indexed(struct binder *binder, struct expr *expr) {

@@ -183,6 +183,17 @@ static struct expr *negate_if(struct binder *binder, const struct ast_expr *ast,
     return negation;
 }
 
+/* Makes an equality that stands for an item of IN or CASE take an invalid date as the zero date.
+ * Only the = operator itself raises ER_WRONG_VALUE (1525). */
+static void accept_invalid_dates(struct expr *equality) {
+    for (uint32_t i = 0; i < equality->arg_count; i++) {
+        struct expr *arg = equality->args[i];
+        if (equality->kind == EXPR_AND) accept_invalid_dates(arg); /* It compares two rows. */
+        for (; arg->kind == EXPR_CAST; arg = arg->args[0])
+            if (arg->operation == CAST_CHECKED) arg->operation = CAST_COMPARED;
+    }
+}
+
 /* Expands IN into an OR of equalities. This serves rows, and lists whose items need different
  * comparison types. */
 static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
@@ -192,6 +203,7 @@ static enum status in_as_or(struct binder *binder, const struct ast_expr *ast,
     for (uint32_t i = 0; i < count; i++) {
         enum status status = bind_compare(binder, PROGRAM_EQ, args[0], args[i + 1], &any->args[i]);
         if (status != STATUS_OK) return status;
+        if (count > 1) accept_invalid_dates(any->args[i]);
     }
     bind_set_boolean(any);
     *out = negate_if(binder, ast, count == 1 ? any->args[0] : any);
@@ -254,7 +266,8 @@ static enum status bind_in_list(struct binder *binder, const struct ast_expr *as
         enum status status = bind_expr(binder, ast->args[i], &expr->args[i]);
         if (status != STATUS_OK) return status;
     }
-    expr->args[0] = bind_indexed_for(binder, expr->args[0], is_search ? expr->args[1] : NULL);
+    expr->args[0] = bind_indexed_for(binder, expr->args[0],
+                                     is_search ? bind_typical_value(binder, expr) : NULL);
     bool is_row = expr->args[0]->kind == EXPR_ROW;
     if (is_row) {
         enum status status = bind_in_rows(binder, ast, expr, out);
@@ -279,7 +292,8 @@ static enum status bind_between(struct binder *binder, const struct ast_expr *as
     struct expr *expr = expr_new(binder->arena, EXPR_BETWEEN, 3);
     enum status status = bind_exprs(binder, ast->args, 3, expr->args);
     if (status == STATUS_OK)
-        expr->args[0] = bind_indexed_for(binder, expr->args[0], is_search ? expr->args[1] : NULL);
+        expr->args[0] = bind_indexed_for(binder, expr->args[0],
+                                         is_search ? bind_typical_value(binder, expr) : NULL);
     struct function_call call = bind_call_of(binder, expr);
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 3);
     if (status != STATUS_OK) return status;
@@ -564,7 +578,9 @@ static enum status bind_when(struct binder *binder, const struct ast_expr *when,
     if (status != STATUS_OK) return status;
     if (operand != NULL) {
         struct expr *left = when_operand(binder, operand, value);
-        return bind_compare(binder, PROGRAM_EQ, left, value, out);
+        status = bind_compare(binder, PROGRAM_EQ, left, value, out);
+        if (status == STATUS_OK) accept_invalid_dates(*out);
+        return status;
     }
     *out = coerce_branch_condition(binder->arena, value);
     return bind_scalar(binder, value);

@@ -526,6 +526,8 @@ struct expr *bind_indexed(struct binder *binder, struct expr *expr);
  * sorted by if it is `value` itself (BIND-GENERATED-4). If both are rows, it pairs their
  * columns. */
 struct expr *bind_indexed_for(struct binder *binder, struct expr *expr, const struct expr *value);
+/* Returns the `value` that stands for all values of an IN or BETWEEN, or NULL if none does. */
+const struct expr *bind_typical_value(const struct binder *binder, const struct expr *predicate);
 /* Returns the bound expression of a generated column. For a multi-valued index, that is the
  * document inside the cast. Returns NULL unless the statement reads all columns that the expression
  * names. */

@@ -157,7 +157,9 @@ static enum status bind_pairs(struct binder *binder, struct bound_subquery *subq
     for (uint32_t i = 0; i < count; i++) {
         struct expr *operand = left->kind == EXPR_ROW ? left->args[i] : (struct expr *)left;
         struct expr *inner = inner_node(binder, subquery->query, i), *pair;
-        operand = bind_indexed_for(binder, operand, subquery->kind == SUBQUERY_IN ? inner : NULL);
+        const struct expr *item = subquery->query->items[i].expr;
+        const struct expr *value = item != NULL && subquery->query->arm_count == 1 ? item : inner;
+        operand = bind_indexed_for(binder, operand, subquery->kind == SUBQUERY_IN ? value : NULL);
         enum status status = bind_compare(binder, subquery->comparison, operand, inner, &pair);
         if (status != STATUS_OK) return status;
         subquery->comparisons[i] = pair;
