@@ -6,7 +6,7 @@
 #   tests/bare.sh --debian 12|13      chooses the release (default: 12)
 #   tests/bare.sh --all               runs `./runtests --all` instead of `./runtests`
 #   tests/bare.sh --quickstart-only   only ./quickstart, the README's first session and sysbench
-#   tests/bare.sh --cache DIR         shares the ccache directory DIR (only --all installs ccache)
+#   tests/bare.sh --cache DIR         installs ccache, and lets it use the directory DIR
 #   tests/bare.sh --root DIR          builds the chroot in the new directory DIR, not below $TMPDIR
 #   tests/bare.sh --keep              keeps the chroot afterwards
 #
@@ -94,6 +94,7 @@ make_root() {
     local include=() bundle=/etc/ssl/certs/ca-certificates.crt
     local certificates=$debian/usr/local/share/ca-certificates
     if [[ ${archives[*]} = *https:* ]]; then include=(--include=ca-certificates); fi
+    if [ -n "$cache" ]; then include+=(--include=ccache); fi
     mmdebstrap --quiet --variant=minbase "${apt_options[@]/#/--aptopt=}" "${include[@]}" \
         "$codename" "$debian" "${archives[@]}" || die "could not make the root"
     cp /etc/hosts "$debian/etc/hosts"
