@@ -83,7 +83,8 @@ static enum status to_integer(const struct conversion *c, struct value *out) {
 static double real_round(const struct column_type *type, double d) {
     if (type->scale >= SCALE_NOT_FIXED) return d;
     double power = pow(10, type->scale), scaled = rint(d * power) + 0.0; /* -0 becomes 0. */
-    return isfinite(scaled) ? scaled / power : d;
+    /* From 2^53 on there is nothing to round, and scaling back would add an error. */
+    return fabs(scaled) < 0x1p53 ? scaled / power : d;
 }
 
 static double real_kept(const struct column_type *type, double d) {
@@ -210,19 +211,28 @@ static struct slice padded_binary(struct slice bytes, uint32_t length, struct ar
     return slice_of(padded, length);
 }
 
+/* Returns whether a FLOAT or DOUBLE goes into a string column with a declared width. MySQL then
+ * ignores the scale, and stores as many digits of the double as fit. */
+static bool fills_width(const struct conversion *c) {
+    bool is_real = c->value->kind == VALUE_DOUBLE || c->value->kind == VALUE_FLOAT;
+    return is_real && !column_kind_is_blob(c->type->kind);
+}
+
 /* Prints a FLOAT or DOUBLE with fewer digits so that it fits a short string column. Returns false
  * for other values, and if not even one digit fits. */
 static bool narrow_number(const struct conversion *c, struct slice *text) {
-    bool is_real = c->value->kind == VALUE_DOUBLE || c->value->kind == VALUE_FLOAT;
-    if (!is_real || column_kind_is_blob(c->type->kind)) return false;
+    if (!fills_width(c)) return false;
     uint8_t *memory = arena_alloc(c->arena, VALUE_TEXT_BYTES_MAX);
     *text = slice_of(memory, double_to_narrow_text(c->value->d, c->type->length, memory));
     return text->size > 0;
 }
 
 static enum status to_string(const struct conversion *c, struct value *out) {
+    const struct value full = value_of_double(c->value->d);
+    struct conversion printed = *c;
+    if (fills_width(c)) printed.value = &full;
     struct slice text;
-    enum status read = text_of(c, &text);
+    enum status read = text_of(&printed, &text);
     struct slice whole = text;
     enum status cut = cut_to_length(c->type, &text);
     if (cut == STATUS_TOO_LARGE && narrow_number(c, &whole)) {
