@@ -40,6 +40,17 @@ static bool is_stored(const struct expr *arg) {
     return arg->kind == EXPR_COLUMN && arg->table != NULL && arg->table->base != NULL;
 }
 
+static bool is_fixed_float(const struct expr *arg) {
+    return arg->kind == EXPR_COLUMN && arg->type.kind == COLUMN_FLOAT && coerce_is_fixed_real(arg);
+}
+
+/* An operand with a comparison in it is not repeated, because nesting would double it each time. */
+static bool has_comparison(const struct expr *expr) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (has_comparison(expr->args[i])) return true;
+    return expr->kind == EXPR_COMPARE;
+}
+
 /* Prepares the comparison of a FLOAT(M,D) or DOUBLE(M,D) with a number (COERCE-4). Indexes, hash
  * tables and shards compare exactly, so numbers that count as equal are cast to the same value.
  * The evaluator handles a computed number that meets a constant, because the scale of a parameter
@@ -52,9 +63,7 @@ static void align_scales(struct arena *arena, struct expr **args) {
     const uint8_t scale = MAX(args[0]->type.scale, args[1]->type.scale);
     for (uint32_t i = 0; i < 2; i++) {
         struct expr *column = args[i], *other = args[1 - i];
-        if (column->kind != EXPR_COLUMN || column->type.kind != COLUMN_FLOAT ||
-            !coerce_is_fixed_real(column))
-            continue;
+        if (!is_fixed_float(column)) continue;
         if (other->type.kind == COLUMN_FLOAT && other->type.scale == column->type.scale) return;
         if (!is_constant[1 - i]) continue;
         if (coerce_is_fixed_real(other)) other = coerce_round(arena, other, scale);
@@ -157,6 +166,31 @@ enum program_op bind_comparison_op(enum ast_expr_kind kind) {
     UNREACHABLE();
 }
 
+/* Adds `column = number with the column's rounding error` to an equality in which align_scales has
+ * rounded a FLOAT(M,D) column. The equality implies it, and the column's index can serve it. */
+static enum status add_float_key(struct binder *binder, struct expr **equality_io) {
+    struct expr *equality = *equality_io, *key;
+    const uint32_t unrepeatable =
+        EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY | EXPR_WAITS | EXPR_WARNS;
+    bool is_condition = binder->scope->clause == CLAUSE_WHERE || binder->scope->clause == CLAUSE_ON;
+    if (!is_condition || equality->kind != EXPR_COMPARE || equality->operation != PROGRAM_EQ ||
+        (equality->flags & unrepeatable) != 0)
+        return STATUS_OK;
+    for (uint32_t i = 0; i < 2; i++) {
+        struct expr *rounded = equality->args[i], *other = equality->args[1 - i];
+        if (rounded->kind != EXPR_CAST || !is_fixed_float(rounded->args[0])) continue;
+        struct expr *column = rounded->args[0];
+        if (rounded->type.kind != COLUMN_DOUBLE || rounded->type.scale != column->type.scale ||
+            other->places != PLACES_OF_TYPE || has_comparison(other))
+            continue;
+        other = coerce_like_float(binder->arena, other, &column->type);
+        enum status status = compare_scalars(binder, PROGRAM_EQ, column, other, &key);
+        if (status == STATUS_OK) *equality_io = node_of_two(binder, EXPR_AND, equality, key);
+        return status;
+    }
+    return STATUS_OK;
+}
+
 static enum status bind_comparison(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out) {
     const enum ast_expr_kind unequal =
@@ -169,7 +203,8 @@ static enum status bind_comparison(struct binder *binder, const struct ast_expr 
     if (status != STATUS_OK) return status;
     left = bind_indexed_for(binder, left, is_search ? right : NULL);
     right = bind_indexed_for(binder, right, is_search ? left : NULL);
-    return bind_compare(binder, bind_comparison_op(ast->kind), left, right, out);
+    status = bind_compare(binder, bind_comparison_op(ast->kind), left, right, out);
+    return status == STATUS_OK ? add_float_key(binder, out) : status;
 }
 
 /* ---- IN, BETWEEN, LIKE ---- */
@@ -286,6 +321,24 @@ static enum status bind_in_list(struct binder *binder, const struct ast_expr *as
     return STATUS_OK;
 }
 
+/* MySQL reads BETWEEN with two equal constants as an equality, which compares a FLOAT(M,D) at its
+ * scale (COERCE-4). Literals are parameters here, so a CASE compares the bounds at execution. */
+static enum status align_equal_bounds(struct binder *binder, struct expr *between) {
+    struct expr **args = between->args, *are_equal;
+    if (!is_fixed_float(args[0]) || !list_is_constant(between) ||
+        (args[1]->flags | args[2]->flags) & EXPR_HAS_SUBQUERY ||
+        !column_kind_is_numeric(args[1]->type.kind) || !column_kind_is_numeric(args[2]->type.kind))
+        return STATUS_OK;
+    const struct column_type real = column_type_double();
+    struct expr *point = coerce_cast(
+        binder->arena, coerce_like_float(binder->arena, args[1], &args[0]->type), &real);
+    enum status status = compare_scalars(binder, PROGRAM_EQ, args[1], args[2], &are_equal);
+    for (uint32_t i = 1; i <= 2 && status == STATUS_OK; i++)
+        status =
+            bind_function(binder, "IF", (struct expr *[]){are_equal, point, args[i]}, 3, &args[i]);
+    return status;
+}
+
 static enum status bind_between(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out) {
     const bool is_search = binder->predicate == ast;
@@ -296,6 +349,7 @@ static enum status bind_between(struct binder *binder, const struct ast_expr *as
                                          is_search ? bind_typical_value(binder, expr) : NULL);
     struct function_call call = bind_call_of(binder, expr);
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 3);
+    if (status == STATUS_OK && !ast->is_negated) status = align_equal_bounds(binder, expr);
     if (status != STATUS_OK) return status;
     bind_set_boolean(expr);
     if (ast->is_negated) expr->flags |= EXPR_IS_NEGATED;
@@ -540,6 +594,9 @@ static enum status bind_negate(struct binder *binder, const struct ast_expr *ast
         *out = bits_of_strings(expr);
         return STATUS_OK;
     }
+    const struct column_type *type = &expr->args[0]->type;
+    if (!is_bits && column_kind_is_temporal(type->kind) && type->kind != COLUMN_YEAR)
+        expr->args[0] = coerce_round(binder->arena, expr->args[0], type->scale);
     expr->args[0] =
         operand_of(binder, is_bits ? ARITHMETIC_BIT_XOR : ARITHMETIC_SUB, expr->args[0]);
     if (!is_bits) expr->args[0] = negatable(binder, expr->args[0]);
