@@ -148,6 +148,18 @@ static void concat_bits(struct binder *binder, struct bound_aggregate *aggregate
     }
 }
 
+/* Makes GROUP_CONCAT check its dates against sql_mode. */
+static enum status concat_dates(struct binder *binder, struct bound_aggregate *aggregate) {
+    if (aggregate->function->kind != AGGREGATE_KIND_GROUP_CONCAT) return STATUS_OK;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < aggregate->arg_count && status == STATUS_OK; i++) {
+        struct expr **arg = &aggregate->args[i];
+        if (column_kind_is_temporal((*arg)->type.kind))
+            status = bind_function(binder, "BUFFERED VALUE", arg, 1, arg);
+    }
+    return status;
+}
+
 static enum status bind_aggregate_args(struct binder *binder, const struct ast_expr *ast,
                                        struct bound_aggregate *aggregate) {
     bool is_star = ast->arg_count == 1 && ast->args[0]->kind == AST_EXPR_STAR;
@@ -158,6 +170,7 @@ static enum status bind_aggregate_args(struct binder *binder, const struct ast_e
     if (status == STATUS_OK) status = bind_concat_order(binder, ast->call.details, aggregate);
     if (status == STATUS_OK) concat_distinct_order(binder, aggregate);
     if (status == STATUS_OK) concat_bits(binder, aggregate);
+    if (status == STATUS_OK) status = concat_dates(binder, aggregate);
     binder->scope->aggregate_depth--;
     return status;
 }

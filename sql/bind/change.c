@@ -67,6 +67,34 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     return bind_scalar(binder, *out);
 }
 
+/* Returns whether a BIT value comes from a column. A literal such as X'41' also has the type BIT. */
+static bool is_bit_column(const struct expr *expr) {
+    if (expr->type.kind != COLUMN_BIT) return false;
+    if (expr->kind == EXPR_COLUMN) return expr->table != NULL && expr->table->base != NULL;
+    if (expr->origin != NULL) return is_bit_column(expr->origin);
+    /* Only the results of a CASE count, and not its conditions. */
+    for (uint32_t i = 0; i < expr->arg_count; i++) {
+        bool is_result = expr->kind != EXPR_CASE || i % 2 == 1 || i + 1 == expr->arg_count;
+        if (is_result && is_bit_column(expr->args[i])) return true;
+    }
+    return false;
+}
+
+/* Casts a value that MySQL writes into a string column as a plain number, and not as it displays the
+ * value. A column that is copied into a TEXT or BLOB keeps its display form. */
+static struct expr *written_form(struct binder *binder, const struct bound_table *table,
+                                 uint32_t column, struct expr *value) {
+    const uint8_t target = table->base->definition->columns[column].type.kind;
+    const bool is_blob = column_kind_is_blob(target);
+    if (!column_kind_is_string(target) || (is_blob && value->kind == EXPR_COLUMN)) return value;
+    const struct column_type integer = column_type_bigint(COLUMN_UNSIGNED),
+                             real = column_type_double();
+    if (is_bit_column(value) || value->type.kind == COLUMN_YEAR)
+        return coerce_cast(binder->arena, value, &integer);
+    bool is_real = column_kind_is_real(value->type.kind);
+    return is_real && is_blob ? coerce_cast(binder->arena, value, &real) : value;
+}
+
 /* ---- INSERT: target columns ---- */
 
 /* If INSERT names a view, maps the view's column to its base table and base column (BIND-CHANGE-5).
@@ -174,6 +202,7 @@ static enum status bind_row(struct binder *binder, const struct ast_exprs *ast, 
         if (status != STATUS_OK) return status;
         status = check_inserted(binder, insert->table, insert->columns[i], values[i]);
         if (status != STATUS_OK) return status;
+        values[i] = written_form(binder, insert->table, insert->columns[i], values[i]);
     }
     return STATUS_OK;
 }
@@ -232,7 +261,8 @@ static enum status bind_values(struct binder *binder, const struct ast_insert *a
  * rounded only once, to the scale of its target column. */
 static void keep_places(struct binder *binder, const struct bound_query *query) {
     struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
-    bool is_plain = select != NULL && !select->is_distinct && query->order_count == 0;
+    bool is_plain = select != NULL && !select->is_distinct && query->order_count == 0 &&
+                    select->window_call_count == 0;
     for (uint32_t i = 0; is_plain && i < select->item_count; i++) {
         struct bound_item *item = &select->items[i];
         item->expr = expr_all_places(binder->arena, item->expr);
@@ -257,6 +287,20 @@ static void keep_utc_timestamps(struct binder *binder, const struct bound_insert
     }
 }
 
+static void select_written_forms(struct binder *binder, const struct bound_insert *insert) {
+    const struct bound_query *query = insert->query;
+    struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    for (uint32_t i = 0; select != NULL && i < insert->column_count; i++) {
+        struct bound_item *item = &select->items[i];
+        /* MySQL copies the results of DISTINCT and GROUP BY from columns of a temporary table. */
+        bool is_copied = select->is_distinct || select->group_count > 0;
+        if (is_copied && column_kind_is_real(item->type.kind)) continue;
+        struct expr *written = written_form(binder, insert->table, insert->columns[i], item->expr);
+        if (written != item->expr) item->type = written->type;
+        item->expr = written;
+    }
+}
+
 static enum status bind_source(struct binder *binder, const struct ast_insert *ast,
                                struct bound_insert *insert) {
     struct query_context context = {0};
@@ -266,6 +310,7 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     if (insert->query->column_count != insert->column_count) return report_value_count(binder, 1);
     keep_utc_timestamps(binder, insert);
     if (ast->copies_generated) return STATUS_OK;
+    select_written_forms(binder, insert);
     static const struct expr selected = {.kind = EXPR_COLUMN};
     for (uint32_t i = 0; i < insert->column_count && status == STATUS_OK; i++)
         status = bind_check_generated(binder, insert->table, insert->columns[i], &selected);
@@ -290,6 +335,7 @@ enum status bind_stored_text(struct binder *binder, struct slice text, struct ex
 enum status bind_assigned(struct binder *binder, const struct bound_table *table, uint32_t column,
                           const struct ast_expr *ast, struct expr **out) {
     enum status status = bind_value(binder, ast, out);
+    if (status == STATUS_OK) *out = written_form(binder, table, column, *out);
     if (status != STATUS_OK || (*out)->kind != EXPR_DEFAULT) return status;
     const struct column_definition *definition = &table->base->definition->columns[column];
     if (definition->default_kind != DEFAULT_EXPRESSION) return STATUS_OK;

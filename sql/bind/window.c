@@ -423,6 +423,7 @@ static enum status resolve_call(struct binder *binder, struct bound_window_call 
     struct expr *slot = expr_new(binder->arena, EXPR_SLOT, 0);
     bool never_null = (function->function->flags & FUNCTION_NEVER_NULL) != 0;
     slot->slot = call_add(binder, call)->function.slot;
+    if (function->function->class == FUNCTION_WINDOW) slot->origin = node;
     slot->type = node->type;
     slot->collation = node->collation;
     slot->coercibility = node->coercibility;
@@ -430,6 +431,18 @@ static enum status resolve_call(struct binder *binder, struct bound_window_call 
     if (node->places == PLACES_CUT) expr_cut_places(slot);
     *out = slot;
     return STATUS_OK;
+}
+
+/* Gives an argument the effects of MySQL's copy into the window's temporary table. */
+static enum status buffer_arg(struct binder *binder, struct expr **arg_io) {
+    struct expr *arg = *arg_io;
+    if ((arg->flags & EXPR_STATEMENT_CONSTANT) != 0) return STATUS_OK;
+    const struct column_type number = column_type_bigint(COLUMN_UNSIGNED);
+    if (arg->type.kind == COLUMN_BIT && arg->coercibility != COERCE_LITERAL)
+        *arg_io = coerce_cast(binder->arena, arg, &number);
+    bool is_checked = column_kind_is_temporal(arg->type.kind) ||
+                      (arg->type.kind == COLUMN_VARCHAR && arg->arg_count > 0);
+    return is_checked ? bind_function(binder, "BUFFERED VALUE", &arg, 1, arg_io) : STATUS_OK;
 }
 
 enum status bind_window_call(struct binder *binder, const struct ast_expr *ast,
@@ -448,6 +461,7 @@ enum status bind_window_call(struct binder *binder, const struct ast_expr *ast,
     status = bind_exprs(binder, ast->args, count, call.function.args);
     scope->window_depth--;
     if (status == STATUS_OK) status = check_args(binder, &call.function);
+    if (status == STATUS_OK && count > 0) status = buffer_arg(binder, &call.function.args[0]);
     if (status == STATUS_OK) status = window_of_call(binder, ast->call.details->window, &window);
     if (status != STATUS_OK) return status;
     call.window = window;

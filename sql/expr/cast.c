@@ -313,6 +313,9 @@ static enum status report_converted(const struct expr *expr, struct eval_context
                       !(value_is_number(value) && mode_of(expr) == CAST_EXPLICIT);
     bool is_lost =
         is_temporal && (status == STATUS_INVALID || (status == STATUS_OUT_OF_RANGE && !is_clamped));
+    /* A JSON value that is no number counts as the year 0. */
+    if (value->kind == VALUE_JSON && expr->type.kind == COLUMN_YEAR && status == STATUS_INVALID)
+        is_lost = false;
     if (is_lost)
         *out = mode_of(expr) == CAST_COMPARED ? place_among_dates(expr, value) : value_null();
     if (mode_of(expr) == CAST_QUIET || (is_lost && is_computed_number(expr, value)))
@@ -365,6 +368,8 @@ struct column_type expr_cast_target(const struct expr *cast) {
     struct column_type type = cast->type;
     if (type.kind == COLUMN_DECIMAL && mode_of(cast) == CAST_QUIET)
         type.precision = DECIMAL_PRECISION_MAX;
+    if (cast->places == PLACES_ALL && column_kind_is_temporal(cast->args[0]->type.kind))
+        type.scale = FSP_MAX;
     return type;
 }
 
@@ -401,7 +406,8 @@ static enum status cast_text_to_year(const struct expr *expr, struct eval_contex
                          expr_text_shown(context->arena, value_slice(text)));
         return STATUS_OK;
     }
-    if (status != STATUS_OK) status = expr_report_truncated(context, "YEAR", text);
+    if (status != STATUS_OK || text->bytes[text->size - 1] == ' ')
+        status = expr_report_truncated(context, "YEAR", text);
     if (year.u == 0) year.u = 2000;
     return status == STATUS_OK ? cast_to_other(expr, context, &year, out) : status;
 }

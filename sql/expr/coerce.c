@@ -108,7 +108,17 @@ struct expr *coerce_cast(struct arena *arena, struct expr *arg, const struct col
     return expr_fold(arena, cast_of(arena, arg, type, CAST_QUIET));
 }
 
+/* As in MySQL, a time with a fraction enters a computation with all six decimals. */
+static struct expr *number_of_time(struct arena *arena, struct expr *arg) {
+    const struct column_type type = coerce_number_type(arg);
+    struct expr *cast = cast_of(arena, arg, &type, CAST_QUIET);
+    expr_cut_places(cast);
+    return cast;
+}
+
 struct expr *coerce_number(struct arena *arena, struct expr *arg) {
+    if (column_kind_is_temporal(arg->type.kind) && arg->type.scale > 0 && arg->type.scale < FSP_MAX)
+        return number_of_time(arena, arg);
     const struct column_type real = column_type_double();
     return operand_is_parsed(arg) || arg->type.member_count > 0 ? coerce_cast(arena, arg, &real)
                                                                 : arg;

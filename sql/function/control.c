@@ -4,6 +4,7 @@
  * operator node, such as EXPR_CASE. Later stages therefore evaluate, compare and print them like
  * the operators, and never see a call with one of these names.
  */
+#include "row/type/temporal.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
 #include "sql/expr/operand.h"
@@ -125,6 +126,21 @@ static enum status eval_any_value(const struct expr *expr, struct eval_context *
     return expr_eval(expr->args[0], context, out);
 }
 
+/* Evaluates the internal function BUFFERED VALUE, which marks an argument that MySQL copies into a temporary
+ * table. The copy checks a date against sql_mode, and a computed string loses its exemption from
+ * reports (sql/expr/operand.c). */
+static enum status eval_buffered(const struct expr *expr, struct eval_context *context,
+                                 struct value *out) {
+    enum status status = expr_eval(expr->args[0], context, out);
+    if (status != STATUS_OK || (out->kind != VALUE_DATE && out->kind != VALUE_DATETIME) ||
+        temporal_date_legal(out->i, context->temporal_flags))
+        return status;
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    return expr_report_incorrect(context, ER_TRUNCATED_WRONG_VALUE,
+                                 out->kind == VALUE_DATE ? "date" : "datetime",
+                                 value_text(out, memory));
+}
+
 /* Evaluates GROUPING(a, ...). The result has one bit per argument, with the last argument lowest,
  * and a bit is set if ROLLUP has aggregated over that key. The binder has replaced the arguments by
  * the row's rollup level and the positions of the keys (sql/bind/group.c). If it has not, the call
@@ -145,6 +161,8 @@ static enum status eval_grouping(const struct expr *expr, struct eval_context *c
 
 static const struct function functions[] = {
     {"ANY_VALUE", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL, resolve_any_value, eval_any_value, 0},
+    {"BUFFERED VALUE", FUNCTION_SCALAR, 1, 1, FUNCTION_INTERNAL, resolve_any_value, eval_buffered,
+     0},
     {"COALESCE", FUNCTION_SCALAR, 1, FUNCTION_ARGS_ANY, FUNCTION_TAKES_NULL, resolve_coalesce, NULL,
      0},
     {"GROUPING", FUNCTION_SCALAR, 1, 63, FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL,

@@ -13,7 +13,7 @@
  */
 #include "sql/function/private.h"
 
-#define DATE_TIME_CHARS_MAX 26
+#define DATE_TIME_CHARS_MAX 29
 
 /* ---- adding intervals ---- */
 
@@ -116,11 +116,24 @@ static enum status shift_date(const struct expr *expr, struct eval_context *cont
 
 /* Evaluates the amount of an interval. A composite unit such as HOUR_MINUTE reads it as a string,
  * SECOND as a decimal, and the others as an integer. */
-static enum status read_amount(const struct expr *arg, struct eval_context *context,
-                               enum interval_unit unit, struct value *out) {
+static enum status read_amount(const struct expr *call, struct eval_context *context,
+                               struct value *out) {
+    const struct expr *arg = call->args[1];
+    const enum interval_unit unit = unit_of(call);
+    const uint8_t fsp = coerce_is_text(call) ? FSP_MAX : call->type.scale;
     if (unit > INTERVAL_YEAR) return expr_eval_named(arg, context, out);
     enum status status = expr_eval(arg, context, out);
-    if (status != STATUS_OK || value_is_null(out) || !operand_is_parsed(arg)) return status;
+    if (status != STATUS_OK || value_is_null(out)) return status;
+    if (unit == INTERVAL_SECOND && coerce_is_fixed_real(arg)) {
+        /* As in MySQL, the FLOAT(4,2) 19.99 counts as 19.9899997, and is truncated. */
+        const struct decimal digits = operand_to_decimal_quiet(out);
+        const struct value seconds = value_of_decimal(&digits, context->arena);
+        *out = seconds;
+        return seconds.scale <= fsp
+                   ? STATUS_OK
+                   : value_round(&seconds, fsp, DECIMAL_TOWARD_ZERO, context->arena, out);
+    }
+    if (!operand_is_parsed(arg)) return STATUS_OK;
     if (unit == INTERVAL_SECOND) {
         struct decimal seconds;
         status = operand_to_decimal(arg, context, out, &seconds);
@@ -140,7 +153,7 @@ static enum status shift(const struct expr *expr, struct eval_context *context,
     struct value amount;
     struct interval interval;
     *out = value_null();
-    enum status status = read_amount(expr->args[1], context, unit_of(expr), &amount);
+    enum status status = read_amount(expr, context, &amount);
     if (status != STATUS_OK || value_is_null(&amount)) return status;
     if (interval_of(unit_of(expr), &amount, &interval) != STATUS_OK)
         return report_overflow(context, "date_add_interval");

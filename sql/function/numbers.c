@@ -50,6 +50,9 @@ static enum status resolve_like_arg(struct function_call *call) {
 }
 
 static enum status resolve_abs(struct function_call *call) {
+    struct expr **arg = &call->expr->args[0];
+    if (column_kind_is_temporal((*arg)->type.kind) && (*arg)->type.scale > 0)
+        *arg = coerce_round(call->arena, *arg, (*arg)->type.scale);
     enum status status = resolve_like_arg(call);
     const struct column_type *type = &call->expr->args[0]->type;
     if (column_kind_is_real(type->kind)) call->expr->type = column_type_real(type->scale);
@@ -366,9 +369,10 @@ static enum status eval_rand(const struct expr *expr, struct eval_context *conte
  * value that is no date is reported, and keeps its own text. */
 static enum status date_or_text(const struct function_call *call, const struct column_type *type,
                                 struct expr **arg_io) {
-    struct expr *text = coerce_is_text(*arg_io)
-                            ? *arg_io
-                            : coerce_text(call->arena, *arg_io, call->connection_collation);
+    const uint16_t collation =
+        (*arg_io)->type.kind == COLUMN_JSON ? COLLATION_UTF8MB4_BIN : call->connection_collation;
+    struct expr *text =
+        coerce_is_text(*arg_io) ? *arg_io : coerce_text(call->arena, *arg_io, collation);
     *arg_io = coerce_cast(call->arena, text, type);
     if ((*arg_io)->kind == EXPR_CONSTANT) return STATUS_OK;
     struct function_call either = *call;

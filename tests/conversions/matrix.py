@@ -70,11 +70,11 @@ AGGREGATES = [
     *(f"{call} OVER ()" for call in calls("SUM AVG STD BIT_XOR FIRST_VALUE")),
 ]
 
-# The statements, as name: (text, a query that counts the values or rows that are left, expressions).
+# The statements, as name: (text, a query that reads the stored value or counts the rows, expressions).
 STATEMENTS = {
-    "set": ("UPDATE t SET r = {}", "SELECT COUNT(r) FROM t", OPERATORS + FUNCTIONS),
+    "set": ("UPDATE t SET r = {}", "SELECT r FROM t", OPERATORS + FUNCTIONS),
     "where": ("DELETE FROM t WHERE {}", "SELECT COUNT(*) FROM t", OPERATORS),
-    "insert": ("INSERT INTO u SELECT 1, {} FROM t", "SELECT COUNT(r) FROM u", AGGREGATES),
+    "insert": ("INSERT INTO u SELECT 1, {} FROM t", "SELECT r FROM u", AGGREGATES),
     "select": ("SELECT {} FROM t", None, OPERATORS + FUNCTIONS + AGGREGATES),
 }
 

@@ -269,7 +269,7 @@ enum status json_set_result(const struct json *json, struct eval_context *contex
 enum status function_json_cast(const struct expr *expr, struct eval_context *context,
                                const struct value *value, struct value *out) {
     struct json json;
-    bool is_text = value->kind == VALUE_STRING && !is_geometry(expr->args[0], value);
+    bool is_text = value->kind == VALUE_STRING && value->collation != COLLATION_BINARY;
     enum status status = expr->operation == CAST_EXPLICIT && is_text
                              ? json_document_of(expr, context, 0, value, &json)
                              : json_part_of(expr, context, 0, value, &json);
