@@ -16,11 +16,16 @@ static bool is_ifnull(const struct expr *expr) {
     return expr->kind == EXPR_COALESCE && expr->operation != 0;
 }
 
+static bool is_result_of(const struct expr *expr, enum function_class class) {
+    const struct expr *call = expr->kind == EXPR_SLOT ? expr->origin : NULL;
+    return call != NULL && call->kind == EXPR_CALL && call->function->class == class;
+}
+
 static bool becomes_int(const struct expr *expr) {
     const uint32_t length = expr->type.length;
     if (expr->kind == EXPR_CONSTANT && expr->origin != NULL) expr = expr->origin;
     /* IFNULL and aggregates keep the type that they compute in. */
-    bool keeps_type = is_ifnull(expr) || (expr->kind == EXPR_SLOT && expr->origin != NULL);
+    bool keeps_type = is_ifnull(expr) || is_result_of(expr, FUNCTION_AGGREGATE);
     if (length == 0 || keeps_type) return false;
     if (expr->arg_count == 0) return length <= INT_LITERAL_DIGITS_MAX;
     bool is_literal = expr->kind == EXPR_NEGATE && expr->args[0]->kind == EXPR_CONSTANT;
@@ -28,9 +33,56 @@ static bool becomes_int(const struct expr *expr) {
            INT_OPERATION_LENGTH_MAX;
 }
 
-struct column_type bind_table_type(const struct bound_item *item) {
+static bool is_call_of(const struct expr *expr, const char *name) {
+    return expr->kind == EXPR_CALL && strcmp(expr->function->name, name) == 0;
+}
+
+/* Returns the number of characters that MySQL reserves for a specifier of DATE_FORMAT. */
+static uint32_t specifier_length(uint8_t letter) {
+    static const struct {
+        const char *letters;
+        uint32_t length;
+    } groups[] = {{"MW", 64},  {"ab", 32}, {"r", 11},
+                  {"T", 8},    {"Hk", 7},  {"f", 6},
+                  {"DXYx", 4}, {"j", 3},   {"ISUVcdehilmpsuvy", 2}};
+    for (size_t i = 0; i < ARRAY_COUNT(groups) && letter != 0; i++)
+        if (strchr(groups[i].letters, letter) != NULL) return groups[i].length;
+    return 1;
+}
+
+static uint32_t formatted_length(const struct expr *format) {
+    if (format->kind != EXPR_CONSTANT || format->value.kind != VALUE_STRING)
+        return 10 * (uint32_t)coerce_text_length(format);
+    const struct slice text = value_slice(&format->value);
+    uint32_t length = 0;
+    for (size_t i = 0; i < text.size; i++)
+        length += text.data[i] == '%' && i + 1 < text.size ? specifier_length(text.data[++i]) : 1;
+    return length;
+}
+
+/* Returns the item's type, or the one that MySQL declares if a function computes in another. */
+static struct column_type declared_type(const struct bound_item *item) {
     const struct expr *expr = item->expr;
     struct column_type type = item->type;
+    if (expr == NULL || type.kind != expr->type.kind) return type;
+    if (is_call_of(expr, "YEAR"))
+        return (struct column_type){.kind = COLUMN_YEAR, .collation = COLLATION_BINARY};
+    bool is_formatted = is_call_of(expr, "DATE_FORMAT") || is_call_of(expr, "TIME_FORMAT") ||
+                        is_call_of(expr, "FROM_UNIXTIME");
+    if (is_formatted && type.kind == COLUMN_VARCHAR) type.length = formatted_length(expr->args[1]);
+    if (!is_result_of(expr, FUNCTION_WINDOW)) return type;
+    if (type.kind == COLUMN_CHAR || type.member_count > 0)
+        return coerce_text_type(coerce_text_length(expr), type.collation);
+    if (column_kind_is_integer(type.kind) && type.kind != COLUMN_BIGINT) {
+        type.kind = type.kind == COLUMN_INT ? COLUMN_BIGINT : COLUMN_INT;
+        type.length = 0;
+    }
+    return type;
+}
+
+struct column_type bind_table_type(const struct bound_item *item) {
+    const struct expr *expr = item->expr;
+    struct column_type type = declared_type(item);
     type.flags &= (uint8_t)~COLUMN_NOT_NULL;
     /* A string function gives NULL if its result is too long. */
     bool is_string_call = expr != NULL && expr->kind == EXPR_CALL && coerce_is_text(expr);

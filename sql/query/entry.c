@@ -29,6 +29,7 @@
 #include "sql/catalog/routine.h"
 #include "sql/catalog/system_table.h"
 #include "sql/common/redact.h"
+#include "sql/expr/coerce.h"
 #include "sql/parse/normalise.h"
 #include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
@@ -544,12 +545,30 @@ enum status query_accesses(struct session *session, const struct query *query,
     return status;
 }
 
-static const struct result_column *
-with_table_types(struct plan_entry *entry, const struct result_column *columns, uint32_t count) {
+/* Narrows the column for a GROUP_CONCAT to the session's group_concat_max_len. */
+static void limit_concat(const struct expr *expr, uint64_t length, struct column_type *type) {
+    const uint32_t varchar_chars_max = 512;
+    const struct expr *call = expr != NULL && expr->kind == EXPR_SLOT ? expr->origin : NULL;
+    if (call == NULL || call->kind != EXPR_CALL ||
+        strcmp(call->function->name, "GROUP_CONCAT") != 0)
+        return;
+    const bool is_binary = type->collation == COLLATION_BINARY;
+    *type = coerce_text_type(MIN(length, (uint64_t)UINT32_MAX), type->collation);
+    if (length <= varchar_chars_max || column_kind_is_blob(type->kind)) return;
+    type->kind = is_binary ? COLUMN_BLOB : COLUMN_TEXT;
+    type->length = 0;
+}
+
+static const struct result_column *with_table_types(const struct session *session,
+                                                    struct plan_entry *entry,
+                                                    const struct result_column *columns,
+                                                    uint32_t count) {
     struct result_column *typed = arena_array(&entry->arena, struct result_column, count);
     for (uint32_t i = 0; i < count; i++) {
         typed[i] = columns[i];
-        typed[i].type = bind_table_type(&entry->bound->query->items[i]);
+        const struct bound_item *item = &entry->bound->query->items[i];
+        typed[i].type = bind_table_type(item);
+        limit_concat(item->expr, session->settings->group_concat_bytes_max, &typed[i].type);
     }
     return typed;
 }
@@ -565,7 +584,7 @@ enum status query_describe(struct session *session, const struct query *query,
         exec_describe(entry->plan, &entry->arena, &columns, count_out);
         if (bound->kind == BOUND_QUERY && bound->query->into != NULL) *count_out = 0;
         if (query->purpose == QUERY_TO_DEFINE_TABLE)
-            columns = with_table_types(entry, columns, *count_out);
+            columns = with_table_types(session, entry, columns, *count_out);
         struct recorder copier;
         recorder_open(&copier, session->frame->arena, 0);
         copier.sink.columns(&copier.sink, columns, *count_out);
