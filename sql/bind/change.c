@@ -67,7 +67,8 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
     return bind_scalar(binder, *out);
 }
 
-/* Returns whether a BIT value comes from a column. A literal such as X'41' also has the type BIT. */
+/* Returns whether a BIT value comes from a column. A literal such as X'41' also has the type
+ * BIT. */
 static bool is_bit_column(const struct expr *expr) {
     if (expr->type.kind != COLUMN_BIT) return false;
     if (expr->kind == EXPR_COLUMN) return expr->table != NULL && expr->table->base != NULL;
@@ -80,8 +81,8 @@ static bool is_bit_column(const struct expr *expr) {
     return false;
 }
 
-/* Casts a value that MySQL writes into a string column as a plain number, and not as it displays the
- * value. A column that is copied into a TEXT or BLOB keeps its display form. */
+/* Casts a value that MySQL writes into a string column as a plain number, and not as it
+ * displays the value. A column that is copied into a TEXT or BLOB keeps its display form. */
 static struct expr *written_form(struct binder *binder, const struct bound_table *table,
                                  uint32_t column, struct expr *value) {
     const uint8_t target = table->base->definition->columns[column].type.kind;

@@ -126,9 +126,9 @@ static enum status eval_any_value(const struct expr *expr, struct eval_context *
     return expr_eval(expr->args[0], context, out);
 }
 
-/* Evaluates the internal function BUFFERED VALUE, which marks an argument that MySQL copies into a temporary
- * table. The copy checks a date against sql_mode, and a computed string loses its exemption from
- * reports (sql/expr/operand.c). */
+/* Evaluates the internal function BUFFERED VALUE, which marks an argument that MySQL copies
+ * into a temporary table. The copy checks a date against sql_mode, and a computed string loses
+ * its exemption from reports (sql/expr/operand.c). */
 static enum status eval_buffered(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     enum status status = expr_eval(expr->args[0], context, out);
