@@ -119,6 +119,8 @@ static enum status bind_assign(struct binder *binder, const struct ast_expr *ast
     expr->name = bind_copy(binder, ast->args[0]->variable.name);
     if (expr->args[0]->type.member_count > 0)
         expr->args[0] = coerce_text(binder->arena, expr->args[0], expr->args[0]->collation);
+    if (coerce_is_bit_literal(expr->args[0]))
+        expr->args[0] = coerce_text(binder->arena, expr->args[0], COLLATION_BINARY);
     struct column_type type = expr->args[0]->type;
     set_variable(expr, &type);
     binder->statement->is_deterministic = 0;

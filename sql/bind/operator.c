@@ -145,11 +145,24 @@ static enum status compare_rows(struct binder *binder, enum program_op op, const
     return STATUS_OK;
 }
 
+/* Returns the form in which `operand` is compared with `other`. */
+static struct expr *compared_with(struct expr *operand, const struct expr *other) {
+    const struct bound_subquery *subquery = operand->kind == EXPR_SLOT ? operand->subquery : NULL;
+    if (subquery == NULL || subquery->kind != SUBQUERY_SCALAR) return operand;
+    struct expr *number = bind_number_for_temporal(subquery, other);
+    return number != NULL ? number : operand;
+}
+
+static void compare_with_first(struct expr *expr) {
+    for (uint32_t i = 1; i < expr->arg_count; i++)
+        expr->args[i] = compared_with(expr->args[i], expr->args[0]);
+}
+
 enum status bind_compare(struct binder *binder, enum program_op op, struct expr *left,
                          struct expr *right, struct expr **out) {
     if (left->kind == EXPR_ROW) return compare_rows(binder, op, left, right, out);
     if (right->kind == EXPR_ROW) return report_columns(binder, 1);
-    return compare_scalars(binder, op, left, right, out);
+    return compare_scalars(binder, op, compared_with(left, right), compared_with(right, left), out);
 }
 
 enum program_op bind_comparison_op(enum ast_expr_kind kind) {
@@ -303,6 +316,7 @@ static enum status bind_in_list(struct binder *binder, const struct ast_expr *as
     }
     expr->args[0] = bind_indexed_for(binder, expr->args[0],
                                      is_search ? bind_typical_value(binder, expr) : NULL);
+    compare_with_first(expr);
     bool is_row = expr->args[0]->kind == EXPR_ROW;
     if (is_row) {
         enum status status = bind_in_rows(binder, ast, expr, out);
@@ -348,6 +362,7 @@ static enum status bind_between(struct binder *binder, const struct ast_expr *as
         expr->args[0] = bind_indexed_for(binder, expr->args[0],
                                          is_search ? bind_typical_value(binder, expr) : NULL);
     struct function_call call = bind_call_of(binder, expr);
+    if (status == STATUS_OK) compare_with_first(expr);
     if (status == STATUS_OK) status = coerce_comparison(&call, 0, 3);
     if (status == STATUS_OK && !ast->is_negated) status = align_equal_bounds(binder, expr);
     if (status != STATUS_OK) return status;

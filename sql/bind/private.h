@@ -508,6 +508,10 @@ MUST_USE enum status bind_do(struct binder *binder, const struct ast_exprs *expr
 /* Binds a subquery expression: ANY, ALL, IN, EXISTS or a query in parentheses. */
 MUST_USE enum status bind_subquery(struct binder *binder, const struct ast_expr *ast,
                                    struct expr **out);
+/* Returns the constant of a subquery such as (SELECT 20240105) if `other` is a date, time or year,
+ * and otherwise NULL. MySQL removes such a subquery, so the number is compared as a date. */
+struct expr *bind_number_for_temporal(const struct bound_subquery *subquery,
+                                      const struct expr *other);
 
 /* ---- bind/generated.c ---- */
 

@@ -170,12 +170,31 @@ static enum status bind_pairs(struct binder *binder, struct bound_subquery *subq
     return STATUS_OK;
 }
 
+struct expr *bind_number_for_temporal(const struct bound_subquery *subquery,
+                                      const struct expr *other) {
+    const struct bound_query *query = subquery->query;
+    const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+    if (!column_kind_is_temporal(other->type.kind) && other->type.kind != COLUMN_YEAR) return NULL;
+    if (select == NULL || select->from != NULL || select->item_count != 1) return NULL;
+    if (select->where_count > 0 || select->having_count > 0 || query->limit != NULL) return NULL;
+    struct expr *item = select->items[0].expr;
+    bool is_constant = (item->flags & EXPR_STATEMENT_CONSTANT) != 0;
+    return is_constant && column_kind_is_numeric(item->type.kind) ? item : NULL;
+}
+
 static enum status bind_compared(struct binder *binder, const struct ast_expr *ast,
                                  struct bound_subquery *subquery, struct expr **out) {
     struct expr *left;
     enum status status = bind_expr(binder, ast->args[0], &left);
     if (status == STATUS_OK) status = bind_inner(binder, ast, subquery);
-    if (status == STATUS_OK) status = bind_pairs(binder, subquery, left);
+    if (status != STATUS_OK) return status;
+    struct expr *number = bind_number_for_temporal(subquery, left);
+    if (number != NULL) {
+        subquery->kind = SUBQUERY_SCALAR;
+        reserve_slots(binder, subquery);
+        return bind_compare(binder, subquery->comparison, left, number, out);
+    }
+    status = bind_pairs(binder, subquery, left);
     if (status != STATUS_OK) return status;
     subquery->slot = bind_new_slot(binder);
     *out = slot_node(binder, subquery, subquery->slot);

@@ -16,8 +16,19 @@ static void rewrite_as(struct expr *expr, enum expr_kind kind, expr_eval_functio
     expr->function = NULL;
 }
 
+/* Turns hexadecimal and bit literals into binary strings, unless they stand in for a BIT value. */
+static void literals_to_bytes(struct function_call *call) {
+    struct expr **args = call->expr->args;
+    for (uint32_t i = 0; i < call->expr->arg_count; i++)
+        if (args[i]->type.kind == COLUMN_BIT && !coerce_is_bit_literal(args[i])) return;
+    for (uint32_t i = 0; i < call->expr->arg_count; i++)
+        if (coerce_is_bit_literal(args[i]))
+            args[i] = coerce_text(call->arena, args[i], COLLATION_BINARY);
+}
+
 static enum status resolve_coalesce(struct function_call *call) {
     struct expr *expr = call->expr;
+    literals_to_bytes(call);
     enum status status = coerce_common(call, expr->args, expr->arg_count);
     rewrite_as(expr, EXPR_COALESCE, expr_eval_coalesce);
     for (uint32_t i = 0; i < expr->arg_count; i++) {

@@ -119,11 +119,23 @@ static enum status compute_system(struct session *session, const struct ast_sett
     return status;
 }
 
+/* In a user variable, a hexadecimal or bit literal is a string, but a BIT value is a number. */
+static enum status compute_user(struct session *session, const struct ast_expr *ast,
+                                struct value *out) {
+    enum status status = query_eval(session, ast, out);
+    if (status != STATUS_OK || out->kind != VALUE_BIT || ast->kind != AST_EXPR_LITERAL)
+        return status;
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    *out = value_of_string(arena_copy(session->frame->arena, value_text(out, memory)),
+                           COLLATION_BINARY);
+    return STATUS_OK;
+}
+
 static enum status compute(struct session *session, const struct ast_setting *setting,
                            struct setting_value *out) {
     switch (setting->kind) {
     case AST_SET_SYSTEM: return compute_system(session, setting, out);
-    case AST_SET_USER: return query_eval(session, setting->value, &out->value);
+    case AST_SET_USER: return compute_user(session, setting->value, &out->value);
     case AST_SET_NAMES:
     case AST_SET_CHARSET: return STATUS_OK;
     }
