@@ -47,17 +47,38 @@ static bool is_in_items(const struct bound_select *select, const struct bound_su
     return false;
 }
 
+/* Returns whether MySQL takes the expression for a constant when it plans a DISTINCT. */
+static bool seems_constant(const struct expr *expr) {
+    if ((expr->flags & EXPR_STATEMENT_CONSTANT) != 0) return true;
+    if (expr->kind == EXPR_SLOT && expr->subquery != NULL) {
+        const struct bound_query *query = expr->subquery->query;
+        const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
+        return select != NULL && select->from == NULL && !expr->subquery->is_correlated &&
+               expr->subquery->operands == NULL;
+    }
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (!seems_constant(expr->args[i])) return false;
+    return expr->arg_count > 0 && (expr->flags & EXPR_NOT_DETERMINISTIC) == 0;
+}
+
+/* MySQL computes a DISTINCT of constants only once, even if its subqueries assign variables. */
+static bool is_distinct_of_constants(const struct bound_select *select) {
+    for (uint32_t i = 0; select->is_distinct && i < select->item_count; i++)
+        if (!seems_constant(select->items[i].expr)) return false;
+    return select->is_distinct;
+}
+
 bool plan_has_sequential_items(const struct bound_query *query) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (select == NULL || select->row_subquery_count == 0) return false;
-    if (select->is_grouped || select->is_distinct || select->having_count > 0 ||
-        select->window_call_count > 0)
+    if (select->is_grouped || select->having_count > 0 || select->window_call_count > 0)
         return false;
     for (uint32_t i = 0; i < select->item_count; i++)
         if (select->items[i].is_read_by_subquery) return true;
     for (uint32_t i = 0; i < select->row_subquery_count; i++) {
         const struct bound_subquery *subquery = select->row_subqueries[i];
-        if (subquery->is_volatile && is_in_items(select, subquery)) return true;
+        if (subquery->is_volatile && is_in_items(select, subquery))
+            return !is_distinct_of_constants(select);
     }
     return false;
 }
@@ -172,6 +193,31 @@ static enum status items_add(struct planner *planner, const struct bound_select 
     return STATUS_OK;
 }
 
+/* Adds the select items and their DISTINCT above *node. As in MySQL, items that seem constant are
+ * not compared, and are computed only for the rows that remain. */
+static enum status distinct_items_add(struct planner *planner, const struct bound_query *query,
+                                      const uint64_t *known, struct plan_node **node) {
+    const struct bound_select *select = query->arms[0].select;
+    const uint32_t count = select->item_count + select->hidden_item_count;
+    struct bound_item *first = arena_array(planner->arena, struct bound_item, count);
+    struct bound_item *rest = arena_array(planner->arena, struct bound_item, count);
+    struct plan_node early = {.project.items = first}, late = {.project.items = rest};
+    for (uint32_t i = 0; i < count; i++) {
+        const struct bound_item *item = &select->items[i];
+        if (i < select->item_count && seems_constant(item->expr) && !item->is_read_by_subquery)
+            rest[late.project.count++] = *item;
+        else
+            first[early.project.count++] = *item;
+    }
+    enum status status = items_add(planner, select, &early, known, node);
+    if (status != STATUS_OK) return status;
+    *node = join_distinct_values(planner, *node, first, early.project.count);
+    (*node)->project.count -= select->hidden_item_count;
+    (*node)->project.hidden_count = select->hidden_item_count;
+    (*node)->project.keeps_order = query->order_count > 0;
+    return items_add(planner, select, &late, known, node);
+}
+
 static bool order_needs_items(const struct bound_query *query, const struct plan_node *items) {
     const uint8_t varies = EXPR_NOT_DETERMINISTIC | EXPR_HAS_SUBQUERY;
     for (uint32_t i = 0; i < items->project.count; i++) {
@@ -190,6 +236,7 @@ enum status plan_sequential_items(struct planner *planner, const struct bound_qu
     const struct bound_select *select = query->arms[0].select;
     struct bound_select *rows = arena_new(planner->arena, struct bound_select);
     *rows = *select;
+    rows->is_distinct = false;
     rows->row_subqueries =
         arena_array(planner->arena, struct bound_subquery *, select->row_subquery_count);
     rows->row_subquery_count = 0;
@@ -204,9 +251,10 @@ enum status plan_sequential_items(struct planner *planner, const struct bound_qu
     if (status != STATUS_OK) return status;
     *out = arena_new(planner->arena, struct plan_query);
     struct plan_node **root = &(*out)->root;
-    if (order_needs_items(query, items)) {
+    if (select->is_distinct || order_needs_items(query, items)) {
         *root = items->input;
-        status = items_add(planner, select, items, known, root);
+        status = select->is_distinct ? distinct_items_add(planner, query, known, root)
+                                     : items_add(planner, select, items, known, root);
         if (status == STATUS_OK) *root = plan_sort_and_limit(planner, *root, query, select, NULL);
         return status;
     }
