@@ -151,12 +151,13 @@ static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
     for (uint32_t row = 0; row < outer_batch->rows.count; row++) {
         row_store_load(&outer_batch->rows, row, execution->slots);
         struct access_list list;
-        enum status status = access_find(path, execution->eval, outer_batch->arena, &list);
+        enum status status = access_search(path, execution->eval, outer_batch->arena, &list);
         if (status != STATUS_OK) return status;
         if (row == 0) {
             uint64_t room = is_batched ? outer_batch->rows.count : list.count;
             lookup_keys->requests = arena_array(outer_batch->arena, struct lookup_key, room + 1);
         }
+        if (list.count > 0 && list.kind != ACCESS_POINT) lookup_keys->positions.kind = list.kind;
         CHECK(is_batched ? list.count <= 1 : outer_batch->rows.count == 1);
         for (uint32_t i = 0; i < list.count; i++) {
             const struct access_position *position = &list.items[i];
@@ -188,7 +189,7 @@ static void unique_positions(struct lookup_keys *lookup_keys, struct arena *aren
 
 enum status lookup_keys_find(struct lookup_keys *lookup_keys, const struct outer_batch *outer_batch,
                              struct execution *execution, const struct access_path *path) {
-    *lookup_keys = (struct lookup_keys){.positions.kind = path->kind};
+    *lookup_keys = (struct lookup_keys){.positions.kind = ACCESS_POINT};
     enum status status = collect_lookup_keys(lookup_keys, outer_batch, execution, path);
     if (status == STATUS_OK) unique_positions(lookup_keys, outer_batch->arena);
     return status;

@@ -204,7 +204,7 @@ static enum status scan_start(struct scan_stage *self, struct execution *executi
     struct access_positions positions;
     enum status status = plan->path->skips
                              ? exec_skip_find(execution, plan, self->arena, &list)
-                             : access_find(plan->path, execution->eval, self->arena, &list);
+                             : access_search(plan->path, execution->eval, self->arena, &list);
     if (status != STATUS_OK) return status;
     if (plan->is_descending) access_reverse(&list);
     access_pack(&list, self->arena, &positions);

@@ -162,9 +162,10 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
             break;
         }
         path->part_count = i + 1;
-        bool ends_here = !part->is_points || definition->parts[i].prefix_chars != 0;
-        if (ends_here) break;
-        path->used_columns = i + 1;
+        if (!part->is_points) break;
+        /* Equal prefixes let the next part narrow the range, but do not make the values equal. */
+        if (definition->parts[i].prefix_chars == 0 && (i == first || path->used_columns == i))
+            path->used_columns = i + 1;
     }
     path->kind = path_kind(path);
     path->is_broad = path->part_count > 0 && path->parts[0].is_broad;
@@ -435,5 +436,14 @@ bool access_is_batched(const struct access_path *path) {
         return false;
     for (uint32_t i = 0; i < path->part_count; i++)
         if (!path->parts[i].is_points || path->parts[i].interval_count != 1) return false;
+    return true;
+}
+
+bool access_is_null_safe_key(const struct access_path *path) {
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    if (path->kind != ACCESS_RANGE || index->kind != INDEX_UNIQUE) return false;
+    if (path->used_columns < index->part_count || !access_is_batched(path)) return false;
+    for (uint32_t i = 0; i < path->part_count; i++)
+        if ((path->parts[i].intervals[0].flags & ACCESS_IS_NULL) != 0) return false;
     return true;
 }

@@ -197,6 +197,9 @@ bool access_selectivity(const struct access_path *path, const struct access_inpu
 /* Returns whether each index column that the path uses equals a single value. The keys of two outer
  * rows are then equal or disjoint, so one request can carry the keys of many outer rows. */
 bool access_is_batched(const struct access_path *path);
+/* Returns whether the path reads one whole key of a unique index, and only a <=> keeps it from
+ * being ACCESS_POINT. */
+bool access_is_null_safe_key(const struct access_path *path);
 /* Returns whether the path uses a full-text or multi-valued index. Such an index has several
  * entries per row, so it returns rows in no useful order. */
 static inline bool access_is_inverted(const struct access_path *path) {
@@ -225,6 +228,10 @@ struct access_positions {
  * to read, allocated in `arena`. */
 MUST_USE enum status access_find(const struct access_path *path, struct eval_context *context,
                                  struct arena *arena, struct access_list *out);
+/* Works like access_find, but returns a point for a unique key that <=> compares with values other
+ * than NULL. Only a point is limited to one row (SCAN-14). The point is also a valid range. */
+MUST_USE enum status access_search(const struct access_path *path, struct eval_context *context,
+                                   struct arena *arena, struct access_list *out);
 struct match_query;
 /* Returns the ranges of a full-text index that lead to every row that the query can match. */
 void access_of_search(const struct match_query *query, struct arena *arena,
@@ -234,7 +241,7 @@ void access_of_search(const struct match_query *query, struct arena *arena,
 void access_reverse(struct access_list *list);
 /* Encodes the keys or key ranges in the form that a scan request carries. */
 void access_pack(const struct access_list *list, struct arena *arena, struct access_positions *out);
-/* Calls access_find and then access_pack. */
+/* Calls access_search and then access_pack. */
 MUST_USE enum status access_positions(const struct access_path *path, struct eval_context *context,
                                       struct arena *arena, struct access_positions *out);
 

@@ -620,6 +620,17 @@ enum status access_find(const struct access_path *path, struct eval_context *con
     return STATUS_OK;
 }
 
+enum status access_search(const struct access_path *path, struct eval_context *context,
+                          struct arena *arena, struct access_list *out) {
+    enum status status = access_find(path, context, arena, out);
+    if (status != STATUS_OK || out->count != 1 || !access_is_null_safe_key(path)) return status;
+    struct buffer unused = buffer_of(arena);
+    if (key_without_null_markers(path->table->index_keys[path->index], out->items[0].lower,
+                                 &unused))
+        out->kind = ACCESS_POINT;
+    return STATUS_OK;
+}
+
 void access_reverse(struct access_list *list) {
     for (uint32_t i = 0, j = list->count; i + 1 < j; i++) {
         struct access_position moved = list->items[i];
@@ -650,7 +661,7 @@ void access_pack(const struct access_list *list, struct arena *arena,
 enum status access_positions(const struct access_path *path, struct eval_context *context,
                              struct arena *arena, struct access_positions *out) {
     struct access_list list;
-    enum status status = access_find(path, context, arena, &list);
+    enum status status = access_search(path, context, arena, &list);
     if (status == STATUS_OK) access_pack(&list, arena, out);
     return status;
 }

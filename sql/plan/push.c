@@ -24,6 +24,7 @@ static bool scan_may_push(const struct planner *planner, const struct plan_node 
     const struct plan_scan *scan = node->scan;
     /* Only the SQL daemon can drop a second row with the same unique key (SCAN-14). */
     if (scan->path->kind == ACCESS_POINT && scan->path->index != 0) return false;
+    if (access_is_null_safe_key(scan->path)) return false;
     return planner->modify == NULL && scan->filter_count == 0 && scan->row_slot == UINT32_MAX &&
            scan->limit == NULL && scan->bound->lock_mode == LOCK_NONE && !scan->is_grouped &&
            !scan->is_top && !scan->is_gathered && scan->trial == NULL &&
