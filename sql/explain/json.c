@@ -113,8 +113,11 @@ static void print_index(struct report *report, const struct plan_scan *scan,
 
 static void print_columns(struct report *report, const struct bound_table *table) {
     begin(report, "used_columns", '[');
+    const int32_t row_id =
+        table->kind == BOUND_BASE ? table_row_id_column(table->base->definition) : -1;
     for (uint32_t i = 0; i < table->column_count; i++)
-        if (table->columns[i] != NULL) put_text(report, NULL, bound_column_name(table, i));
+        if (table->columns[i] != NULL && (int32_t)i != row_id)
+            put_text(report, NULL, bound_column_name(table, i));
     end(report, ']');
 }
 

@@ -121,12 +121,23 @@ static bool is_in_primary_key(const struct bound_table *table, uint32_t column) 
     return false;
 }
 
+/* Appends the hidden row id of a table without a primary key, which the binder leaves out. */
+static void columns_add_row_id(struct planner *planner, struct bound_table *table) {
+    const uint32_t count = table->base->definition->column_count;
+    if (table->column_count == count) return;
+    struct bound_column **columns = arena_alloc_zeroed(planner->arena, count * sizeof *columns);
+    memcpy(columns, table->columns, table->column_count * sizeof *columns);
+    table->columns = columns;
+    table->column_count = count;
+}
+
 /* Adds the primary key's columns to the columns that are read, so that the DISTINCT above an index
  * merge never takes two different rows for one (INDEX-MERGE-1). Returns false if the statement has
  * no slot left to hold one of them. */
 static bool columns_complete(struct planner *planner, struct bound_table *table) {
     const struct table_definition *definition = table->base->definition;
     const struct index_definition *primary = table_primary(definition);
+    columns_add_row_id(planner, table);
     for (uint32_t i = 0; i < primary->part_count; i++) {
         uint32_t column = primary->parts[i].column;
         if (table->columns[column] != NULL) continue;
@@ -242,9 +253,9 @@ static bool merge_find(struct planner *planner, const struct scan_goal *all, str
     bool is_on = rule_is_on(planner, RULE_INDEX_MERGE) &&
                  (all->table->rules_off & HINT_RULE_INDEX_MERGE) == 0;
     if (!access_scan_is_costly(&input) || !is_on) return false;
-    /* A plan cannot read the hidden row id of a table without a primary key. DISTINCT would then
-     * merge different rows that have equal values. */
-    if (table_row_id_column(all->table->base->definition) >= 0) return false;
+    /* The row from which VIRTUAL columns are computed has no place for a hidden row id. */
+    if (all->table->virtuals != NULL && table_row_id_column(input.base->definition) >= 0)
+        return false;
     const struct access_path *best = NULL;
     for (uint32_t i = 0; i < all->conjunct_count; i++) {
         if (all->conjuncts[i]->kind != EXPR_OR) continue;

@@ -11,6 +11,8 @@
  *       and a condition of its ON is never evaluated above the join. Either would change which rows
  *       are extended with NULLs.
  *   (PLAN-JOIN-2) An outer join becomes an inner join if WHERE rejects its NULL-extended rows.
+ *   (PLAN-JOIN-3) If a scan would lock all of an outer join's inner table, the table is first
+ *       joined with each IN or EXISTS of the ON that reads no other table.
  */
 #include "sql/plan/join.h"
 
@@ -445,6 +447,74 @@ static void join_limit_to_first_match(struct plan_node *node) {
     scan->is_one_enough = scan->filter_count == 0 && scan->bound->lock_mode == LOCK_NONE;
 }
 
+static enum status join_steps(struct joining *joining, const struct join_relations *relations,
+                              const struct join_step *steps, uint32_t count);
+
+/* Returns whether the condition is an IN or EXISTS that reads only the slots in `have`. */
+static bool is_subquery_within(struct planner *planner, const struct condition_pending *condition,
+                               const uint64_t *have) {
+    const struct bound_subquery *subquery =
+        condition->expr->kind == EXPR_SLOT ? condition->expr->subquery : NULL;
+    return subquery != NULL && subquery_is_pending(planner, subquery) &&
+           (subquery->kind == SUBQUERY_IN || subquery->kind == SUBQUERY_EXISTS) &&
+           slots_contain(planner, have, plan_subquery_reads(planner, subquery));
+}
+
+/* Moves the conditions of ON that read only the inner table to `own`, if PLAN-JOIN-3 applies. */
+static void take_inner_conditions(const struct joining *joining,
+                                  const struct join_relation *relation, struct conditions *own) {
+    struct planner *planner = joining->planner;
+    struct bound_table *table = join_relation_table(relation);
+    struct conditions *on = relation->on;
+    if (relation->kind != JOIN_LEFT || table == NULL || relation->reads_outer_row ||
+        !plan_may_lock(planner, table))
+        return;
+    uint64_t *inner = slots_new(planner), *outer = node_slots(planner, joining->node);
+    slots_of_table(table, inner);
+    slots_add(planner, inner, joining->known);
+    slots_add(planner, outer, joining->known);
+    bool has_subquery = false;
+    for (uint32_t i = 0; i < on->count; i++)
+        has_subquery |= is_subquery_within(planner, &on->items[i], inner);
+    if (!has_subquery) return;
+    struct scan_goal goal;
+    const struct access_path *path = join_access_path(planner, on, table, outer, &goal);
+    if ((path->kind != ACCESS_FULL && !path->is_broad) ||
+        !slots_contain(planner, joining->known, path->slots))
+        return;
+    for (uint32_t i = 0; i < on->count; i++) {
+        struct condition_pending *item = &on->items[i];
+        if (item->is_used || item->is_for_whole_rows) continue;
+        item->is_used =
+            slots_contain(planner, inner, item->slots) || is_subquery_within(planner, item, inner);
+        if (item->is_used) conditions_add(planner, own, item->expr);
+    }
+}
+
+/* Sets relation->node to the join of its table with the subqueries of ON (PLAN-JOIN-3). */
+static enum status join_inner_subqueries(const struct joining *joining,
+                                         struct join_relation *relation) {
+    struct planner *planner = joining->planner;
+    const struct bound_select block = {.from = (struct bound_from *)(uintptr_t)relation->from};
+    struct conditions own = {.block = &block};
+    take_inner_conditions(joining, relation, &own);
+    if (own.count == 0) return STATUS_OK;
+    struct join_relations relations = {0};
+    enum status status = relations_collect(planner, relation->from, &own, &relations);
+    if (status == STATUS_OK)
+        status = join_add_in_subqueries(planner, &own, joining->known, &relations);
+    if (status == STATUS_OK) status = join_add_semijoins(planner, &own, joining->known, &relations);
+    if (status != STATUS_OK) return status;
+    struct join_step *steps = arena_array(planner->arena, struct join_step, JOIN_RELATIONS_MAX);
+    struct joining inner = {planner, &own, joining->known, NULL};
+    join_order_find(planner, &relations, &own, joining->known, steps);
+    status = join_steps(&inner, &relations, steps, relations.count);
+    relation->node = inner.node;
+    for (uint32_t i = 0; i < own.count; i++)
+        if (!own.items[i].is_used) conditions_add(planner, relation->on, own.items[i].expr);
+    return status;
+}
+
 /* Adds a left join, semi-join or anti-join. The inner side sees only the conditions of ON, and
  * those that read nothing else are pushed into it (PLAN-JOIN-1). */
 static enum status join_outer(struct joining *joining, const struct join_relation *relation,
@@ -457,8 +527,11 @@ static enum status join_outer(struct joining *joining, const struct join_relatio
     enum status status = plan_apply_make(planner, &want, &joining->node);
     if (status != STATUS_OK) return status;
     double outer_rows = joining->node->rows;
-    status = step->is_lookup ? join_by_lookup(joining, relation, relation->on)
-                             : join_read(joining, relation, relation->on);
+    struct join_relation inner = *relation;
+    status = join_inner_subqueries(joining, &inner);
+    if (status != STATUS_OK) return status;
+    status = step->is_lookup && inner.node == NULL ? join_by_lookup(joining, relation, relation->on)
+                                                   : join_read(joining, &inner, relation->on);
     if (status != STATUS_OK) return status;
     struct plan_node *node = joining->node;
     node->join->kind = relation->kind;
@@ -496,9 +569,6 @@ static enum status relations_plan(struct planner *planner, struct join_relations
     }
     return STATUS_OK;
 }
-
-static enum status join_steps(struct joining *joining, const struct join_relations *relations,
-                              const struct join_step *steps, uint32_t count);
 
 /* Joins several relations with each other, and then joins the result as one inner side. This builds
  * a bushy tree (JOIN-ORDER-4). */

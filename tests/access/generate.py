@@ -110,15 +110,15 @@ FIXED_STATEMENTS = [
 
 # These combinations of a column's type and a statement are not drawn. Each is a known difference.
 OMITTED = [
-    r"(@v\d+ =|SELECT|THEN|0,|\(NULL,) (0x|b\\?')",  # In MySQL, a hexadecimal or bit literal is no number once it is passed on.
+    r"(THEN|0,) (0x|b\\?')",  # In MySQL, such a literal in IF or CASE is a number in a filter, but a string in an index key.
+    r"SELECT (0x|b\\?')",  # MySQL removes a subquery without FROM, so its literal stays a number. In Tessera it is a string.
+    r"(UPDATE [tow]|DELETE|INSERT).*\(NULL, (0x|b\\?')",  # MySQL's strict mode overlooks a string that is no number in an index key.
     r"^TIME:.*(IN \(\(?\?|UNION|= text)",  # MySQL compares a TIME with such strings as a string or as a DATETIME, and finds no row.
     r"utf16:.*JSON_EXTRACT",  # MySQL does not convert the column for a comparison with JSON, and finds no row.
     r"USING utf8mb4\).* AND c = ",  # MySQL sees that the equalities contradict each other, although it can use no index.
     r"^(ENUM|SET).*BETWEEN.*('other'|'')",  # MySQL sees that both limits are equal, and Tessera has no range of names.
     r"utf16:.*BETWEEN (IF|CASE|COAL)",  # MySQL misses a row at a limit of the range.
     r"ascii:.*é",  # Both servers refuse the value, but in a list with different error numbers.
-    r"LEFT JOIN.*(IN|ANY|EXISTS) \(SELECT",  # Tessera turns no subquery in the ON of an outer join into a join.
-    r"sink.*EXISTS",  # Tessera plans the EXISTS of INSERT .. SELECT by its cost alone.
     r"""(sql=|FROM )["']SELECT(?!.* FOR ).*\b(b|id) (=|<>|IN) \(?9""",  # Without locks, a scan of LARGE rows may cost less than an index merge.
 ]
 

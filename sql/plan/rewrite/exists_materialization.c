@@ -15,6 +15,7 @@
  * are equalities. Otherwise, and for NOT EXISTS, its rows are the inner side of a semi-join or an
  * anti-join.
  */
+#include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
@@ -160,9 +161,11 @@ static struct expr *key_of(struct planner *planner, const struct expr *condition
     if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) return NULL;
     for (uint32_t i = 0; i < 2; i++) {
         struct expr *key = condition->args[i], *other = condition->args[1 - i];
-        bool is_key = key->kind == EXPR_COLUMN && key->type.kind != COLUMN_TIMESTAMP &&
-                      reads(planner, key, inner) && !reads(planner, other, inner) &&
-                      join_equals_one(condition, key, other);
+        /* Two moments can have the same local time, unless the zone has a fixed offset. */
+        bool is_ambiguous =
+            key->type.kind == COLUMN_TIMESTAMP && !rule_is_on(planner, RULE_TIMESTAMP_KEYS);
+        bool is_key = key->kind == EXPR_COLUMN && !is_ambiguous && reads(planner, key, inner) &&
+                      !reads(planner, other, inner) && join_equals_one(condition, key, other);
         if (is_key) return key;
     }
     return NULL;
@@ -176,6 +179,10 @@ static struct bound_item *keys_of(struct planner *planner, const struct material
     for (uint32_t i = 0; i < own->on->count; i++) {
         struct expr *key = key_of(planner, own->on->items[i].expr, inner);
         if (key == NULL) return NULL;
+        if (key->eval == expr_eval_timestamp) { /* The slot must keep its value in UTC. */
+            key = expr_copy(planner->arena, key);
+            key->eval = expr_eval_slot;
+        }
         items[i] = (struct bound_item){.expr = key, .type = key->type, .slot = key->slot};
     }
     return items;
@@ -220,6 +227,16 @@ static bool may_lead_locks(const struct planner *planner, const struct bound_sel
     return true;
 }
 
+/* Returns whether the statement may lock outer rows, with or without a locking clause. The source
+ * of INSERT .. SELECT has none. */
+static bool may_lock_outer(const struct planner *planner, const struct join_relations *relations) {
+    for (uint32_t i = 0; i < relations->count; i++) {
+        const struct bound_table *table = join_relation_table(&relations->items[i]);
+        if (table != NULL && plan_may_lock(planner, table)) return true;
+    }
+    return false;
+}
+
 enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
                               const struct bound_subquery *subquery, enum plan_join_kind kind,
                               bool *is_joined_out) {
@@ -235,7 +252,10 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     const bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0;
     const struct join_estimate outer =
         join_estimate(planner, side->relations, side->where, side->known);
-    const bool may_lead = kind == JOIN_SEMI && outer.cost > COST_REQUEST + ASSUMED_TABLE_ROWS;
+    const bool saves_locks = outer.rows > COST_MARGIN && may_lead_locks(planner, select) &&
+                             may_lock_outer(planner, side->relations);
+    const bool may_lead =
+        kind == JOIN_SEMI && (saves_locks || outer.cost > COST_REQUEST + ASSUMED_TABLE_ROWS);
     struct materialization own = {.subquery = subquery};
     if (!may_lead && (locks || is_batched || outer.rows <= COST_MARGIN)) return STATUS_OK;
     if (!conditions_divide(planner, side->known, &own) || !plan_may_try_alternative(planner))
@@ -248,8 +268,10 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     double asking = selectivity * outer.rows * (is_batched ? COST_KEY : COST_REQUEST);
     double making = COST_REQUEST + own.rows->cost + own.rows->rows * COST_HASH_BUILD;
     const struct bound_item *keys = may_lead ? keys_of(planner, &own) : NULL;
-    bool leads = keys != NULL && COST_MARGIN * (making + own.rows->rows * COST_KEY) <
-                                     selectivity * outer.cost + asking;
+    bool is_cheaper =
+        COST_MARGIN * (making + own.rows->rows * COST_KEY) < selectivity * outer.cost + asking;
+    bool locks_fewer = saves_locks && own.rows->cost < ACCESS_SELECTIVE_MAX * outer.rows;
+    bool leads = keys != NULL && (is_cheaper || locks_fewer);
     *is_joined_out = leads || (!locks && !is_batched && making < asking && has_equality(own.on));
     if (!*is_joined_out) {
         planner->rules_used = rules_used;

@@ -3,7 +3,7 @@ import pytest
 
 from live import import_from
 
-observe, sample = import_from("access", "observe", "sample")
+generate, observe, sample = import_from("access", "generate", "observe", "sample")
 
 
 @pytest.fixture(scope="module")
@@ -24,3 +24,34 @@ def test_an_ignored_index_is_noticed(server):
     cases = [case._replace(sql=case.sql.replace("n FROM t WHERE", "n FROM t USE INDEX () WHERE")) for case in cases]
     faults = observe.faults_of(table, cases, recorded, server.play(table, cases))
     assert {fault.split()[0] for fault in faults} == {"locks", "examines"}
+
+
+INT, VARCHAR, DATE, TIMESTAMP, DOUBLED = 0, 8, 19, 22, 32  # seeds with these column types
+KEYED = "c INT, PRIMARY KEY (id), KEY (c)"
+EXISTS = "EXISTS (SELECT 1 FROM o WHERE v = c AND k < 4)"
+OUTER_JOIN = "INSERT INTO sink SELECT id, n FROM o LEFT JOIN t ON {} WHERE k < 3"
+
+# Combinations that are rarely or never drawn: the seed, the rest of the table, the statement, and the rows that it changes and may lock.
+RARE_CASES = [
+    (DATE, "c DATE, PRIMARY KEY (id), KEY (c)", "DELETE FROM t WHERE c = (SELECT 20240105)", 1, {5}),
+    (TIMESTAMP, "c TIMESTAMP, PRIMARY KEY (id), KEY (c)", f"DELETE FROM t WHERE {EXISTS}", 3, {1, 2, 3}),
+    (DOUBLED, "s DECIMAL(8,2), c DECIMAL(8,2) AS (s * 2), PRIMARY KEY (id), KEY (c)",
+     "SET @v = 5; PREPARE p FROM 'DELETE FROM t WHERE s * 2 = ?'; EXECUTE p USING @v", 1, {5}),
+    (INT, KEYED, f"INSERT INTO sink SELECT id, n FROM t WHERE {EXISTS}", 3, {1, 2, 3}),
+    (INT, KEYED, OUTER_JOIN.format(EXISTS), 6, {1, 2, 3}),
+    (INT, KEYED, OUTER_JOIN.format("c IN (SELECT v FROM o WHERE k < 4) AND n + k = 1"), 4, {1, 2, 3}),
+    (INT, KEYED, f"UPDATE o LEFT JOIN t ON {EXISTS} AND n + k = 1 SET n = 7 WHERE k < 3", 3, {1, 2, 3}),
+    (VARCHAR, "c VARCHAR(20), PRIMARY KEY (id), UNIQUE (c(3), b)", "DELETE FROM t WHERE c = 'm31' AND b IN (40, 41)", 2, {40, 41}),
+    (INT, "c INT, KEY (b), KEY (c)", "UPDATE t SET n = n + 1 WHERE c = 5 OR b IN (5, 9)", 2, {5, 9}),
+    (INT, "c INT, KEY (b), KEY (c)", "INSERT INTO sink SELECT a, n FROM t WHERE c = 5 OR b IN (5, 9)", 2, {5, 9}),
+]
+
+
+@pytest.mark.parametrize("seed, rest, sql, changed, locked", RARE_CASES)
+def test_a_rare_statement_locks_only_its_rows(server, seed, rest, sql, changed, locked):
+    table = generate.Table(seed)
+    table.definition = f"CREATE TABLE t (id INT NOT NULL, a INT DEFAULT 1, b INT, n INT DEFAULT 0, {rest})"
+    table.row_count, table.is_sparse = generate.SMALL, False
+    outcome, = server.play(table, [generate.Case([], sql)])
+    assert outcome.result == str(changed)
+    assert outcome.locked <= locked
