@@ -22,10 +22,14 @@
  *   (DML-CONFLICT-5) If ON DUPLICATE KEY UPDATE leaves its primary key unused, the lock on that key
  *       becomes shared. Like InnoDB's gap lock, it then blocks inserts but no locking read. An
  *       autocommit statement saves that round trip, because its locks end with it.
+ *   (DML-CONFLICT-6) INSERT IGNORE locks only the index entry of a live duplicate, as InnoDB does.
+ *       Another transaction may then make that row expire, but so may the clock (X17). A
+ *       SERIALIZABLE transaction must be able to repeat the lookup, so it locks the row.
  */
 #include "sql/dml/conflict.h"
 
 #include "base/yielding_copy.h"
+#include "row/table/expiry.h"
 #include "row/text/collation.h"
 
 /* The most bytes of stored rows that one batch may read. */
@@ -145,17 +149,51 @@ static enum status read_into_states(const struct conflict_search *search, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+/* Returns whether reads lock even if their statement does not ask for it, as in a SERIALIZABLE
+ * transaction. */
+static bool locks_every_read(struct txn *txn) {
+    if (!txn_reads_lock(txn)) return false;
+    txn_set_reads(txn, READS_SNAPSHOT);
+    const bool still_locks = txn_reads_lock(txn);
+    txn_set_reads(txn, READS_LOCKED);
+    return still_locks;
+}
+
+/* Does the work of read_into_states for rows whose index entries are locked. A search for expired
+ * rows comes first, because it locks no live row and mostly finds nothing (DML-CONFLICT-6). */
+static enum status read_liveness(const struct conflict_search *search, struct lookup *lookup,
+                                 struct scan_spec *spec, const uint32_t *places) {
+    const struct exec_context *context = search->execution->context;
+    enum status status = cluster_await_time(context->cluster, context->waiter);
+    if (status != STATUS_OK) return status;
+    const struct expiry_filter filter = expiry_filter_at(
+        search->table->definition, EXPIRY_EXPIRED_ROWS, cluster_time_us(context->cluster));
+    struct scan_spec expired = *spec;
+    expired.expiry = &filter;
+    expired.lock_mode = LOCK_EXCLUSIVE; /* The insert will delete such a row. */
+    status = read_into_states(search, lookup, &expired, places);
+    if (status != STATUS_OK) return status;
+    bool are_live = true;
+    for (uint32_t i = 0; i < spec->position_count; i++)
+        are_live &= lookup->states[places[i]]->status == KEY_FREE;
+    for (uint32_t i = 0; i < spec->position_count; i++)
+        *lookup->states[places[i]] =
+            (struct key_state){are_live ? KEY_STORED : KEY_FREE, SLICE_EMPTY};
+    /* The statement's own time may be earlier, so an ordinary read decides. */
+    return are_live ? STATUS_OK : read_into_states(search, lookup, spec, places);
+}
+
 /* Locks the primary keys of the lookup, and reads their rows. */
 static enum status read_rows(const struct conflict_search *search, struct lookup *lookup) {
     struct scan_spec spec = locking_read(search, lookup);
     struct buffer positions = buffer_of(lookup->arena);
     uint32_t *places = arena_array(lookup->arena, uint32_t, lookup->count);
+    /* INSERT IGNORE needs the row of an entry only to learn whether it has expired. */
+    const bool needs_liveness = lookup->index != 0 && search->use == CONFLICTS_SKIPPED;
     for (uint32_t i = 0; i < lookup->count; i++) {
         lookup->states[i]->status = KEY_FREE;
         if (lookup->primary_keys[i].size == 0) continue;
-        /* INSERT IGNORE needs the row only to learn whether it has expired. */
-        if (lookup->index != 0 && search->use == CONFLICTS_SKIPPED &&
-            !table_expires(search->table->definition)) {
+        if (needs_liveness && !table_expires(search->table->definition)) {
             lookup->states[i]->status = KEY_STORED;
             continue;
         }
@@ -163,7 +201,11 @@ static enum status read_rows(const struct conflict_search *search, struct lookup
         places[spec.position_count++] = i;
     }
     spec.positions = buffer_slice(&positions);
-    return spec.position_count == 0 ? STATUS_OK : read_into_states(search, lookup, &spec, places);
+    if (spec.position_count == 0) return STATUS_OK;
+    if (needs_liveness && !lookup->rechecks_key &&
+        !locks_every_read(search->execution->context->txn))
+        return read_liveness(search, lookup, &spec, places);
+    return read_into_states(search, lookup, &spec, places);
 }
 
 /* Fills in lookup->primary_keys. For a unique index this locks and reads its entries. */

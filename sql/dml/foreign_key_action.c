@@ -283,10 +283,12 @@ enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
          * write with a key decides between the ON DELETE and the ON UPDATE action. */
         enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
         uint8_t action = action_of(foreign_keys, constraint, kind);
-        const bool only_reads =
-            refuses_children(foreign_keys, action) && !table_expires(constraint->child->definition);
-        enum status status = only_reads ? children_refuse(foreign_keys, constraint, &keys, action)
-                                        : children_change(foreign_keys, i, spec, &keys);
+        const bool refuses = refuses_children(foreign_keys, action);
+        enum status status =
+            refuses ? children_refuse(foreign_keys, constraint, &keys, action) : STATUS_OK;
+        /* Expired children are locked and deleted only if no live one refuses (FOREIGN-KEY-9). */
+        if (status == STATUS_OK && (!refuses || table_expires(constraint->child->definition)))
+            status = children_change(foreign_keys, i, spec, &keys);
         if (status != STATUS_OK) return status;
     }
     enum status status = STATUS_OK;

@@ -19,7 +19,7 @@ from queries import error_of, run
 from replica import connect, run_all, value
 
 SHARD_COUNT = 8
-ER_SPECIFIC_ACCESS_DENIED_ERROR, ER_RECORD_FILE_FULL = 1227, 1114
+ER_SPECIFIC_ACCESS_DENIED_ERROR, ER_RECORD_FILE_FULL, ER_ROW_IS_REFERENCED_2 = 1227, 1114, 1451
 COLUMNS = ("(id INT PRIMARY KEY, code INT UNIQUE, g INT, h INT, words TEXT, j JSON, t DATETIME(6), "
            "KEY (g, code), KEY (h) GLOBAL, KEY (t), KEY ((CAST(j AS UNSIGNED ARRAY))) {})")
 # Every third row has expired, and so have the first, the last and all of group 4. Some are too long for one message.
@@ -132,12 +132,35 @@ def test_a_write_waits_for_the_row_that_has_its_unique_key(sessions, write, chan
     ann, bob = sessions
     run_all(ann, f"CREATE TABLE e (id INT PRIMARY KEY, code INT UNIQUE, n INT, t DATETIME) {TTL}\n"
                  f"INSERT e VALUES (1, 7, 0, {FUTURE})\nBEGIN\nSELECT * FROM e WHERE id = 1 FOR UPDATE")
+    if "IGNORE" in write:
+        run_all(bob, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE\nBEGIN")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         writing = pool.submit(run, bob, write)
         assert wait_until(lambda: "row lock" in str(run(ann, "SHOW PROCESSLIST")))
         run_all(ann, f"UPDATE e SET {change} WHERE id = 1\nCOMMIT")
         writing.result()
+    run(bob, "COMMIT")
     assert [row[0] for row in run(ann, "SELECT id FROM e ORDER BY id")] == ids
+
+
+@pytest.mark.parametrize("rows, ids", [("(3, 7, 0, NULL)", [1]), ("(3, 8, 0, NULL)", [1, 3]),
+                                       (f"(3, 7, 0, NULL), (4, 8, 0, {PAST}), (5, 8, 0, NULL), (6, 8, 0, NULL)", [1, 5])])
+def test_insert_ignore_does_not_wait_for_a_live_duplicate(sessions, rows, ids):
+    ann, bob = sessions
+    run_all(ann, f"CREATE TABLE e (id INT PRIMARY KEY, code INT UNIQUE, n INT, t DATETIME) {TTL}\n"
+                 f"INSERT e VALUES (1, 7, 0, {FUTURE}), (2, 8, 0, {PAST})\nBEGIN\nUPDATE e SET n = 1 WHERE id = 1")
+    run_all(bob, f"SET innodb_lock_wait_timeout = 3\nINSERT IGNORE e VALUES {rows}")
+    run(ann, "COMMIT")
+    assert [row[0] for row in run(ann, "SELECT id FROM e ORDER BY id")] == ids
+
+
+def test_a_live_child_restricts_without_a_wait(sessions):
+    ann, bob = sessions
+    run_all(ann, "CREATE TABLE other (id INT PRIMARY KEY)\nINSERT other VALUES (1)\n"
+                 f"CREATE TABLE e (id INT PRIMARY KEY, p INT, n INT, t DATETIME, FOREIGN KEY (p) REFERENCES other (id)) {TTL}\n"
+                 f"INSERT e VALUES (1, 1, 0, {FUTURE})\nBEGIN\nUPDATE e SET n = 1 WHERE id = 1")
+    run(bob, "SET innodb_lock_wait_timeout = 3")
+    assert error_of(bob, "REPLACE other VALUES (1)") == ER_ROW_IS_REFERENCED_2
 
 
 def test_writers_of_one_expired_key_queue_up(sessions, ports):
