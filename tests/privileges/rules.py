@@ -15,6 +15,7 @@ DENIALS = (DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_P
 NO_SUCH_DATABASE, CANNOT_REOPEN, NOT_UPDATABLE, NO_SUCH_ROUTINE, NO_EXPLAIN, VIEW_INVALID = 1049, 1137, 1288, 1305, 1345, 1356
 NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, TEMPORARY_IN_VIEW, ACCOUNT_FAULT = 1066, 1147, 1347, 1352, 1396
 SUBQUERY_READS_TARGET, VIEW_READS_TARGET = 1093, 1443
+DUPLICATE, NO_SUCH_TRIGGER, NO_DEFINER, FUNCTION_IN_DEFAULT = 1062, 1360, 1449, 3770
 UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # Each of these errors gives a reason why a view cannot be changed.
 
 # The errors that a rule may excuse. Each needs a statement that matches its pattern.
@@ -32,12 +33,36 @@ CAUSES = {
     1050: r"\b(CREATE|RENAME) ",  # ER_TABLE_EXISTS_ERROR
     1054: rf"missing|{VIEW}",  # ER_BAD_FIELD_ERROR
     1442: r"^CREATE .*(TRIGGER|FUNCTION)",  # ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG
-    1449: r"^CREATE .*(TRIGGER|FUNCTION|PROCEDURE|VIEW)",  # ER_NO_SUCH_USER
+    NO_DEFINER: r"^CREATE .*(TRIGGER|FUNCTION|PROCEDURE|VIEW)",
+    NO_SUCH_TRIGGER: "DROP TRIGGER",
     CANNOT_REOPEN: TABLE,
     WRONG_OBJECT: rf"{VIEW}|VIEW",
     **dict.fromkeys((ROUTINE_DENIED, NO_SUCH_ROUTINE), ROUTINE),
     **dict.fromkeys((VIEW_INVALID, NO_EXPLAIN, TEMPORARY_IN_VIEW, SUBQUERY_READS_TARGET, VIEW_READS_TARGET, *UNWRITABLE), VIEW),
 }
+
+# The checks that the two servers make in different orders. Each entry has MySQL's errors, Tessera's errors, and the pattern of a
+# statement that can fail both checks. That statement is the step, or the definition of an object that the step reaches.
+DATA_DENIALS = (TABLE_DENIED, COLUMN_DENIED)
+JOINED_WRITE, VIEW_WRITE = r"\b(UPDATE|DELETE) .* x(,| JOIN) ", rf"\b(INSERT|REPLACE|UPDATE|DELETE) .*{VIEW}"
+DEFINES_VIEW, DEFINES_PROGRAM = r"\b(CREATE|ALTER) .*VIEW \S+ AS", r"^CREATE .*(FUNCTION|PROCEDURE|TRIGGER)"
+ERROR_PAIRS = (
+    (DATA_DENIALS, DATA_DENIALS, rf"{JOINED_WRITE}|{DEFINES_VIEW}|{DEFINES_PROGRAM}"),
+    ((DATABASE_DENIED,), (TABLE_DENIED,), JOINED_WRITE),
+    ((NO_SUCH_DATABASE,), (NO_SUCH_TABLE,), r"\bGRANT \w+ \(|CREATE .*(TABLE \S+ LIKE|TRIGGER)"),
+    ((NO_SUCH_TABLE,), (TABLE_DENIED,), rf"SHOW (INDEX|COLUMNS)|{DEFINES_VIEW}|{JOINED_WRITE}"),
+    ((NO_SUCH_TABLE,), (NO_SUCH_DATABASE,), DEFINES_PROGRAM),
+    ((WRONG_OBJECT,), (TABLE_DENIED,), "SHOW CREATE VIEW"),
+    ((NO_SUCH_TRIGGER,), (NEEDS_PRIVILEGE,), "SHOW CREATE TRIGGER"),
+    ((NO_SUCH_DATABASE, NO_SUCH_TRIGGER), (NO_SUCH_TRIGGER, TABLE_DENIED), "DROP TRIGGER"),
+    ((FUNCTION_IN_DEFAULT,), (TABLE_DENIED,), r"DEFAULT \("),
+    ((DUPLICATE,), DATA_DENIALS, r"^CREATE .*TRIGGER|ON DUPLICATE"),
+    ((*DATA_DENIALS, NO_DEFINER), (ROUTINE_DENIED,), DEFINES_PROGRAM),
+    ((*UNWRITABLE, VIEW_INVALID, COLUMN_DENIED), UNWRITABLE, VIEW_WRITE),
+    (UNWRITABLE, (*DATA_DENIALS, VIEW_INVALID), VIEW_WRITE),
+    ((VIEW_INVALID,), (*DATA_DENIALS, ROUTINE_DENIED), DEFINES_VIEW),
+    ((*DATA_DENIALS, ROUTINE_DENIED), (VIEW_INVALID,), DEFINES_VIEW),
+)
 
 
 @dataclasses.dataclass
@@ -85,6 +110,12 @@ class Difference:
         plain = re.sub(r"(DEFINER|ALGORITHM) = \w+ |SQL SECURITY \w+ ", "", self.step.sql)
         statement = view[0] if view else re.match(r"(SHOW CREATE|SHOW|CREATE|ALTER|DROP|SET)? ?\w*", plain)[0]
         return f"{statement}: {summary(self.mysql)} on MySQL, {summary(self.tessera)} on Tessera"
+
+    @property
+    def is_stricter(self):
+        """Whether Tessera refused the statement, counted no rows, or showed only some of MySQL's rows."""
+        shows_fewer = self.tessera != OK and rows_of(self.tessera) < rows_of(self.mysql)
+        return is_error(self.tessera) or self.tessera in (NO_ROWS, "rows 0") or shows_fewer
 
     @property
     def statements(self):
@@ -144,11 +175,14 @@ def dropped_account(difference):
 
 
 def both_refuse(difference):
-    """The statement fails on both servers, and Tessera's error tells the account nothing that MySQL withholds.
+    """The statement fails with a pair of ERROR_PAIRS, and Tessera's error tells the account nothing that MySQL withholds.
 
     Where MySQL denies access to a whole object, this rule never excuses an error about the existence or the structure of an object."""
     mysql, tessera = number_of(difference.mysql), number_of(difference.tessera)
     if mysql is None or tessera is None:
+        return False
+    patterns = (pattern for theirs, ours, pattern in ERROR_PAIRS if mysql in theirs and tessera in ours)
+    if mysql != tessera and not any(re.search(pattern, sql) for pattern in patterns for sql in difference.statements):
         return False
     names_no_more = names_of(difference.tessera) <= names_of(difference.mysql)
     has_reached_object = names_of(difference.mysql) or mysql == ACCOUNT_DENIED  # That error means that a view's definer is missing.
@@ -157,15 +191,11 @@ def both_refuse(difference):
         # A stored program failed. The servers may check its tables in another order, but neither may name what is inside a view.
         names_no_more = all(difference.follows(rf"^CREATE .*(FUNCTION|PROCEDURE|TRIGGER) \S+ .*\.{name}\b")
                             for name in names_of(difference.tessera) - names_of(difference.mysql))
-    if mysql == VIEW_INVALID:  # This error hides the view's contents, so Tessera may only deny access or refuse to change the view.
-        return names_no_more and tessera in (*DENIALS, *UNWRITABLE, VIEW_INVALID)
-    if mysql not in DENIALS:
+    if mysql not in (*DENIALS, VIEW_INVALID):
         return names_no_more or tessera in (*DENIALS, VIEW_INVALID) or mysql in UNWRITABLE and tessera in UNWRITABLE
     if tessera == VIEW_INVALID:  # This error confirms that the view exists, so MySQL's error must confirm that too.
-        return names_no_more and (mysql in (COLUMN_DENIED, ROUTINE_DENIED) or bool(names_of(difference.mysql)))
-    if mysql == COLUMN_DENIED and tessera in UNWRITABLE:  # The account may write other columns, so it can learn this on MySQL too.
-        return names_no_more
-    return names_no_more and tessera in DENIALS
+        return names_no_more and (mysql in (VIEW_INVALID, COLUMN_DENIED, ROUTINE_DENIED) or bool(names_of(difference.mysql)))
+    return names_no_more
 
 
 def needs_select(difference):

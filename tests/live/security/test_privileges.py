@@ -3,6 +3,7 @@
 tests/privileges/README.md describes the method. Further tests check that the comparison rejects
 wrong outcomes, and that the shrinker keeps the steps that matter.
 """
+import itertools
 import os
 
 import pytest
@@ -38,13 +39,26 @@ def test_wrong_outcomes_are_faults():
 
 
 def test_only_harmless_errors_are_excused():
-    (case, _), = parse("case refused\nann: DELETE FROM bank.v1")
-    for mysql, tessera, is_fault in (("1143", "1142", False), ("1050", "1146", False), ("1050", "1064", True),
+    (case, _), = parse("case refused\nann: DELETE x FROM bank.v1 x JOIN bank.t2 y")
+    for mysql, tessera, is_fault in (("1143", "1142", False), ("1050", "1146", True), ("1050", "1064", True),
                                      ("1142", "1370", True), ("1142", "1227", True), ("1146", "1142", False), ("1356", "1288", False),
                                      ("1142", "1146", True), ("1142", "1288", True), ("1142", "1356", True), ("1356", "1146", True),
                                      ("1142", "1143 col_a", True), ("1146", "1054 col_a", True)):
         verdict = judge(case, [f"error {mysql}"], [f"error {tessera}"])
         assert bool(verdict.faults) == is_fault, f"error {tessera} where MySQL gives {mysql}"
+
+
+@pytest.mark.parametrize("sql, pairs", [("DELETE FROM bank.t1", []), ("SHOW CREATE TRIGGER bank.g1", [(1360, 1227)])])
+def test_a_pair_of_errors_is_excused_only_for_its_statements(sql, pairs):
+    (case, _), = parse(f"case refused\nann: {sql}")
+    assert [(mysql, tessera) for mysql, tessera in itertools.permutations(rules.CAUSES, 2)
+            if not judge(case, [f"error {mysql}"], [f"error {tessera}"]).faults] == pairs
+
+
+def test_no_revocation_explains_a_refusal():
+    (case, _), = parse("case read\nann: SELECT id FROM bank.t1")
+    assert not experiments.may_lose_grants(rules.Difference(case, 0, ["rows 1"], "error 1142"))
+    assert experiments.may_lose_grants(rules.Difference(case, 0, ["rows 1"], "rows 1 ; 2"))
 
 
 def wrong_outcomes(step, outcome):
